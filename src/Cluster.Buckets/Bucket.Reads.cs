@@ -62,11 +62,15 @@ public sealed partial class Bucket
     }
 
     /// <summary>The different values of a field in the matches, in ascending order. An array counts as its elements.</summary>
-    public IReadOnlyList<BsonValue> Distinct(string field, BucketQuery? query = null, CancellationToken cancellation = default)
+    public IReadOnlyList<BsonValue> Distinct(string field, BucketQuery? query = null, CancellationToken cancellation = default) =>
+        Distinct(field, by: field, query, cancellation);
+
+    /// <param name="by">Of the documents that are equal in this field, such as the digits of a date, one is enough.</param>
+    internal IReadOnlyList<BsonValue> Distinct(string field, string by, BucketQuery? query, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(field);
         using var snapshot = _pager.OpenSnapshot();
-        var compiled = new CompiledQuery(query) { DistinctField = query is { Pick: not null } or { Omit: not null } ? null : new(field) };
+        var compiled = new CompiledQuery(query) { DistinctField = query is { Pick: not null } or { Omit: not null } ? null : new(by) };
         using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), compiled, cancellation);
         return DistinctValues.Of(cursor, FieldPath.Parse(field));
     }

@@ -45,13 +45,14 @@ internal static class JsonText
         }
     }
 
-    public static void Write(IBufferWriter<byte> target, RawValue value, JsonForm form)
+    /// <param name="extended">Gets the type of each value that JSON has no type for, by the offset of its end.</param>
+    public static void Write(IBufferWriter<byte> target, RawValue value, JsonForm form, Dictionary<long, BsonType>? extended = null)
     {
         using var json = new Utf8JsonWriter(target, Options);
-        Write(json, value, form);
+        Write(json, value, form, extended);
     }
 
-    private static void Write(Utf8JsonWriter json, RawValue value, JsonForm form)
+    private static void Write(Utf8JsonWriter json, RawValue value, JsonForm form, Dictionary<long, BsonType>? extended)
     {
         switch (value.Type)
         {
@@ -60,14 +61,14 @@ internal static class JsonText
                 foreach (var element in value)
                 {
                     json.WritePropertyName(element.Name);
-                    Write(json, element, form);
+                    Write(json, element, form, extended);
                 }
 
                 json.WriteEndObject();
                 break;
             case BsonType.Array:
                 json.WriteStartArray();
-                foreach (var element in value) Write(json, element, form);
+                foreach (var element in value) Write(json, element, form, extended);
                 json.WriteEndArray();
                 break;
             case BsonType.String: json.WriteStringValue(value.Text); break;
@@ -82,7 +83,10 @@ internal static class JsonText
                 string text = number.ToString(CultureInfo.InvariantCulture);
                 json.WriteRawValue(form == JsonForm.Plain || text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0");
                 break;
-            default: WriteExtended(json, RawBson.Decode(value), form == JsonForm.Plain); break;
+            default:
+                WriteExtended(json, RawBson.Decode(value), form == JsonForm.Plain);
+                extended?.Add(json.BytesCommitted + json.BytesPending, value.Type);
+                break;
         }
     }
 

@@ -34,8 +34,13 @@ internal sealed class BucketConversion(
             // Numbers are generated last, so that none takes the id of a later document.
             if (await CopyAsync(withIds: true, cancellation).ConfigureAwait(false) > 0)
                 await CopyAsync(withIds: false, cancellation).ConfigureAwait(false);
-            foreach (var index in _targets.Values.SelectMany(IndexesOf)) await index.RunAsync(channel, cancellation).ConfigureAwait(false);
-            var counts = new BsonDocument(_targets.Values.Select(target => new BsonElement(target.Name, target.Count)));
+            if (status.Documents == 0) TargetOf(typeOf([]) ?? throw BucketException.Invalid("the indexes of the bucket need a type"));
+            var indexes = _targets.Values.SelectMany(IndexesOf).ToList();
+            if (status.Indexes.Skip(1).FirstOrDefault(old => old.Unique && !indexes.Exists(own => own.Fields == old.Fields)) is { } lost)
+                throw BucketException.Invalid($"no converted class has the members of the unique index {lost.Fields}; drop it first");
+            foreach (var index in indexes) await index.Write.RunAsync(channel, cancellation).ConfigureAwait(false);
+            var staged = _targets.Values.Where(target => target.Count > 0 || indexes.Count > 0);
+            var counts = new BsonDocument(staged.Select(target => new BsonElement(target.Name, target.Count)));
             await EndAsync(new() { ["after"] = status.LastChange, ["counts"] = counts }, cancellation).ConfigureAwait(false);
         }
         catch (Exception) when (_targets.Count > 0)
@@ -97,12 +102,15 @@ internal sealed class BucketConversion(
         _waitingBytes = 0;
     }
 
+    private Target TargetOf(Type type) =>
+        _targets.TryGetValue(type, out var target) ? target : _targets[type] = new Target(collectionOf(type), _prefix);
+
     private (Target Target, BsonDocument Document) Convert(byte[] bson)
     {
         var stored = RawBson.Decode(bson);
         var oldId = stored[RawBson.IdName];
         var type = typeOf(RawBson.Decode(bson)) ?? throw BucketException.Invalid($"the document {oldId} needs a type");
-        if (!_targets.TryGetValue(type, out var target)) _targets[type] = target = new Target(collectionOf(type), _prefix);
+        var target = TargetOf(type);
         var form = target.Staged.Form;
         object value = ObjectForm.Checked(
             () => $"the document {oldId} does not load as a {type.Name}", () => _old.MapOf(type).Read(bson, out _));
@@ -115,23 +123,27 @@ internal sealed class BucketConversion(
     }
 
     /// <summary>The object's id replaces a generated _id. One that the application has chosen stays. Null asks for a number.</summary>
-    private static BsonValue? IdOf(ObjectForm form, object value, BsonValue oldId)
+    private BsonValue? IdOf(ObjectForm form, object value, BsonValue oldId)
     {
         if (form.Key is not { } key) return oldId;
         if (!key.IsUnset(value))
         {
             var own = form.StoreId(key.Get(value)!);
-            if (oldId.IsObjectId || own.Equals(form.StoreId(form.LoadId(oldId)))) return own;
+            if (oldId.IsObjectId || own.Equals(Retyped(form, oldId))) return own;
             throw BucketException.Invalid($"an object has the id {own}, but the _id {oldId}; a collection keeps only one");
         }
 
-        if (!oldId.IsObjectId || key.Type == typeof(string) || key.Type == typeof(ObjectId)) return form.StoreId(form.LoadId(oldId));
+        if (!oldId.IsObjectId || key.Type == typeof(string) || key.Type == typeof(ObjectId)) return Retyped(form, oldId);
         if (key.NumberMax is not null) return null;
         return form.StoreId(key.Generate() ?? throw BucketException.Invalid($"the document {oldId} has no id of its type"));
     }
 
+    /// <summary>An old _id in the form of the id member, such as the text of an ObjectId.</summary>
+    private BsonValue Retyped(ObjectForm form, BsonValue oldId) => form.StoreId(ObjectForm.Checked(
+        () => $"the id {oldId} does not load", () => _old.Load(form.Key!.Type, form.Key.Property.CustomConverter, oldId)!));
+
     /// <summary>A collection gets each index of the bucket whose fields are all members of its type.</summary>
-    private IEnumerable<CollectionWrite> IndexesOf(Target target)
+    private IEnumerable<(string Fields, CollectionWrite Write)> IndexesOf(Target target)
     {
         var map = target.Staged.Form.Map;
         foreach (var index in status.Indexes.Where(index => index.Fields != RawBson.IdName))
@@ -141,7 +153,8 @@ internal sealed class BucketConversion(
                     ? (field.IsDescending ? "-" : "") + place.FullPath
                     : null).ToList();
             if (fields.Contains(null)) continue;
-            yield return target.Staged.Write("index", new() { ["fields"] = string.Join(',', fields), ["unique"] = index.Unique });
+            var arguments = new BsonDocument { ["fields"] = string.Join(',', fields), ["unique"] = index.Unique };
+            yield return (index.Fields, target.Staged.Write("index", arguments));
         }
     }
 

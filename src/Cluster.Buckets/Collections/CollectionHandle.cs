@@ -23,9 +23,12 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
     {
         var documents = new BsonArray();
         var numbered = new List<(object Value, int Position)>();
+        var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
         foreach (object value in values)
         {
             ArgumentNullException.ThrowIfNull(value, "document");
+            if (Form.Key is not null && !seen.Add(value))
+                throw BucketException.Invalid($"one {Form.Map.Type.Name} is among the objects twice, but it can have only one id");
             bool needsNumber = Form.Key?.IsUnset(value) == true && !TryGiveId(value);
             var document = Form.Write(value);
             if (needsNumber)

@@ -67,11 +67,11 @@ public class DocumentQuery<T> where T : class
         if (place.Kind != JsonTypeInfoKind.None || place.HasOwnConverter || place.Type != typeof(TValue)
             || (TypedComputation.NameOf(place.Type) is null && place.ValueType != typeof(TimeOnly)))
             throw ExpressionValues.Refuse(member.Body, "expected a member with a number, a string, a date or another single value");
-        var query = (_steps with { Order = [] }).Translate(Map);
+        var query = (_steps with { Order = [] }).Translate(Map).And(place.CheckCasts());
 
         // Documents that lack the member come first. One that is saved between the two reads is then seen by the second.
         var values = await ReadDefaultsAsync(query, member, place, cancellation).ConfigureAwait(false);
-        var arguments = CommandArguments.Query(query).Add("field", place.Path);
+        var arguments = CommandArguments.Query(query).Add("field", place.Path).Add("by", place.Compared.Path);
         if (await Handle.ReadOneAsync("distinct", arguments, cancellation).ConfigureAwait(false) is not { } reply) return values;
         foreach (var stored in RawBson.Decode(reply)["values"].AsBsonArray)
         {
@@ -95,7 +95,7 @@ public class DocumentQuery<T> where T : class
     /// <summary>Changes the first match, and returns it as it is now. Null if nothing matches.</summary>
     public async Task<T?> UpdateFirstAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default)
     {
-        var write = Handle.Write("find-and-modify", Arguments(_steps).Add("update", Translate(update)).Add("new", true));
+        var write = Handle.Write("find-and-modify", Arguments(update).Add("new", true));
         var reply = await write.RunAsync(Handle.Channel, cancellation).ConfigureAwait(false);
         return reply["document"] is BsonDocument document ? (T)Handle.Form.Read(RawBson.Encode(document)) : null;
     }
@@ -105,7 +105,7 @@ public class DocumentQuery<T> where T : class
         (await Delete(expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["deleted"].ToInt64();
 
     internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) =>
-        Handle.Write("update", Arguments(_steps).Add("update", Translate(update)).Add("expect", expect));
+        Handle.Write("update", Arguments(update).Add("expect", expect));
 
     internal CollectionWrite Delete(long? expect) => Handle.Write("delete", Arguments(_steps).Add("expect", expect));
 
@@ -114,14 +114,15 @@ public class DocumentQuery<T> where T : class
 
     private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Map));
 
-    private BsonDocument Translate(Action<UpdateBuilder<T>> fill)
+    private BsonDocument Arguments(Action<UpdateBuilder<T>> fill)
     {
         ArgumentNullException.ThrowIfNull(fill, "update");
         return ObjectForm.Checked(() => "a value of the update cannot be saved", () =>
         {
             var update = new TypedUpdate(Map.Root);
             fill(new UpdateBuilder<T>(update));
-            return update.Close() is { ElementCount: > 0 } steps ? steps : throw BucketException.Invalid("the update names no member");
+            if (update.Close() is not { ElementCount: > 0 } steps) throw BucketException.Invalid("the update names no member");
+            return CommandArguments.Query(_steps.Translate(Map).And(update.CastChecks)).Add("update", steps);
         });
     }
 
@@ -132,7 +133,7 @@ public class DocumentQuery<T> where T : class
         var values = new List<TValue>();
         foreach (var step in place.Steps.Where(step => !step.IsKey))
         {
-            var lacking = query.And(MemberConditions.Lacks(step, place)) with { Limit = 1 };
+            var lacking = query.And(MemberConditions.Lacks(step, place.Compared)) with { Limit = 1 };
             if (await Handle.ReadOneAsync("find", CommandArguments.Query(lacking), cancellation).ConfigureAwait(false) is not { } bson)
                 continue;
             var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));

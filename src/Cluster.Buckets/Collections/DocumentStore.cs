@@ -59,13 +59,17 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// Moves all documents of an older bucket into collections, or none of them. Stop its other writers first. It does nothing if the
     /// bucket is converted already.
     /// </summary>
-    /// <param name="typeOf">The class of a stored document. The document goes to the collection with that class's name.</param>
+    /// <param name="typeOf">
+    /// The class of a stored document. The document goes to the collection with that class's name. For the indexes of a bucket without
+    /// documents, it gets an empty one.
+    /// </param>
     /// <param name="json">The option Json with which the bucket was written, if any.</param>
     public async Task ConvertBucketAsync(
         Func<BsonDocument, Type> typeOf, JsonSerializerOptions? json = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(typeOf);
-        if (await ReadStatusAsync(cancellation).ConfigureAwait(false) is not { Collections: null, Documents: > 0 } status) return;
+        if (await ReadStatusAsync(cancellation).ConfigureAwait(false) is not { Collections: null } status) return;
+        if (status is { Documents: 0, Indexes.Count: <= 1 }) return;
         var conversion = new BucketConversion(_channel, status, json, typeOf, type => HandleOf(type, name: null));
         await conversion.RunAsync(cancellation).ConfigureAwait(false);
     }

@@ -83,11 +83,6 @@ internal sealed class ObjectForm
         ? BsonTypeMapper.MapToDotNetValue(id)
         : Checked(() => $"the id {id} does not load", () => Contracts.Load(Key.Type, Key.Property.CustomConverter, id)!);
 
-    /// <summary>Such an id would load, but no call would find it again, and an upsert would store a second document.</summary>
-    private bool IsOfOtherType(BsonType stored) => Key is { Property.CustomConverter: null } && (stored == BsonType.String
-        ? Key.Type == typeof(Guid) || Key.Type == typeof(ObjectId)
-        : Key.Type == typeof(string));
-
     private static void Append(ArrayBufferWriter<byte> target, RawValue value, ReadOnlySpan<byte> name)
     {
         target.Write([(byte)value.Type]);
@@ -103,7 +98,6 @@ internal sealed class ObjectForm
         foreach (var element in RawValue.Document(bson))
         {
             bool isId = element.Name.SequenceEqual("_id"u8);
-            if (isId && IsOfOtherType(element.Type)) throw new JsonException($"its id is stored as {element.Type}");
             if (isId && Key is not null) Append(target, element, _keyName);
             else if (!isId && !element.Name.SequenceEqual(_keyName)) Append(target, element, element.Name);
         }

@@ -58,8 +58,9 @@ internal static class BucketCommands
                     name == "count" ? new { count = bucket.Count(query, cancellation) } : bucket.Explain(query, cancellation));
             case "distinct":
                 var (field, among) = (arguments.Text("field"), arguments.Query(needsFilter: false));
+                string by = arguments.Optional("by") is null ? field : arguments.Text("by");
                 return Reply((bucket, cancellation) =>
-                    new BsonDocument("values", new BsonArray(bucket.Distinct(field, among, cancellation))));
+                    new BsonDocument("values", new BsonArray(bucket.Distinct(field, by, among, cancellation))));
             case "changes":
                 var after = arguments.Cursor("after");
                 int limit = (int)Math.Clamp(arguments.Number("limit") ?? 1000, 1, ChangesMax);

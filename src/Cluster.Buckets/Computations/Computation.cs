@@ -34,6 +34,11 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
                 IsMatch(Part(text), Once(() => filters.ParseRegex(pattern.Value, (RegexOptions)options.Value))),
             ("get", [var owner, BsonArray { Count: 1 or 2 } names, BsonBoolean anyCase, var missing]) when Part(owner) is var parent =>
                 scope => Get(parent(scope), names, anyCase.Value, missing),
+            ("cast", [var value, BsonString marker, BsonArray kinds, BsonString reason]) => Cast(Part(value), marker.Value, kinds, reason),
+            ("require", [var value, BsonString reason]) when Part(value) is var stored =>
+                scope => stored(scope) is { } found and not BsonNull ? found : throw BucketException.Invalid(reason.Value),
+            ("ContainsKey", [var map, BsonString key]) when Part(map) is var entries =>
+                scope => (entries(scope) as BsonDocument)?.Contains(key.Value),
             ("load", [BsonString type, var value]) when Part(value) is var stored => scope => Scalars.Load(type.Value, stored(scope)),
             ("enum", [BsonDocument names, var value]) when Part(value) is var stored => scope => Scalars.NumberOf(stored(scope), names),
             ("matches", [BsonDocument filter]) when filters.Parse(filter, depth) is var test => scope => scope.Matches(test),
@@ -74,6 +79,13 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
         {
             throw BucketException.Invalid($"the pattern {e.Pattern} needs over {e.MatchTimeout.TotalSeconds} s for one text");
         }
+    };
+
+    private static Node Cast(Node value, string marker, BsonArray kinds, BsonString reason) => scope =>
+    {
+        object? stored = value(scope);
+        bool isOther = stored is BsonDocument fields && !kinds.Contains(fields.GetValue(marker, BsonNull.Value));
+        return isOther ? throw BucketException.Invalid(reason.Value) : stored;
     };
 
     private static Node Call(string name, Node[] operands) => scope =>

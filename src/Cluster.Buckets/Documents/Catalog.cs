@@ -76,8 +76,12 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             return this;
         }
 
-        if (Counters.Documents > 0 && !CollectionList.IsStaged(collection))
-            throw BucketException.Invalid("the bucket has documents outside collections; call DocumentStore.ConvertBucketAsync first");
+        if ((Counters.Documents > 0 || Indexes.Length > 1) && !CollectionList.IsStaged(collection))
+        {
+            string own = Counters.Documents > 0 ? "documents" : "indexes";
+            throw BucketException.Invalid($"the bucket has {own} outside collections; call DocumentStore.ConvertBucketAsync first");
+        }
+
         return Collections.Find(pages, collection);
     }
 

@@ -1,3 +1,5 @@
+using MongoDB.Bson;
+
 namespace Cluster.Buckets.Documents;
 
 /// <summary>
@@ -11,9 +13,13 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
 {
     private readonly TreeWriter _trees = new(pages);
 
+    /// <summary>How many of its own documents a bucket without collections has deleted.</summary>
+    private long Deleted => bucket.Catalog.Counters.LastRecord - bucket.Catalog.Counters.Documents;
+
     public T Write<T>(string name, Func<DocumentWriter, T> write)
     {
         var before = bucket.Catalog.Select(pages, name);
+        if (before is { DocumentRoot: 0, LastId: 0 }) before = before with { LastId = RetiredId() };
         var writer = bucket.For(before); // I1
         var result = write(writer);
         var after = writer.Catalog;
@@ -39,7 +45,7 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
             if (staged.DocumentRoot == 0 || staged.Counters.Documents != count)
                 throw new BucketException(BucketError.Conflict, "another conversion has removed the staged documents; convert again");
             _trees.Remove(bucket.Collections.Root, CollectionList.KeyOf(staged.Name!));
-            Store(staged with { Name = name });
+            Store(staged with { Name = name, LastId = Math.Min(staged.LastId, long.MaxValue - Deleted) + Deleted });
         }
 
         Publish();
@@ -77,11 +83,25 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
         }
     }
 
+    /// <summary>
+    /// The number above which a new collection generates ids. A bucket does not record the ids that it has deleted. But it has generated
+    /// each as one above the highest, so none lies further above the highest that is left than there were deletes.
+    /// </summary>
+    private long RetiredId()
+    {
+        if (bucket.Collections.IsPublished) return bucket.Catalog.Counters.LastRecord;
+        if (Deleted == 0) return 0;
+        // A larger id belongs to a class with ids of 64 bits. It would leave no id for one with 32.
+        var numbers = new BsonDocument(RawBson.IdName, new BsonDocument { ["$gt"] = 0, ["$lt"] = int.MaxValue });
+        using var highest = bucket.Query(new(new BucketQuery(numbers) { Sort = $"-{RawBson.IdName}", Limit = 1 }));
+        return Deleted + (highest.MoveNext() ? ExactNumber.Floor(RawBson.Decode(RawBson.IdOf(highest.CopyDocument()))) : 0);
+    }
+
     private void Publish()
     {
         if (bucket.Collections.IsPublished) return;
         CreateList();
-        bucket.Clear(); // I2
+        bucket.Clear(RetiredId()); // I2
         bucket.Collections = bucket.Collections with { IsPublished = true };
         Discard($"{CollectionList.StagedMark}");
     }

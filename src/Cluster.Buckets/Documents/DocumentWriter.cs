@@ -179,9 +179,11 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>Removes the documents and indexes of a bucket. The tree of changes stays, because it has the receipts.</summary>
-    public void Clear()
+    /// <param name="retiredId">Takes the place of the last record, which the bucket needs no more.</param>
+    public void Clear(long retiredId)
     {
         DropDocuments();
+        _counters.LastRecord = retiredId;
         _counters.Documents = 0;
         _counters.DocumentRoot = _trees.Create(PageType.Data);
         CreateIdIndex();

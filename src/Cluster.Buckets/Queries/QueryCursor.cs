@@ -9,6 +9,7 @@ internal sealed class QueryCursor : IDisposable
     private const int BytesPerSortEntry = 64;
 
     private readonly IPageReader _pages;
+    private readonly Catalog _catalog;
     private readonly CompiledQuery _query;
     private readonly TreeCursor? _documents;
     private readonly IEnumerator<long> _matches;
@@ -35,6 +36,7 @@ internal sealed class QueryCursor : IDisposable
         if (Mapping.Read(catalog.Mapping).Version == BucketMapping.Version1) query = query.UnderVersion1;
         CheckDirections(pages, catalog, query.Sort, cancellation);
         (_pages, _query, _cancellation) = (pages, query, cancellation);
+        _catalog = catalog;
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
         _scans = plan.Scans;
         _filter = plan.Filter!;
@@ -129,8 +131,17 @@ internal sealed class QueryCursor : IDisposable
     private IEnumerable<long> ScanDocuments(TreeCursor documents)
     {
         _unread = 0;
-        for (bool more = documents.Seek([]); more; more = documents.Move(1))
+        var first = new NumberKey(SkipUnread());
+        for (bool more = documents.Seek(first); more; more = documents.Move(1))
             if (Examine(isProven: false)) yield return NumberKey.Read(documents.Key);
+    }
+
+    /// <summary>Passes the part of the offset that needs no document. Returns the record at which the scan begins.</summary>
+    private long SkipUnread()
+    {
+        if (_query is not { Offset: > 0, Filter.Parts: [], Sort: [] }) return 0;
+        (long first, _position) = RecordOffsets.Locate(_pages, _catalog, _query.Offset, _cancellation);
+        return first;
     }
 
     private IEnumerable<long> ScanIndexes()

@@ -11,8 +11,6 @@ internal static class ComputedMembers
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly ConditionalWeakTable<JsonPropertyInfo, string?[]> Fields = [];
-    private static readonly Dictionary<short, OpCode> Codes =
-        typeof(OpCodes).GetFields().Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
 
     /// <summary>For a computed member, false only if its getter reads nothing but the fields of other stored members.</summary>
     public static bool MayDependOn(this StoredMember member, StoredMember changed)
@@ -46,29 +44,8 @@ internal static class ComputedMembers
     /// <summary>The field or method that takes each load of <c>this</c>; null for any other use.</summary>
     private static IEnumerable<MemberInfo?> UsesOfThis(MethodInfo method)
     {
-        byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        if (body is []) yield return null;
-        for (var (at, last) = (0, OpCodes.Nop); at < body.Length;)
-        {
-            var code = Codes[body[at] == 0xFE ? (short)(0xFE00 | body[at + 1]) : body[at]];
-            at += code.Size;
-            if (last == OpCodes.Ldarg_0)
-            {
-                yield return code.Name is "ldfld" or "ldflda" or "call" or "callvirt"
-                    ? method.Module.ResolveMember(
-                        BitConverter.ToInt32(body, at), method.DeclaringType!.GenericTypeArguments, method.GetGenericArguments())
-                    : null;
-            }
-
-            at += (last = code).OperandType switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + 4 * BitConverter.ToInt32(body, at),
-                _ => 4,
-            };
-        }
+        var code = MethodCode.Of(method);
+        return code is [] ? [null] : code.Zip(code.Skip(1)).Where(pair => pair.First.Code == OpCodes.Ldarg_0)
+            .Select(pair => pair.Second.Code.Name is "ldfld" or "ldflda" or "call" or "callvirt" ? pair.Second.Member : null);
     }
 }

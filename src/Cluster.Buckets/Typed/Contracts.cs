@@ -129,7 +129,7 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
         JsonInput.AsDocument(JsonInput.Parse(FieldRules.Serialize(value, type), exact: true), "a document");
 
     /// <summary>The paths of the values that differ.</summary>
-    private static IEnumerable<string> Differences(BsonValue written, BsonValue? read) => (written, read) switch
+    public static IEnumerable<string> Differences(BsonValue written, BsonValue? read) => (written, read) switch
     {
         (BsonDocument a, BsonDocument b) =>
             a.SelectMany(part => Differences(part.Value, b.GetValue(part.Name, null)), (part, below) => $".{part.Name}{below}"),
@@ -158,9 +158,9 @@ internal sealed class Contracts(JsonSerializerOptions options, Mapping mapping)
         if (Differences(written, read).ToList() is { Count: > 0 } paths
             && paths.Except(Differences(written, Serialize(value, declared))).FirstOrDefault() is { } path)
         {
-            throw BucketException.Invalid(
-                $"{actual.Name}{path} would not come back as it is; give it a private setter, a JsonConverter or [JsonIgnore]"
-                + (mapping.IsExact ? ", and let no setter or constructor change it" : ""));
+            string advice = HiddenState.AdviceFor(path) ?? "give it a private setter, a JsonConverter or [JsonIgnore]"
+                + (mapping.IsExact ? ", and let no setter or constructor change it" : "");
+            throw BucketException.Invalid($"{actual.Name}{path} would not come back as it is; {advice}");
         }
     }
 

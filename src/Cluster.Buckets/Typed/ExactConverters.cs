@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -18,7 +19,8 @@ internal static partial class ExactConverters
         {
             new TextConverter(), new CharConverter(), new ClockConverter(), new InstantConverter(), new ObjectConverter(),
             new AsText<Int128>(), new AsText<UInt128>(), new CheckedJson<JsonElement>(), new CheckedJson<JsonDocument>(),
-            new CheckedJson<JsonNode>(), new CheckedJson<JsonObject>(), new CheckedJson<JsonArray>(),
+            new CheckedJson<JsonNode>(), new CheckedJson<JsonObject>(), new CheckedJson<JsonArray>(), new UuidConverter(),
+            new BytesConverter(), new FractionConverter<float>(), new FractionConverter<double>(),
         },
     };
 
@@ -128,7 +130,11 @@ internal static partial class ExactConverters
 
     private sealed class TextConverter : JsonConverter<string>
     {
-        public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetString();
+        public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            PlainJson.Expect(BsonType.String, ref reader);
+            return reader.GetString();
+        }
 
         public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
             writer.WriteStringValue(Whole(value));
@@ -138,6 +144,50 @@ internal static partial class ExactConverters
 
         public override void WriteAsPropertyName(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
             writer.WritePropertyName(EscapeKey(value));
+    }
+
+    private sealed class UuidConverter : JsonConverter<Guid>
+    {
+        public override Guid Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            PlainJson.Expect(BsonType.Binary, ref reader);
+            return reader.GetGuid();
+        }
+
+        public override void Write(Utf8JsonWriter writer, Guid value, JsonSerializerOptions options) =>
+            writer.WriteRawValue(ValueConverters.Uuid(value));
+    }
+
+    private sealed class BytesConverter : JsonConverter<byte[]>
+    {
+        public override byte[] Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            PlainJson.Expect(BsonType.Binary, ref reader);
+            return reader.GetBytesFromBase64();
+        }
+
+        public override void Write(Utf8JsonWriter writer, byte[] value, JsonSerializerOptions options) =>
+            writer.WriteRawValue(JsonText.OfValue(value, JsonForm.Exact));
+    }
+
+    /// <summary>A number that was stored with more digits would load rounded, and no filter would find it by the rounded value.</summary>
+    private sealed class FractionConverter<T> : JsonConverter<T> where T : IFloatingPointIeee754<T>
+    {
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            PlainJson.Expect(BsonType.Double, ref reader);
+            if (reader.TokenType is not (JsonTokenType.Number or JsonTokenType.String)) throw new JsonException();
+            var number = T.Parse(reader.ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture);
+            Span<byte> shortest = stackalloc byte[32];
+            number.TryFormat(shortest, out int length, default, CultureInfo.InvariantCulture);
+            shortest = shortest[..length];
+            bool isSame = reader.ValueSpan.SequenceEqual(shortest)
+                || Decimal128.Parse(Encoding.UTF8.GetString(reader.ValueSpan)) == Decimal128.Parse(Encoding.UTF8.GetString(shortest));
+            return isSame ? number : throw new JsonException($"the stored number does not fit a {typeof(T).Name}");
+        }
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteRawValue(ValueConverters.Double(value));
     }
 
     private sealed class CharConverter : JsonConverter<char>

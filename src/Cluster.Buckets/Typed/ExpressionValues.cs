@@ -70,7 +70,7 @@ internal static class ExpressionValues
 
     public static bool HasUsualComparer(object values)
     {
-        object? comparer = (values.GetType().GetProperty("Comparer") ?? values.GetType().GetProperty("KeyComparer"))?.GetValue(values);
+        object? comparer = Comparers.Of(values);
         return comparer is null || comparer == StringComparer.Ordinal
             || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
     }

@@ -63,7 +63,7 @@ internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) :
         }
     }
 
-    private static bool IsData(Type type) => type != typeof(nint) && type != typeof(nuint)
+    public static bool IsData(Type type) => type != typeof(nint) && type != typeof(nuint)
         && type.Namespace?.StartsWith("System.Threading", StringComparison.Ordinal) != true
         && !new[] { typeof(Delegate), typeof(MemberInfo), typeof(Stream) }.Any(type.IsAssignableTo);
 

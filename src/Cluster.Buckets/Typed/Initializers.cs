@@ -15,14 +15,32 @@ internal static class Initializers
     /// <summary>The stored form. It is unknown if it depends on the object's other values or on its subclass.</summary>
     public static BsonValue DefaultOf(StoredMember member)
     {
-        var owner = member.Parent!.Contract;
-        var kinds = (owner.PolymorphismOptions?.DerivedTypes.Select(kind => owner.Options.GetTypeInfo(kind.DerivedType)) ?? [])
-            .Append(owner).Where(kind => !kind.Type.IsAbstract).ToList();
+        var kinds = KindsOf(member.Parent!.Contract);
         if (kinds is [] || Probe(member, kinds[0], 1) is not { } first) return Unknown(member);
         if (kinds is [{ CreateObject: not null }]) return first;
         if (kinds.TrueForAll(kind => Probe(member, kind, 1) == first && Probe(member, kind, 2) == first)) return first;
         bool variesByItself = Probe(member, kinds[0], 1) != first;
         return variesByItself ? first : Unknown(member);
+    }
+
+    /// <summary>The classes that an object may have where that type is declared.</summary>
+    public static List<JsonTypeInfo> KindsOf(JsonTypeInfo declared) =>
+    [
+        .. (declared.PolymorphismOptions?.DerivedTypes.Select(kind => declared.Options.GetTypeInfo(kind.DerivedType)) ?? [])
+            .Append(declared).Where(kind => !kind.Type.IsAbstract),
+    ];
+
+    /// <summary>An object with sample arguments; null if the type has no constructor. It throws what the constructor throws.</summary>
+    /// <param name="own">A parameter that gets its default.</param>
+    public static object? Create(JsonTypeInfo kind, JsonParameterInfo? own, int sample)
+    {
+        return kind.CreateObject?.Invoke() ?? (kind.ConstructorAttributeProvider is ConstructorInfo constructor
+            ? constructor.Invoke(Array.ConvertAll(constructor.GetParameters(), ArgumentFor))
+            : null);
+
+        object? ArgumentFor(ParameterInfo parameter) => parameter.Position != own?.Position
+            ? SampleOf(Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType, sample)
+            : parameter.HasDefaultValue ? Type.Missing : null;
     }
 
     /// <summary>An unknown default travels as code, which no object has, with the reason to refuse a document that needs it.</summary>
@@ -32,31 +50,23 @@ internal static class Initializers
         return reason is not null;
     }
 
-    /// <summary>A set or dictionary without a setter loads with the comparer of its initializer, which no filter has.</summary>
-    public static bool KeepsOwnComparer(StoredMember member)
-    {
-        if (member.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Object
-            || member.Property!.AttributeProvider is PropertyInfo { CanWrite: true } or FieldInfo { IsInitOnly: false })
-            return false;
-        return TryGet(member, member.Parent!.Contract, 1, out object? value) && value is not null
-            && !ExpressionValues.HasUsualComparer(value);
-    }
+    /// <summary>A set or dictionary loads with the comparer of its initializer, which no filter has.</summary>
+    public static bool HasOwnComparer(JsonTypeInfo owner, JsonPropertyInfo member) => Comparers.MayBeIn(member.PropertyType)
+        && KindsOf(owner).Exists(kind => TryGet(member, kind, 1, out object? value) && Comparers.UnusualIn(value).Any());
 
     private static BsonJavaScript Unknown(StoredMember member) =>
         new($"a document lacks {member.Name}, whose initializer depends on the rest of the object; load and save the older objects");
 
     private static BsonValue? Probe(StoredMember member, JsonTypeInfo kind, int sample) =>
-        TryGet(member, kind, sample, out object? value) ? member.TryStore(() => value) : null;
+        TryGet(member.Property!, kind, sample, out object? value) ? member.TryStore(() => value) : null;
 
-    private static bool TryGet(StoredMember member, JsonTypeInfo kind, int sample, out object? value)
+    private static bool TryGet(JsonPropertyInfo member, JsonTypeInfo kind, int sample, out object? value)
     {
-        var own = kind.Properties.FirstOrDefault(other => other.Name == member.Property!.Name)?.AssociatedParameter;
+        var own = kind.Properties.FirstOrDefault(other => other.Name == member.Name)?.AssociatedParameter;
         try
         {
-            object? owner = kind.CreateObject?.Invoke() ?? (kind.ConstructorAttributeProvider is ConstructorInfo constructor
-                ? constructor.Invoke(Array.ConvertAll(constructor.GetParameters(), ArgumentFor))
-                : null);
-            value = owner is null ? null : member.Property!.Get!(owner);
+            object? owner = Create(kind, own, sample);
+            value = owner is null ? null : member.Get!(owner);
             return owner is not null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -64,10 +74,6 @@ internal static class Initializers
             value = null; // The application's constructor or getter refuses these values, in whichever way it likes.
             return false;
         }
-
-        object? ArgumentFor(ParameterInfo parameter) => parameter.Position != own?.Position
-            ? SampleOf(Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType, sample)
-            : parameter.HasDefaultValue ? Type.Missing : null;
     }
 
     private static object? SampleOf(Type type, int sample) => type switch

@@ -46,6 +46,19 @@ internal static class MemberConditions
     public static BsonDocument Is(this StoredMember member, TypeMarker marker) =>
         Loaded(member.Steps, "", path => On(Below(path, marker.Name), new("$in", marker.Values)));
 
+    /// <summary>Filters that match everything, but fail where a cast on the way to this place would throw.</summary>
+    public static BsonDocument[] CheckCasts(this StoredMember member)
+    {
+        var outer = member.Parent?.CheckCasts() ?? [];
+        if (member.Cast is not { } marker) return outer;
+        var isNull = member.Class is null ? member.Has("$eq", BsonNull.Value) : Always(false);
+        return [.. outer, Join("$or", member.Is(marker), isNull, TypeCheck.Refusal(member.CastFailure()))];
+    }
+
+    public static string CastFailure(this StoredMember member) =>
+        $"{(member.FullPath is [_, ..] path ? path : "an object")} is cast to {member.Type.Name}, but one is of another class; "
+        + $"test `is {member.Type.Name}` first";
+
     public static BsonDocument Has(this StoredMember member, string name, BsonValue operand) => member.Has(new(name, operand));
 
     /// <param name="ofId">The same condition for the forms that an _id can have.</param>

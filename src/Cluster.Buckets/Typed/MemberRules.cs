@@ -40,7 +40,8 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         member is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo property }
         && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is null;
 
-    public bool IsIgnored(JsonPropertyInfo member) => mapping.FollowsModel && AttributeOf<BsonIgnoreAttribute>(member) is not null;
+    public bool IsIgnored(JsonPropertyInfo member) =>
+        (mapping.FollowsModel && AttributeOf<BsonIgnoreAttribute>(member) is not null) || HiddenState.IsWitness(member);
 
     public void Apply(JsonTypeInfo type)
     {
@@ -66,7 +67,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
 
             Rename(type, member);
             KeepNumbersAsStrings(type, member);
-            isDoubtful |= mapping.IsExact && LoadsThroughCode(type, member);
+            isDoubtful |= mapping.IsExact && LoadingCode.Runs(type, member);
             if (member.Set is not null || member.AssociatedParameter is not null)
             {
                 isDoubtful |= mapping.IsStrict && !_readable.CanRead(member);
@@ -84,7 +85,12 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         string? refusal = lost is not null
             ? $"{type.Type.Name}.{lost.Name} would not be stored; mark it with [JsonInclude]"
             : hasHiddenState && type.Properties.Count == 0 ? $"{type.Type.Name} has only private data; give it a JsonConverter" : null;
-        if (mapping.IsExact) StoreOnlyData(type, hasHiddenState);
+        if (mapping.IsExact)
+        {
+            StoreOnlyData(type, hasHiddenState);
+            HiddenState.Watch(type);
+        }
+
         if (!mapping.FollowsModel || (!isDoubtful && refusal is null && type.Type.IsSealed)) return;
         type.OnSerializing += value =>
         {
@@ -94,12 +100,6 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     }
 
     public static string? NameOf(JsonPropertyInfo member) => (member.AttributeProvider as MemberInfo)?.Name;
-
-    /// <summary>Whether its load runs a setter or constructor that the application wrote, or adds to an initial value.</summary>
-    private static bool LoadsThroughCode(JsonTypeInfo type, JsonPropertyInfo member) =>
-        (member.AttributeProvider is PropertyInfo { SetMethod: { } setter } && !setter.IsDefined(typeof(CompilerGeneratedAttribute)))
-        || (member.AssociatedParameter is { IsMemberInitializer: false } && type.Type.GetMethod("PrintMembers", Own) is null) // no record
-        || (member.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
 
     /// <summary>The serializer writes no type for a subclass without a name, and only the elements of a list.</summary>
     private static void RefuseLosses(JsonTypeInfo type)
@@ -125,6 +125,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     {
         foreach (var member in type.Properties.Where(member => member.Get is not null && !IsIgnored(member)).ToList())
         {
+            KeepComparer(member);
             member.IsRequired = false;
             if (IsComputed(member) && hasHiddenState) member.ShouldSerialize = (_, _) => IsInTrial;
             else if (IsComputed(member)) type.Properties.Remove(member);
@@ -194,12 +195,16 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         return false;
     }
 
-    /// <summary>A set or dictionary keeps the comparer that its owner gave it. It is not refilled, because it may be shared.</summary>
-    private static void SetField(FieldInfo field, object target, object? value)
+    /// <summary>A set or dictionary keeps the comparer that its owner gave it.</summary>
+    private static void SetField(FieldInfo field, object target, object? value) =>
+        field.SetValue(target, Fit(Comparers.Adopt(value, field.GetValue(target)), field));
+
+    /// <summary>The same for a member with a setter. A getter that the application wrote may not run on a half-loaded object.</summary>
+    private static void KeepComparer(JsonPropertyInfo member)
     {
-        if (value is IEnumerable && field.GetValue(target) is { } own && own.GetType().GetProperty("Comparer") is { } order)
-            value = own.GetType().GetConstructor([value.GetType(), order.PropertyType])?.Invoke([value, order.GetValue(own)]) ?? value;
-        field.SetValue(target, Fit(value, field));
+        if (member is not { Get: { } get, Set: { } set } || !Comparers.MayBeIn(member.PropertyType)) return;
+        if ((member.AttributeProvider as PropertyInfo)?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == false) return;
+        member.Set = (target, value) => set(target, Comparers.AdoptIfOther(value, get(target)));
     }
 
     /// <summary>The serializer makes a List for an interface, while the field may be another collection.</summary>

@@ -16,7 +16,7 @@ internal sealed class Places(LambdaExpression lambda, StoredMember root)
         MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var key] } =>
             (owner, list => list.Item(ValueOf(key))),
         UnaryExpression { NodeType: ExpressionType.Convert, Method: null, Type.IsValueType: false } cast =>
-            (cast.Operand, member => TypeMarker.In(member.Contract, cast.Type) is null ? null : member with { Type = cast.Type }),
+            (cast.Operand, member => Cast(member, cast.Type)),
         _ => null,
     };
 
@@ -28,6 +28,11 @@ internal sealed class Places(LambdaExpression lambda, StoredMember root)
     /// <summary>The place whose values an index on a member has. For a list of dates, it lies in the elements.</summary>
     public static StoredMember Indexed(StoredMember member) =>
         member.Kind == JsonTypeInfoKind.Enumerable && member.Element().Compared is { IsTimeField: true } time ? time : member.Compared;
+
+    /// <summary>Only a collection checks the subclass: the results of a bucket are frozen.</summary>
+    private static StoredMember? Cast(StoredMember member, Type type) => TypeMarker.In(member.Contract, type) is { } marker
+        ? member with { Type = type, Cast = member.Contracts.Mapping.IsExact ? marker : null }
+        : null;
 
     /// <summary>For a member, an anonymous object of members, or a Select of those from a list.</summary>
     public IEnumerable<string> PathsOf(Expression members) => Unwrap(members) switch

@@ -13,6 +13,7 @@ internal sealed class PlainJson(byte[] bson)
     private static PlainJson? t_current;
 
     private readonly ArrayBufferWriter<byte> _json = new(2 * bson.Length + 256);
+    private readonly Dictionary<long, BsonType> _extended = [];
     private Dictionary<long, BsonValue>? _byOffset;
 
     public static object? Read(byte[] bson, JsonTypeInfo contract)
@@ -21,7 +22,7 @@ internal sealed class PlainJson(byte[] bson)
         var json = (t_current = new PlainJson(bson))._json;
         try
         {
-            JsonText.Write(json, RawValue.Document(bson), JsonForm.Plain);
+            JsonText.Write(json, RawValue.Document(bson), JsonForm.Plain, t_current._extended);
             return JsonSerializer.Deserialize(json.WrittenSpan, contract);
         }
         finally
@@ -38,6 +39,15 @@ internal sealed class PlainJson(byte[] bson)
         var value = current.At(reader.TokenType == JsonTokenType.String ? offset - 1 : offset);
         reader.Skip();
         return value;
+    }
+
+    /// <summary>Fails if the reader is at a string that stands for a stored value of another type.</summary>
+    public static void Expect(BsonType type, ref Utf8JsonReader reader)
+    {
+        if (reader.TokenType != JsonTokenType.String || t_current is not { } current) return;
+        if (!current._json.WrittenSpan.Overlaps(reader.ValueSpan, out int offset)) return;
+        var stored = current._extended.GetValueOrDefault(offset + reader.ValueSpan.Length + 1, BsonType.String);
+        if (stored != type) throw new JsonException($"the value is stored as {stored}, where no filter for {type} would find it");
     }
 
     private BsonValue At(int offset)

@@ -49,10 +49,18 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     /// <summary>It is the <see cref="Compared"/> place of a date.</summary>
     public bool IsTimeField { get; private init; }
 
+    /// <summary>Set if the expression casts this place to a subclass.</summary>
+    public TypeMarker? Cast { get; init; }
+
     /// <summary>Null for an element.</summary>
     public JsonPropertyInfo? Property { get; private init; }
 
     public Type ValueType => Nullable.GetUnderlyingType(Type) ?? Type;
+
+    public bool IsSet => Type.GetInterfaces().Append(Type).Any(type => type.Name is "ISet`1" or "IReadOnlySet`1" or "IImmutableSet`1");
+
+    /// <summary>It is an element of a list, at a position.</summary>
+    public bool IsAtPosition => Property is null && Parent?.Kind == JsonTypeInfoKind.Enumerable;
 
     public JsonTypeInfo Contract => Json.GetTypeInfo(ValueType);
 
@@ -112,17 +120,19 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     public StoredMember? Member(string name)
     {
         var found = Members.FirstOrDefault(member => MemberRules.NameOf(member.Property!) == name);
-        if (Contracts.Mapping.IsExact && found is not null && Initializers.KeepsOwnComparer(found))
+        if (Contracts.Mapping.IsExact && found is not null && Initializers.HasOwnComparer(Contract, found.Property!))
             throw BucketException.Invalid($"cannot translate {name}: it has its own comparer");
         return found;
     }
 
-    /// <summary>An element of a list, or a value of a dictionary with string keys. Otherwise null.</summary>
+    /// <summary>An element of a list, or a value of a dictionary whose equal keys have one text. Otherwise null.</summary>
     public StoredMember? Item(object? key) => (Kind, key) switch
     {
         (JsonTypeInfoKind.Enumerable, int position and >= 0) => Element() with { Parent = this, Name = $"{position}" },
         (JsonTypeInfoKind.Dictionary, string name) =>
             Element() with { Parent = this, Name = KeyOf(name) },
+        (JsonTypeInfoKind.Dictionary, sbyte or byte or short or ushort or int or uint or long or ulong or Enum or Guid or bool or DateOnly)
+            when Contracts.Mapping.IsExact => Element() with { Parent = this, Name = TextOf(key) },
         _ => null,
     };
 
@@ -158,6 +168,14 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     private string KeyOf(string name) =>
         Contracts.Mapping.IsExact ? ExactConverters.EscapeKey(name) : Json.DictionaryKeyPolicy?.ConvertName(name) ?? name;
 
+    /// <summary>The field that the serializer writes for a key that is no string.</summary>
+    private string TextOf(object key)
+    {
+        var entries = (IDictionary)Activator.CreateInstance(typeof(Dictionary<,>).MakeGenericType(key.GetType(), typeof(int)))!;
+        entries.Add(key, 0);
+        return Contracts.Serialize(entries, Json.GetTypeInfo(entries.GetType())).GetElement(0).Name;
+    }
+
     private object? Declared() => Property!.AssociatedParameter?.DefaultValue ?? (Type.IsValueType ? Activator.CreateInstance(Type) : null);
 
     private static object? Create(JsonTypeInfo type) => type switch
@@ -190,6 +208,8 @@ internal sealed record StoredMember(Type Type, Contracts Contracts)
     private void CheckComesBack(object? value)
     {
         if (value is null) return;
+        if (Contracts.Mapping.IsExact && Comparers.UnusualIn(value).Any())
+            throw BucketException.Invalid($"{FullPath} would load without its comparer");
         if (Kind == JsonTypeInfoKind.Object) Contracts.Write(value, Contract);
         else if (Kind != JsonTypeInfoKind.None && ((value as IDictionary)?.Values ?? value as IEnumerable) is { } items)
             foreach (object? item in items) Element().CheckComesBack(Contract.ElementType!.IsInstanceOfType(item) ? item : null);

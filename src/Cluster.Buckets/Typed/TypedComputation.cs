@@ -106,7 +106,9 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             return new(Compute(value));
         var parent = Translate(owner);
         var member = (parent.Place is null ? null : enter(parent.Place)) ?? throw Refuse(value, "it is not a stored field");
-        return new(value is UnaryExpression ? parent.Program : Get(parent.Program, member), member);
+        if (value is not UnaryExpression) return new(Get(parent.Program, member), member);
+        if (member.Cast is not { } kind) return new(parent.Program, member);
+        return new(["cast", parent.Program, kind.Name, kind.Values, member.CastFailure()], member);
     }
 
     private BsonArray Compute(Expression value) => value switch
@@ -216,6 +218,13 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (call is not ({ } name, [var first, .. var rest]) || !IsList((first = Unwrap(first)).Type)) return null;
         if (name == "Contains" && rest is [_] or [_, ConstantExpression { Value: null }])
             return new(Beside(value, () => [name, Loaded(Items(first), value), Of(rest[0])]));
+        if (name == "ContainsKey" && rest is [var key] && root.Contracts.Mapping.IsExact)
+        {
+            var (entries, place) = Translate(first);
+            var entry = place?.Item(ValueOf(key)) ?? throw Refuse(value, "the key must be a string, whole number, enum, Guid or DateOnly");
+            return new([name, entries, entry.Name]);
+        }
+
         var items = Items(first, mayBeDictionary: rest is [] && name is "Count" or "Any");
         switch (name, rest)
         {

@@ -14,6 +14,8 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, WriteChecks writes)
 {
+    /// <summary>Those of the condition that is being translated.</summary>
+    private readonly List<BsonDocument> _castChecks = [];
     private bool _restsOnDefaults;
 
     /// <summary>An object also loads from a name in another case, or a value of another type. These refuse such a document.</summary>
@@ -45,7 +47,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         _ when IsConstant(test) => Always((bool)Evaluate(test)!),
         UnaryExpression { NodeType: Not, Method: null } not => TranslateNot(not.Operand),
         BinaryExpression { NodeType: AndAlso or And or OrElse or Or, Method: null } both => Combine(both, both.NodeType is AndAlso or And),
-        _ => root.Class is null ? ToOperators(test) : TranslatePart(test),
+        _ => root.Class is null ? ToCheckedOperators(test) : TranslatePart(test),
     };
 
     private BsonDocument Negated(Func<BsonDocument> translate)
@@ -73,7 +75,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         BsonDocument filter;
         try
         {
-            filter = part.ToOperators(test);
+            filter = part.ToCheckedOperators(test);
         }
         catch (BucketException e) when (e.Error == BucketError.InvalidInput)
         {
@@ -92,6 +94,14 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         return filter;
     }
 
+    /// <summary>A cast is checked just before its condition, so an earlier <c>is</c> guards it as in C#.</summary>
+    private BsonDocument ToCheckedOperators(Expression test)
+    {
+        _castChecks.Clear();
+        var filter = ToOperators(test);
+        return _castChecks is [] ? filter : Join("$and", [.. _castChecks.Distinct(), filter]);
+    }
+
     private BsonDocument ToOperators(Expression test) => test switch
     {
         TypeBinaryExpression { NodeType: TypeIs } kind when Locate(kind.Expression) is var member
@@ -106,6 +116,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
     private StoredMember Locate(Expression place)
     {
         var member = new Places(lambda, root with { IsNegated = IsNegated }).Locate(place);
+        _castChecks.AddRange(member.CheckCasts());
         if (IsExact) return Compared(member);
         foreach (var step in member.Steps.Where(step => step.IgnoresCase)) Check(step, NameCheck.Operator, true);
         if (!IsStrict || member.Steps is not [var first, ..]) return member;

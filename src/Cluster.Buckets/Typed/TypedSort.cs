@@ -15,6 +15,7 @@ internal static class TypedSort
         (string Field, BsonArray? IfMissing) sort = member is not null && KeepsOrder(member)
             ? (member.Path, member.Id is not null || member.HasFallback ? TypedComputation.Stored(member) : null)
             : ($"(computed{query.Sort?.Length})", Computed(key, root)); // no document has that field
+        if (member is not null) query = query.And(member.CheckCasts());
         return query with
         {
             Sort = $"{query.Sort}{(query.Sort is null ? "" : ",")}{(isDescending ? "-" : "")}{sort.Field}",

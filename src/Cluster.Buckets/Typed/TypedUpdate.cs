@@ -18,6 +18,9 @@ internal sealed class TypedUpdate(StoredMember root)
     private readonly BsonDocument _update = [];
     private readonly List<StoredMember> _changed = [];
 
+    /// <summary>For the end of the query's filter.</summary>
+    public BsonDocument[] CastChecks => [.. _changed.SelectMany(member => member.CheckCasts()).Distinct()];
+
     /// <summary>Gives an untyped update the stored names of a type, and an anonymous object its stored values too.</summary>
     public static BsonDocument Adapt(BsonDocument update, object source, ClassMap map)
     {
@@ -73,6 +76,7 @@ internal sealed class TypedUpdate(StoredMember root)
         if (!TryNarrow(ref value, member.ValueType) || (value is null && IsRequired(member)))
             throw Refuse(place.Body, $"{value ?? "null"} is not a {member.ValueType.Name}");
         var stored = member.Store([value], isWritten: true)[0];
+        UpdateTrial.Check(member, stored);
         Put(onInsert ? "$setOnInsert" : "$set", member, onInsert ? stored : new BsonDocument("$literal", stored));
     }
 
@@ -90,6 +94,7 @@ internal sealed class TypedUpdate(StoredMember root)
         var member = Target(place, readsOld: false);
         CheckComputable(member, place);
         if (member.ValueType == typeof(DateTime) && Names(value, "ToLocalTime")) throw Refuse(value.Body, "dates are computed in UTC");
+        UpdateTrial.CheckComputed(member);
         var program = new TypedComputation(value, root).Of(value.Body);
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
@@ -97,12 +102,11 @@ internal sealed class TypedUpdate(StoredMember root)
     public void Add(LambdaExpression place, Array items)
     {
         var list = List(place);
-        bool isSet = list.Type.GetInterfaces().Append(list.Type)
-            .Any(type => type.Name is "ISet`1" or "IReadOnlySet`1" or "IImmutableSet`1");
-        if (isSet && root.Contracts.Mapping.IsExact
+        if (list.IsSet && root.Contracts.Mapping.IsExact
             && list.Element() is { Kind: not JsonTypeInfoKind.None } or { Compared.IsTimeField: true })
             throw Refuse(place.Body, "only the application can tell whether the set has that element; set the whole set");
-        var (name, added) = (isSet ? "$addToSet" : "$push", list.Element().Store(items.Cast<object?>(), isWritten: true));
+        var (name, added) = (list.IsSet ? "$addToSet" : "$push", list.Element().Store(items.Cast<object?>(), isWritten: true));
+        UpdateTrial.CheckAdded(list, added);
         if (DocumentUpdate.Child(_update.GetValue(name, null), list.Path) is { } earlier)
         {
             added = earlier["$each"].AsBsonArray.AddRange(added);
@@ -116,6 +120,7 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var list = List(place);
         if (list.Element().Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
+        UpdateTrial.CheckRemoved(list);
         var element = list.Element().Compared;
         var values = element.Store(items.Cast<object?>());
         if (!element.IsTimeField) Put("$pullAll", list, values);
@@ -171,6 +176,9 @@ internal sealed class TypedUpdate(StoredMember root)
             throw Refuse(place.Body, "a bucket cannot compute its stored form; set it to a value");
     }
 
+    private static BsonArray Required(StoredMember step) =>
+        ["require", TypedComputation.Stored(step), $"the update needs {step.Path}, which a matching object lacks"];
+
     private StoredMember List(LambdaExpression place) => Target(place, readsOld: true) is { Kind: JsonTypeInfoKind.Enumerable } list
         ? list
         : throw Refuse(place.Body, "it is not stored as an array");
@@ -180,7 +188,14 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var member = new Places(place, root).Locate(place.Body);
         if (member.Steps is [] or [{ Id.IsKey: true } or { IsKey: true }, ..]) throw Refuse(place.Body, "an update cannot change the id");
-        foreach (var step in member.Steps.SkipLast(readsOld ? 0 : 1)) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
+        foreach (var step in member.Steps)
+        {
+            bool isLast = step.Path == member.Path;
+            // As in C#, a step changes an object or an element that is there. It makes none.
+            if (root.Contracts.Mapping.IsExact && (!isLast || step.IsAtPosition)) Put(DocumentUpdate.Defaults, step, Required(step));
+            else if (!isLast || readsOld) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
+        }
+
         _changed.Add(member);
         return member;
     }

@@ -11,7 +11,7 @@ internal static class ValueConverters
 {
     public static IEnumerable<JsonConverter> ForReading(bool native, bool isExact = false)
     {
-        yield return new ObjectIdConverter();
+        yield return new ObjectIdConverter(isExact);
         yield return new Wrapper<BsonValue>(
             value => JsonText.OfValue(isExact ? ExactConverters.WithoutWrappers(value) : value, JsonForm.Exact), value => value);
         yield return new Wrapper<Decimal128>(Decimal, value => value switch
@@ -24,7 +24,7 @@ internal static class ValueConverters
         yield return new Wrapper<TimeSpan>(span => Invariant($"{span.Ticks}"), value => value switch
         {
             BsonInt32 or BsonInt64 => new TimeSpan(value.ToInt64()),
-            BsonString text when TimeSpan.TryParseExact(text.Value, "c", CultureInfo.InvariantCulture, out var span) => span,
+            BsonString text when !isExact && TimeSpan.TryParseExact(text.Value, "c", CultureInfo.InvariantCulture, out var span) => span,
             _ => throw new JsonException(),
         });
     }
@@ -43,17 +43,19 @@ internal static class ValueConverters
 
         if (!native) yield break;
         yield return new Wrapper<byte[]>(bytes => JsonText.OfValue(bytes, JsonForm.Exact));
-        yield return new Wrapper<Guid>(uuid => $"{{\"$uuid\":\"{uuid}\"}}");
+        yield return new Wrapper<Guid>(Uuid);
     }
 
     public static DateTime InstantOf(DateTime time, bool native) =>
         native || time.Kind == DateTimeKind.Local ? BsonUtils.ToUniversalTime(time) : time;
 
+    public static string Uuid(Guid uuid) => $"{{\"$uuid\":\"{uuid}\"}}";
+
     private static string Date(DateTimeOffset time) => Invariant($"{{\"$date\":{time.ToUnixTimeMilliseconds()}}}");
 
     private static string Decimal<T>(T number) => Invariant($"{{\"$numberDecimal\":\"{number}\"}}");
 
-    private static string Double<T>(T number)
+    public static string Double<T>(T number)
         where T : IFormattable
     {
         string text = number.ToString(null, CultureInfo.InvariantCulture);
@@ -70,10 +72,13 @@ internal static class ValueConverters
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteRawValue(toJson(value));
     }
 
-    private sealed class ObjectIdConverter : JsonConverter<ObjectId>
+    private sealed class ObjectIdConverter(bool isExact) : JsonConverter<ObjectId>
     {
-        public override ObjectId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            ObjectId.TryParse(reader.GetString(), out var id) ? id : throw new JsonException();
+        public override ObjectId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            if (isExact) PlainJson.Expect(BsonType.ObjectId, ref reader);
+            return ObjectId.TryParse(reader.GetString(), out var id) ? id : throw new JsonException();
+        }
 
         public override void Write(Utf8JsonWriter writer, ObjectId value, JsonSerializerOptions options) =>
             writer.WriteRawValue($"{{\"$oid\":\"{value}\"}}");

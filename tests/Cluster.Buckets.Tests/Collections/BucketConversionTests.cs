@@ -74,6 +74,32 @@ public sealed class BucketConversionTests : StoreTest
         File.Verify();
     }
 
+    [Fact]
+    public async Task An_empty_bucket_hands_its_indexes_on_and_loses_no_unique_one()
+    {
+        File.EnsureIndex("mail", unique: true);
+        var customers = Store.Collection<Customer>();
+        await FailsAsync(BucketError.InvalidInput, () => customers.InsertAsync(new(0, "a", Noon)));
+        var refusal = await FailsAsync(BucketError.InvalidInput, () => Store.ConvertBucketAsync(_ => typeof(Session)));
+        Assert.Contains("unique index mail", refusal.Message);
+        await Store.ConvertBucketAsync(_ => typeof(Customer));
+        await FailsAsync(BucketError.DuplicateKey, () => customers.InsertManyAsync([new(0, "a", Noon), new(0, "a", Noon)]));
+        File.Verify();
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task No_collection_generates_an_id_that_the_bucket_has_deleted(int left)
+    {
+        File.InsertMany(Enumerable.Range(1, 5).Select(id => new BsonDocument { ["_id"] = id, ["mail"] = "a" }));
+        File.Delete(new BsonDocument("_id", new BsonDocument("$gt", left)));
+        await Store.ConvertBucketAsync(TypeOf);
+        Assert.True(await Store.Collection<Customer>().NextIdAsync() > 5);
+        Assert.True(await Store.Collection<WithFax>().NextIdAsync() > 5);
+        File.Verify();
+    }
+
     private static Type TypeOf(BsonDocument document) => document.Contains("mail") ? typeof(Customer) : typeof(Session);
 
     private sealed record Customer(int Id, string Mail, DateTime Created);

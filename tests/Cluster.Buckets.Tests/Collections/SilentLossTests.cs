@@ -47,8 +47,40 @@ public sealed class SilentLossTests : StoreTest
         await FailsAsync(BucketError.InvalidInput, () => Store.Collection<Keyed<string>>("guids").ToListAsync());
     }
 
+    [Fact]
+    public async Task A_value_does_not_load_as_a_type_by_which_no_filter_finds_it()
+    {
+        await AssertDoesNotLoadAsync<string, Guid>($"{Guid.NewGuid()}");
+        await AssertDoesNotLoadAsync<List<Guid>, List<string>>([Guid.NewGuid()]);
+        await AssertDoesNotLoadAsync<string, ObjectId>($"{ObjectId.GenerateNewId()}");
+        await AssertDoesNotLoadAsync<string, byte[]>("AAAA");
+        await AssertDoesNotLoadAsync<string, TimeSpan>("01:00:00");
+        await AssertDoesNotLoadAsync<double, float>(0.123456789012);
+        await AssertDoesNotLoadAsync<long, double>(long.MaxValue);
+        await Store.Collection<Box<decimal>>("fits").InsertAsync(new(1, 1.50m));
+        Assert.Single(await Store.Collection<Box<float>>("fits").Where(box => box.Value == 1.5f).ToListAsync());
+
+        async Task AssertDoesNotLoadAsync<TOld, TNew>(TOld value)
+        {
+            await Store.Collection<Box<TOld>>("box").UpsertAsync(new(1, value));
+            var refusal = await FailsAsync(BucketError.InvalidInput, () => Store.Collection<Box<TNew>>("box").GetAsync(1));
+            Assert.Contains(".value", refusal.Message);
+        }
+    }
+
+    [Fact]
+    public async Task One_call_does_not_insert_one_object_twice()
+    {
+        var (cards, card) = (Store.Collection<Card>(), new Card());
+        await FailsAsync(BucketError.InvalidInput, () => cards.InsertManyAsync([card, card]));
+        await cards.InsertManyAsync([card, new()]);
+        Assert.Equal(2, await cards.CountAsync());
+    }
+
     private Task AssertRefusedAsync<T>(T value) where T : class =>
         FailsAsync(BucketError.InvalidInput, () => Store.Collection<T>().InsertAsync(value));
+
+    private sealed record Box<T>(int Id, T Value);
 
     private sealed record Keyed<TId>(TId Id);
 

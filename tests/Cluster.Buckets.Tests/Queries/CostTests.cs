@@ -35,6 +35,36 @@ public class CostTests : BucketTest
     }
 
     [Fact]
+    public async Task Distinct_dates_read_one_document_for_each_date_and_keep_their_kind()
+    {
+        var orders = DocumentStore.For(OpenCounted(64 << 10)).Collection<Order>();
+        await orders.EnsureIndexAsync(o => o.Created);
+        await orders.InsertManyAsync(Enumerable.Range(0, Documents).Select(
+            i => new Order(0, 0, false, DateTime.UnixEpoch.AddDays(i % 10), new string('x', DocumentBytes))));
+        long before = _files.Read;
+        var days = await orders.DistinctAsync(o => o.Created);
+        Assert.InRange(_files.Read - before, 1, Documents * DocumentBytes / 10);
+        Assert.Equal(Enumerable.Range(0, 10).Select(day => $"{DateTime.UnixEpoch.AddDays(day):O}"), days.Order().Select(day => $"{day:O}"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(7)]
+    public void An_offset_without_a_sort_keeps_the_natural_order_and_reads_almost_no_documents(int deletedShare)
+    {
+        var bucket = OpenCounted(64 << 10);
+        bucket.InsertMany(Enumerable.Range(0, Documents).Select(i => Doc(i * 7919 % Documents, DocumentBytes).Add("share", 1 + i % 9)));
+        bucket.Delete(new BsonDocument("share", deletedShare));
+        var all = bucket.Find().ToList();
+        foreach (int offset in new[] { 1, 1000, all.Count - 1, all.Count, all.Count + 1 })
+        {
+            long before = _files.Read;
+            Assert.Equal(all.Skip(offset).Take(3), bucket.Find(new() { Offset = offset, Limit = 3 }));
+            Assert.InRange(_files.Read - before, 0, Documents * DocumentBytes / 10);
+        }
+    }
+
+    [Fact]
     public void A_large_delete_or_update_writes_each_page_of_an_index_about_once()
     {
         var bucket = OpenCounted(64 << 10);

@@ -16,7 +16,8 @@ internal static class Initializers
     public static BsonValue DefaultOf(StoredMember member)
     {
         var kinds = KindsOf(member.Parent!.Contract);
-        if (kinds is [] || Probe(member, kinds[0], 1) is not { } first) return Unknown(member);
+        if (kinds is [] || LoadingCode.ReadsOthers(member.Property!)) return Unknown(member);
+        if (Probe(member, kinds[0], 1) is not { } first) return Unknown(member);
         if (kinds is [{ CreateObject: not null }]) return first;
         if (kinds.TrueForAll(kind => Probe(member, kind, 1) == first && Probe(member, kind, 2) == first)) return first;
         bool variesByItself = Probe(member, kinds[0], 1) != first;

@@ -21,6 +21,15 @@ internal static class LoadingCode
         || (IsParameter(member) && !IsPassedOn(type, member))
         || (member.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
 
+    /// <summary>Whether its getter uses more of its object than one field, as in <c>field ?? Name</c>.</summary>
+    public static bool ReadsOthers(JsonPropertyInfo member)
+    {
+        if (member.AttributeProvider is not PropertyInfo { GetMethod: { } getter } || IsGenerated(getter)) return false;
+        var code = MethodCode.Of(getter);
+        return code.Zip(code.Skip(1)).Where(pair => pair.First.LoadsArgument(0)).Select(pair => pair.Second.Member)
+            .OfType<MemberInfo>().Distinct().Count() > 1;
+    }
+
     private static bool IsParameter(JsonPropertyInfo member) => member.AssociatedParameter is { IsMemberInitializer: false };
 
     private static bool IsGenerated(MemberInfo? method) => method?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;

@@ -74,6 +74,16 @@ public sealed class OwnCodeTests : StoreTest
         await InsertAsync(new Mail("A"));
     }
 
+    [Fact]
+    public async Task A_filter_on_a_getter_that_falls_back_to_another_member_is_refused_while_a_document_lacks_it()
+    {
+        await Store.Collection<Box<string>>("box").InsertAsync(new(1, "a"));
+        var labelled = Store.Collection<Labelled>("box");
+        await AssertRefusedAsync("label", () => labelled.Where(own => own.Label == "a").CountAsync());
+        await labelled.ReplaceAsync(new Labelled { Id = 1, Value = "a", Label = "a" });
+        Assert.Equal(1, await labelled.Where(own => own.Label == "a").CountAsync());
+    }
+
     private static async Task AssertRefusedAsync(string member, Func<Task> write) =>
         Assert.Contains(member, (await FailsAsync(BucketError.InvalidInput, write)).Message);
 
@@ -201,6 +211,15 @@ public sealed class OwnCodeTests : StoreTest
         }
 
         public override int GetHashCode() => _hash != 0 ? _hash : _hash = Mail.Length;
+    }
+
+    private sealed class Labelled
+    {
+        public int Id { get; set; }
+
+        public string? Value { get; set; }
+
+        public string? Label { get => field ?? Value; set; }
     }
 
     private sealed class Page

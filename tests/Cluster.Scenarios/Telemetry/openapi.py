@@ -47,6 +47,7 @@ call("listSlots", view="history")
 call("checkReplica")
 call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
+call("getLtxPart")  # before a compaction removes it
 call("runSql", {"requests": [{"type": "close"}]})
 call("runSql1", {"stmt": {"sql": "SELECT 1"}})
 call("runSqlBatch1", {"batch": {"steps": []}})

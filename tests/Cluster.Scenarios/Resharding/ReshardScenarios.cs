@@ -12,7 +12,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Resharding;
 
 /// <summary>A cluster of each release is upgraded, grows and shrinks.</summary>
-[Trait("Tier", "3"), Trait("Needs", "releases")]
+[Trait("Tier", "3"), Trait("Needs", "clients releases")]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
     private static readonly int Megabytes = Scale.Long ? 2_000 : 3;

@@ -398,7 +398,8 @@ internal static partial class PeerItem
     {
         to.I64(request.Stream);
         to.I64(request.Number);
-        to.I64(request.Term);
+        to.I64(request.Lane == 0 ? request.Term : ~request.Term);
+        if (request.Lane != 0) to.I32(request.Lane);
         WriteUnlessZero(request.Endorsement, to);
     }
 
@@ -421,6 +422,8 @@ internal static partial class PeerItem
         long stream = from.I64();
         long number = from.I64();
         long term = from.I64();
+        int lane = term < 0 ? from.I32() : 0;
+        if (term < 0) term = ~term;
         long endorsement = kind == PeerItemKind.EndorsedRead ? from.I64() : 0;
         bool withoutArguments = kind == PeerItemKind.ForwardRequestWithoutArguments;
         var batch = CommandBatch.Rent();
@@ -428,7 +431,7 @@ internal static partial class PeerItem
         {
             if (withoutArguments) batch.Codec.TakeHead(from.Raw(from.Remaining).Span);
             else batch.Codec.TakeCommands(from.Raw(from.Remaining));
-            return new ForwardRequest(stream, number, term, batch, withoutArguments) { Endorsement = endorsement };
+            return new ForwardRequest(stream, number, term, batch, withoutArguments) { Endorsement = endorsement, Lane = lane };
         }
         catch (CommandFormatException damaged)
         {

@@ -12,7 +12,7 @@ namespace Cluster.Commands.Collections;
 /// </summary>
 internal sealed class Branch(Keyspace keys, PageSet pages)
 {
-    private const int ChildrenMax = 64;
+    public const int ChildrenMax = 64;
 
     /// <summary>Long keys that differ late need long separators. A branch of those has few children, to stay cheap to write.</summary>
     private const int BytesMax = 8 << 10, FewChildren = 7;

@@ -86,5 +86,9 @@ public readonly ref struct Entry
         if (HasOwnPage) _pages.Free(PageNumber);
     }
 
-    private ReadOnlySpan<byte> OwnPage() => _pages.Get(PageNumber).Span;
+    private ReadOnlySpan<byte> OwnPage()
+    {
+        _pages.ReadsValues = true;
+        return _pages.Get(PageNumber).Span;
+    }
 }

@@ -20,7 +20,7 @@ public sealed class HashTable
     /// <summary>The average size above which a bucket is added. One is removed below a quarter of it.</summary>
     private const int BucketBytes = 192;
 
-    private const long PositionsEnd = 1L << 32;
+    internal const long PositionsEnd = 1L << 32;
 
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
@@ -37,6 +37,11 @@ public sealed class HashTable
 
     /// <summary>Its entries lie in the head.</summary>
     public bool IsInline => _pages.Buckets == 0;
+
+    internal ReadOnlySpan<byte> Inline => _inline.Span;
+
+    /// <summary>Its entries take at least this much, without the values that have pages of their own.</summary>
+    internal long BytesMin => Count == _stored ? _bytes : 0;
 
     public bool Contains(scoped ReadOnlySpan<byte> key) => TryFind(key, out _);
 
@@ -105,6 +110,17 @@ public sealed class HashTable
 
     /// <summary>Also finds a hidden entry.</summary>
     internal bool TryFindStored(scoped ReadOnlySpan<byte> key, out Entry entry) => Locate(key, out _, out _, out entry);
+
+    /// <summary>About how many buckets hold that many entries.</summary>
+    internal long BucketsFor(long entries) => Math.Min(entries, _stored) * _pages.Buckets / Math.Max(1, _stored) + 1;
+
+    /// <summary>The bucket at a position of a scan. The position moves past it.</summary>
+    internal uint NextBucket(ref long position)
+    {
+        uint number = BucketOf(Reverse((uint)position), out int bits);
+        position = (position | ((PositionsEnd >> bits) - 1)) + 1;
+        return number;
+    }
 
     internal void Load(ReadOnlySpan<byte> head, ref int at)
     {
@@ -275,6 +291,7 @@ public sealed class HashTable
             _table = table;
             (_position, _wanted) = (table.IsInline ? PositionsEnd : position, wanted);
             if (table.IsInline) _bucket = table._inline.Span;
+            table._keys.Ahead.Note(table, table._pages, position, wanted);
         }
 
         public Entry Current { get; private set; }
@@ -304,9 +321,9 @@ public sealed class HashTable
             {
                 if (_position == PositionsEnd || _wanted <= 0) return false;
                 _table._pages.Trim();
-                _bucket = _table.Bucket(_table.BucketOf(Reverse((uint)_position), out int bits)).Span;
+                _table._keys.Ahead.Note(_table, _table._pages, _position, _wanted);
+                _bucket = _table.Bucket(_table.NextBucket(ref _position)).Span;
                 _offset = 0;
-                _position = (_position | ((PositionsEnd >> bits) - 1)) + 1;
             }
 
             _table._keys.Spend();

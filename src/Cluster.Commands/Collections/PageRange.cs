@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Storage;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Commands;
@@ -62,6 +63,7 @@ public readonly record struct PageRange(PageOwner Owner, uint Limit, uint Bucket
     internal static void CopyPages(Keyspace keys, Span<byte> head)
     {
         var source = OfHead(head);
+        source.AdmitCopy(keys);
         var to = source with { Owner = keys.Staged.NewOwner() };
         to.Write(head[Collection.HeaderBytes..]);
         for (long i = 0; i < source.Count; i++)
@@ -70,6 +72,23 @@ public readonly record struct PageRange(PageOwner Owner, uint Limit, uint Bucket
             keys.Scratch.Clear();
             if (keys.Staged.TryRead(source.KeyAt(i).Span, keys.Scratch)) keys.Staged.Put(to.KeyAt(i).Span, keys.Scratch.Span);
         }
+    }
+
+    /// <summary>Refuses a copy that fits no record or no memory. The directory has the sizes, so it reads no page.</summary>
+    private void AdmitCopy(Keyspace keys)
+    {
+        long bytes = 0;
+        for (long i = 0; i < Count; i++)
+        {
+            if (keys.Staged.Find(KeyAt(i).Span) is not { Exists: true } page) continue;
+            bytes += KeyOperationFormat.HeaderBytes(false) + PageKey.Bytes + page.Length;
+            if (bytes > RecordFormat.RecordBytesMax)
+                throw CommandLimitException.WritesTooMuch("copy the key in ranges, or move it with RENAME");
+        }
+
+        // The pages are staged, and then copied into the record.
+        keys.Staged.UseMemory(2 * bytes);
+        keys.Staged.UseMemory(-2 * bytes);
     }
 
     private uint NumberAt(long index) =>

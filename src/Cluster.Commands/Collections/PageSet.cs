@@ -52,6 +52,11 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
 
     public bool HasAny => _allocated > 0 || Buckets > 0;
 
+    public bool IsChanged => collection.IsChanged;
+
+    /// <summary>The command has asked for a value that has a page of its own.</summary>
+    public bool ReadsValues { get; set; }
+
     /// <summary>By this command.</summary>
     public uint Freed => _freed;
 
@@ -163,6 +168,7 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     public void Reset()
     {
         (_owner, _limit, _allocated, Buckets, _dirty, _freed) = (default, 0, 0, 0, 0, 0);
+        ReadsValues = false;
         if (_pages.Count == 0) return;
         foreach (var page in CollectionsMarshal.AsSpan(_pages))
         {
@@ -176,7 +182,8 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
         else _numbers.Clear();
     }
 
-    private Page? Find(uint number) => _numbers.IndexOf(number) is >= 0 and var index ? _pages[index] : null;
+    /// <summary>Null unless the command has read or changed the page.</summary>
+    public Page? Find(uint number) => _numbers.IndexOf(number) is >= 0 and var index ? _pages[index] : null;
 
     private void Forget(Predicate<Page> which)
     {

@@ -20,9 +20,11 @@ public sealed partial class Tree
 
     internal bool HasBuffer => _buffered > 0;
 
-    private long BufferRank => _isBufferFirst ? 0 : _inLeaves;
+    internal ReadOnlySpan<byte> Buffer => _buffer.Span;
 
-    private int LeavesRank => _isBufferFirst ? _buffered : 0;
+    internal long BufferRank => _isBufferFirst ? 0 : _inLeaves;
+
+    internal int LeavesRank => _isBufferFirst ? _buffered : 0;
 
     /// <summary>Adds an entry whose key is above all others.</summary>
     public void Append(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)

@@ -46,6 +46,11 @@ public sealed partial class Tree
     /// <summary>It has more than one level of branches.</summary>
     internal bool IsDeep => _height > 1;
 
+    internal (uint Root, int Height, long InLeaves) Shape => (_root, _height, _inLeaves);
+
+    /// <summary>The only leaf, while the height is 0.</summary>
+    internal ReadOnlySpan<byte> Inline => _inline.Span;
+
     private Branch Parent => _path[_height - 1];
 
     private int LeafCount => (int)(_height == 0 ? _inLeaves : Parent.CountOf(Parent.Index));
@@ -423,6 +428,7 @@ public sealed partial class Tree
             int offset = _step > 0 ? Current.End : _index < 0 ? _leaf.Length : Entry.Skip(_leaf, 0, _index);
             if (offset == _leaf.Length)
             {
+                _tree._keys.Ahead.Note(_tree, _tree._pages, Rank, _left + 1, backwards: _step < 0);
                 _tree.Locate(Rank);
                 _leaf = _tree._leaf.Span;
                 (offset, _index) = (_tree._offset, _tree._index);

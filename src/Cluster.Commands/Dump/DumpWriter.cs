@@ -29,8 +29,9 @@ public sealed class DumpWriter
     /// </param>
     public static ReadOnlySpan<byte> Write(Keyspace keys, scoped ReadOnlySpan<byte> key, DumpPartHandler? earlierParts = null)
     {
-        var writer = new DumpWriter(keys, earlierParts, cursor: 0, earlierParts is null ? ReplyBuffer.BytesMax : long.MaxValue);
-        return writer.TryWriteAll(key, isForRedis: earlierParts is null) ? writer._to.EndPayload() : throw ReplyBuffer.TooLarge();
+        var writer = new DumpWriter(keys, earlierParts, cursor: 0, earlierParts is null ? ReplyBuffer.ReadBytesMax : long.MaxValue);
+        if (writer.TryWriteAll(key, isForRedis: earlierParts is null)) return writer._to.EndPayload();
+        throw new CommandLimitException("ERR the payload is larger than 128 MiB: `cluster export` writes keys of any size");
     }
 
     /// <summary>About that many bytes from a cursor on, which holds only while the key is unchanged. 0 is the start and the end.</summary>

@@ -40,7 +40,7 @@ public ref struct CommandCall
         var call = new CommandCall(arguments, keys, protocol, reply);
         command.Handler(ref call);
         call.Reply.Flush();
-        if (reply.Length > ReplyBuffer.BytesMax) throw ReplyBuffer.TooLarge();
+        ReplyBuffer.Admit(reply.Length);
         keys.EndCommand();
     }
 

@@ -18,6 +18,10 @@ public sealed class CommandLimitException(string error) : Exception(error)
     public static CommandLimitException NoMemory() =>
         new("OOM command not allowed: it needs more memory than the node has free (cluster.memory-limit)");
 
+    /// <param name="remedy">The way that works.</param>
+    internal static CommandLimitException WritesTooMuch(string remedy) =>
+        new($"ERR the transaction is too large: one command, transaction or script writes at most 128 MiB, so {remedy}");
+
     /// <summary>One Redis would have run the command, so no script or transaction is written to go on without it.</summary>
     internal static CommandLimitException AnotherShard(string error) => new(error) { NeedsAnotherShard = true };
 }

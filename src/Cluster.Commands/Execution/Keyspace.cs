@@ -60,6 +60,9 @@ public sealed class Keyspace
     /// <summary>Whether large strings are written in pages (C35).</summary>
     internal Func<bool> PagesStrings { get; set; } = static () => true;
 
+    /// <summary>Whether a string gets a head when its expiry is renewed (C38).</summary>
+    internal Func<bool> SplitsRenewed { get; set; } = static () => true;
+
     /// <inheritdoc cref="StringHead.PageBits"/>
     internal int StringPageBits { get; set; } = StoredString.DefaultPageBits;
 
@@ -104,6 +107,8 @@ public sealed class Keyspace
 
     /// <summary>Pages that no collection uses.</summary>
     internal Stack<Page> SparePages { get; } = [];
+
+    internal PagesAhead Ahead { get; } = new();
 
     /// <summary>For building one entry or head.</summary>
     internal ByteBuffer Scratch { get; } = new();
@@ -313,6 +318,7 @@ public sealed class Keyspace
         }
 
         _open.Clear();
+        Ahead.Clear();
         _byName.Clear();
         if (_entryBytes > 0) Staged.UseMemory(-_entryBytes);
         (_firstNamed, _entryBytes) = (null, 0);

@@ -151,6 +151,7 @@ internal static class HashCommands
     private static void GetAll(ref CommandCall call)
     {
         if (!call.TryOpen(1, KeyType.Hash, out var hash)) return;
+        ReplyBuffer.Admit(hash.Table.BytesMin);
         call.Reply.MapHeader(hash.Table.Count);
         foreach (var entry in hash.Table)
         {

@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using Cluster.Storage;
+
 namespace Cluster.Commands.Sets;
 
 internal enum SetOperation
@@ -54,24 +57,27 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
         return count;
     }
 
+    /// <summary>Refuses a union whose largest operand alone fits no record. A sorted result holds each member twice.</summary>
+    public void AdmitStore()
+    {
+        if (operation != SetOperation.Union) return;
+        foreach (var operand in _operands)
+        {
+            if (operand.Table.BytesMin * (resultType == KeyType.Set ? 1 : 2) > RecordFormat.RecordBytesMax)
+                throw CommandLimitException.WritesTooMuch("read the sets with SSCAN or ZSCAN, and add their members in parts");
+        }
+    }
+
     /// <summary>A collection without a key. Only its table is filled, so a sorted one needs <see cref="SortedSet.BuildOrder"/>.</summary>
     public Collection Evaluate()
     {
         var result = keys.Create(resultType);
-        if (operation != SetOperation.Difference) SortBySize();
-        if (operation == SetOperation.Union)
-        {
-            foreach (var operand in _operands) Unite(result.Table, operand);
-            return result;
-        }
-
+        var members = new MemberList(keys, result);
         if (operation == SetOperation.Difference) GatherSmallOperands();
-        foreach (var entry in _operands[0].Table)
-        {
-            bool isKept = operation == SetOperation.Intersection ? IsInAll(entry, out double score) : IsOnlyInFirst(entry, out score);
-            if (isKept) Put(result.Table, entry.Key, score);
-        }
-
+        else SortBySize();
+        if (operation == SetOperation.Union) Unite(members);
+        else Filter(members);
+        members.FillTable();
         return result;
     }
 
@@ -104,14 +110,26 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
         _operands = [.. _operands.AsSpan(0, kept), new Operand(removed, kept, Weight: 1)];
     }
 
-    private void Unite(HashTable result, Operand operand)
+    private void Unite(MemberList members)
     {
-        foreach (var entry in operand.Table)
+        members.MakeRoom(_operands[^1].Table.Count);
+        foreach (var operand in _operands)
         {
-            double score = ZeroIfNaN(operand.ScoreOf(entry, Aggregate));
-            if (resultType == KeyType.SortedSet && result.TryFind(entry.Key, out var earlier))
-                score = Merge(SortedSet.SignedScoreOf(earlier), score);
-            Put(result, entry.Key, score);
+            foreach (var entry in operand.Table)
+            {
+                double score = ZeroIfNaN(operand.ScoreOf(entry, Aggregate));
+                if (members.FindOrAdd(entry.Key, score, out var stored) || resultType == KeyType.Set) continue;
+                BinaryPrimitives.WriteDoubleLittleEndian(stored, Merge(BinaryPrimitives.ReadDoubleLittleEndian(stored), score));
+            }
+        }
+    }
+
+    private void Filter(MemberList members)
+    {
+        foreach (var entry in _operands[0].Table)
+        {
+            bool isKept = operation == SetOperation.Intersection ? IsInAll(entry, out double score) : IsOnlyInFirst(entry, out score);
+            if (isKept) members.Add(entry.Key, score);
         }
     }
 
@@ -141,12 +159,6 @@ internal sealed class Combination(Keyspace keys, SetOperation operation, KeyType
         Aggregate.Max => next > score ? next : score,
         _ => ZeroIfNaN(score + next),
     };
-
-    private void Put(HashTable result, ReadOnlySpan<byte> member, double score)
-    {
-        if (resultType == KeyType.Set) result.Add(member, default);
-        else SortedSet.PutScore(result, member, score);
-    }
 
     private readonly record struct Operand(Collection Collection, int Position, double Weight)
     {

@@ -130,6 +130,7 @@ internal static class SetCommands
 
     private static void ReplyMembers(ref CommandCall call, Collection set)
     {
+        ReplyBuffer.Admit(set.Table.BytesMin);
         call.Reply.SetHeader(set.Table.Count);
         if (IntegerSet.TrySort(call.Keys, set, out var integers))
         {
@@ -150,6 +151,7 @@ internal static class SetCommands
     {
         var combination = new Combination(call.Keys, operation, KeyType.Set, call.Count - 2);
         if (!combination.TryOpen(ref call, 2)) return;
+        combination.AdmitStore();
         var result = combination.Evaluate();
         call.Keys.Store(call[1], result);
         if (!result.IsEmpty) call.Keys.Notify(KeyEvent.Set, eventName, call[1]);

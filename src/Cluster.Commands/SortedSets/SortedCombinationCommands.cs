@@ -76,6 +76,7 @@ internal static class SortedCombinationCommands
             else if (!TryParseWeighting(ref call, combination, ref i)) return false;
         }
 
+        if (isStored) combination.AdmitStore();
         result = new SortedSet(call.Keys, combination.Evaluate());
         result.BuildOrder();
         return true;

@@ -76,10 +76,12 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <summary>Leaves the table alone.</summary>
     internal void PutOrder(scoped ReadOnlySpan<byte> member, double score) => collection.Tree.Set(KeyOf(score, member), default);
 
-    /// <summary>Fills the empty tree from the table. Changes of the tree leave the table's pages alone.</summary>
+    /// <summary>Fills the empty tree from the table. It does so in order, which touches one path and leaves full leaves.</summary>
     internal void BuildOrder()
     {
-        foreach (var entry in collection.Table) collection.Tree.Set(KeyOf(ScoreOf(entry), entry.Key), default);
+        var order = new SortedKeys(keys);
+        foreach (var entry in collection.Table) order.Add(KeyOf(ScoreOf(entry), entry.Key));
+        order.AddTo(collection.Tree);
     }
 
     internal Enumerator Read(RankRange range, bool backwards) => Read(backwards ? range.End - 1 : range.Start, range.Count, backwards);

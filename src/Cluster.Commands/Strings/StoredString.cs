@@ -81,10 +81,11 @@ internal ref struct StoredString
     }
 
     /// <summary>Pads the string with zeros up to the offset.</summary>
-    public void Write(int offset, scoped ReadOnlySpan<byte> bytes)
+    /// <param name="isRenewal">It gets another expiry time, and will probably get more.</param>
+    public void Write(int offset, scoped ReadOnlySpan<byte> bytes, bool isRenewal = false)
     {
         int length = Math.Max(Length, offset + bytes.Length);
-        ChooseForm(length);
+        ChooseForm(length, isRenewal);
         _head = _head with { Length = length };
         if (!HasPages)
         {
@@ -104,8 +105,9 @@ internal ref struct StoredString
 
     public void SetExpiry(long at)
     {
+        bool isRenewal = _expiresAt != 0 && at != 0;
         _expiresAt = at;
-        Write(0, []);
+        Write(0, [], isRenewal);
     }
 
     /// <summary>A range that exists, in the buffer of <see cref="IStagedKeys.Borrow"/>.</summary>
@@ -120,9 +122,11 @@ internal ref struct StoredString
     private static StringHead NewHead(Keyspace keys, int length) => new(keys.Staged.NewOwner(), keys.StringPageBits, length, length);
 
     /// <summary>Moves the value into a base or back into the key, before it gets that length.</summary>
-    private void ChooseForm(int length)
+    private void ChooseForm(int length, bool isRenewal)
     {
-        if (GetsPages(_keys, _key, length, ChangedPagesMax) == HasPages) return;
+        // C38: from half a page on, a head costs less than writing the value again.
+        bool isSplit = (isRenewal || HasPages) && 2L * length >= 1 << _keys.StringPageBits && _keys.SplitsRenewed();
+        if (GetsPages(_keys, _key, length, isSplit ? 0 : ChangedPagesMax) == HasPages) return;
         if (HasPages)
         {
             Staged.Put(_key, []);

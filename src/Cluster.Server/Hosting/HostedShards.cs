@@ -58,6 +58,7 @@ internal sealed class HostedShards : NodeShards
         _shardSettings = new ShardSettings
         {
             WriteTimeout = settings.WriteTimeout,
+            CommandTimeLimit = settings.CommandTimeLimit,
             ElectionTimeout = settings.ElectionTimeout,
             CommitPolicy = settings.CommitPolicy,
             Reads = settings.Reads,

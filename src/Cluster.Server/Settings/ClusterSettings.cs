@@ -51,6 +51,9 @@ public sealed record ClusterSettings
 
     public required TimeSpan WriteTimeout { get; init; }
 
+    /// <summary>Null follows <see cref="WriteTimeout"/>.</summary>
+    internal TimeSpan? CommandTimeLimit { get; init; }
+
     /// <summary>A replica that may lag by more than this rejects READONLY reads. Zero means no limit.</summary>
     public required TimeSpan MaxStaleness { get; init; }
 

@@ -8,7 +8,7 @@ internal static class SettingScopes
     /// <summary>A cluster with a set of defaults stores these once. Other clusters compare them. None is a secret.</summary>
     public static readonly IReadOnlySet<string> Stored = Keys("""
         defaults identity shared-config routing key-scope used-memory all-databases drain-keeps-copies
-        commit-policy fsync reads clock-drift-percent max-clock-skew write-timeout election-timeout commit-lag-max
+        commit-policy fsync reads clock-drift-percent max-clock-skew write-timeout election-timeout commit-lag-max command-time-limit
         down-after replace-after keep-retired-shards moves-per-node balance-leaders-after disk-check-interval
         slots.max-bytes slots.max-records slots.max-idle slots.unavailable-start feed-large-strings maxmemory maxmemory-policy
         archive.url archive.recipients archive.compress archive.rpo-target archive.segment-age archive.when-behind

@@ -147,6 +147,9 @@ public static class SettingsLoader
             ClockDriftPercent = reader.Integer("cluster.clock-drift-percent", 1, 50),
             MaxStaleness = reader.Duration("cluster.max-staleness", TimeSpan.Zero, TimeSpan.FromHours(1)),
             WriteTimeout = reader.Duration("cluster.write-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
+            CommandTimeLimit = reader.Text("cluster.command-time-limit") == "auto"
+                ? null
+                : reader.Duration("cluster.command-time-limit", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
             ElectionTimeout = reader.Duration("cluster.election-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(60)),
             TrustClock = reader.Switch("cluster.trust-clock"),
             MaxClockSkew = reader.Duration("cluster.max-clock-skew", TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)),

@@ -11,6 +11,9 @@ internal struct BatchProgress
     /// <summary>Its position among the batches that this replica accepted as leader.</summary>
     public long Order;
 
+    /// <inheritdoc cref="ForwardRequest.Lane"/>
+    public int ForwardedLane;
+
     /// <summary>The batch needed a disk read, so later batches of its connection may complete first.</summary>
     public bool IsLate;
 

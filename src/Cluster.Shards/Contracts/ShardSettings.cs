@@ -10,6 +10,9 @@ public sealed record ShardSettings
     /// <summary>After this long without progress a command gets `-UNKNOWN` if it may have been appended, else a definite error.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>A long command is stopped after this time. Null stands for four fifths of <see cref="WriteTimeout"/>.</summary>
+    internal TimeSpan? CommandTimeLimit { get; init; }
+
     /// <summary>A replica that hears no leader for this long, times a random factor of 1 to 1.25, starts an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(750);
 

@@ -1,5 +1,6 @@
 using Cluster.Commands.Import;
 using Cluster.Commands.Requests;
+using Cluster.Commands.Scripting;
 using Cluster.Commands.Strings;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Contracts;
@@ -45,6 +46,9 @@ internal sealed class BatchAppender
     private WritePolicy _policy;
     private ValueFetch? _fetched;
     private readonly WatchedKeys _watched;
+
+    /// <summary>The last staged command had writes when it ended or was interrupted.</summary>
+    private bool _hasStagedWrites;
 
     public BatchAppender(
         ShardStore store, HybridClock clock, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null, ShardCell? cell = null,
@@ -214,18 +218,21 @@ internal sealed class BatchAppender
         return true;
     }
 
-    /// <summary>Prepares a command of the batch for a worker. No record that changes keys may be pending.</summary>
-    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox)
+    /// <summary>Prepares a command of the batch for a worker. Unless it runs beside the shard, no write may be pending.</summary>
+    public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox, RunBeside? beside, ScriptHost scripts)
     {
-        Invariant.Check(_store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var keys = new StagedKeys(_store, _clock) { Router = Router, Events = { Broker = Events?.Broker }, Nested = { Move = Move } };
-        keys.Nested.Code = Code;
-        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (Keyspace.Scripts, AllowsEndBuffers);
+        Invariant.Check(beside is not null || _store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
+        var keys = new StagedKeys(_store, _clock)
+        {
+            Router = Router, Beside = beside, Events = { Broker = Events?.Broker }, Nested = { Move = Move, Code = Code },
+        };
+        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (scripts, AllowsEndBuffers);
         (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
-        bool pagesStrings = Keyspace.PagesStrings();
-        (keys.Keyspace.PagesStrings, keys.Keyspace.StringPageBits) = (() => pagesStrings, Keyspace.StringPageBits);
+        var (pagesStrings, splitsRenewed) = (Keyspace.PagesStrings(), Keyspace.SplitsRenewed());
+        (keys.Keyspace.PagesStrings, keys.Keyspace.SplitsRenewed) = (() => pagesStrings, () => splitsRenewed);
+        keys.Keyspace.StringPageBits = Keyspace.StringPageBits;
         keys.Accesses.Traffic = _staged.Accesses.Traffic;
-        var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store.KeysVersion, mailbox);
+        var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store, mailbox);
         command.Stager.Open(KeyView.Frozen, batch, _clock.Now);
         return command;
     }
@@ -262,7 +269,9 @@ internal sealed class BatchAppender
             ? _store.AppendReply(_term, _store.Stamp(_clock), session)
             : _store.Appender.AppendKeys(
                 _term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
-        if (isWrite || !result.Appended) Appended(batch, index, result);
+        if (result.Refusal == AppendRefusal.TooLarge && writes.Operations.Length > FewOperations)
+            batch.SetError(index, StagedWrites.TooLarge().Message);
+        else if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
         from.Staged.Accesses.Apply(hasRecord: true);
         if (from == Stager && batch[index].Kind == CommandKind.Call) _staged.NoteAppended();
@@ -334,7 +343,7 @@ internal sealed class BatchAppender
         }
 
         wanted?.Release();
-        return (Need.Worker, null);
+        return (wanted is null && (_hasStagedWrites || LongCommand.MustWrite(batch, index)) ? Need.WorkerToWrite : Need.Worker, null);
     }
 
     private ReplyDependency EvaluateOne(CommandBatch batch, int index, LongCommand? finished, ref List<ColdValue>? cold)
@@ -497,9 +506,9 @@ internal sealed class BatchAppender
     {
         var watches = ReplyDependency.None;
         if (batch[index].Kind == CommandKind.Transaction && !_watches.AreUnchanged(batch, index, _term, ref watches)) return watches;
-        if (finished?.Index == index && finished.KeysVersion == _store.KeysVersion && !finished.Stager.Staged.Nested.AwaitsCode
-            && finished.Stager.Staged.Keyspace.PagesStrings() == Keyspace.PagesStrings())
+        if (finished?.Index == index && finished.Counts && !finished.AwaitsCode && finished.StoresStringsLike(Keyspace))
         {
+            finished.PassLogLines(Keyspace.Scripts);
             var looked = watches.And(ReplyDependency.Look(Lsn.None));
             if (!Limiter.HasRoom(batch, index, finished.StandIn.ReplyLength)) return ReplyDependency.None;
             batch.Replies.CopyReply(index, finished.StandIn, 0);
@@ -516,6 +525,7 @@ internal sealed class BatchAppender
         }
         finally
         {
+            _hasStagedWrites = !_staged.Writes.Operations.IsEmpty;
             _staged.Close();
         }
     }

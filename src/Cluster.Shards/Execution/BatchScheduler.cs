@@ -25,6 +25,9 @@ internal sealed class BatchScheduler(
     /// <summary>A data command runs on a worker after this many fetches. That is more than one path through a collection needs.</summary>
     private const int DataFetchesMax = 12;
 
+    /// <summary>This many values count as a further fetch, because the actor reads them again after each later one.</summary>
+    private const int ValuesPerFetch = 64;
+
     /// <summary>Above this size of fetched values, nothing is prefetched.</summary>
     private static long PrefetchBytesMax => MemoryBudget.Scale(64L << 20);
 
@@ -38,13 +41,10 @@ internal sealed class BatchScheduler(
     /// <summary>Stays set if the evaluation throws.</summary>
     private CommandBatch? _evaluating;
 
-    /// <summary>The batch whose next command runs alone, or waits for the commit of all earlier writes in order to.</summary>
-    private HeldBatch? _alone;
-
-    private LongCommand? _long;
-
     /// <summary>No key may be changed.</summary>
-    public bool RunsAlone => _alone is not null;
+    public bool RunsAlone => Long.Alone is not null;
+
+    public LongCommands Long => field ??= new LongCommands(context, appender, _held);
 
     /// <summary>Commands evaluated since the replica started.</summary>
     public long Commands { get; private set; }
@@ -63,9 +63,9 @@ internal sealed class BatchScheduler(
 
     public void Execute(CommandBatch batch)
     {
-        _long?.KillIfAsked(batch);
+        if (Long.Any) Long.KillIfAsked(batch);
         move.Review(batch);
-        if (_held.Count > 0 && _held.IsHeld(batch.Owner!.Lane))
+        if (_held.Count > 0 && _held.IsHeld(Lane.Of(batch)))
         {
             if (TryHold(batch) is { } behind) Prefetch(behind);
             return;
@@ -115,43 +115,25 @@ internal sealed class BatchScheduler(
         if (_leadership.CanFinishAccepted) ResumeLane(held.Lane);
     }
 
-    /// <summary>Starts the command that waits to run alone, once no write is pending.</summary>
-    public void CommitAdvanced()
-    {
-        if (_alone is not { } held || _long is not null || !context.Store.LastPendingLsn.IsNone) return;
-        var command = appender.BeginLong(held.Batch, held.Next, context.Mailbox);
-        command.Scripts = context.Scripts;
-        if (context.Workers.TryRunLong(command)) _long = command;
-        else command.Release();
-    }
-
     public void LongCommandDone(LongCommand command)
     {
-        if (command != _long) return; // It was abandoned.
-        var damage = RepairWaits.DamageOf(command.Failure);
-        if (damage is null && command.Failure is { } failure)
-            context.Logger.Error(failure, "a long command has failed and changed nothing");
-        if (command.Killed != default) appender.Keyspace.Scripts.Killed = command.Killed;
-        var held = _alone!;
-        (_alone, _long) = (null, null);
-        if (damage is not null) AwaitRepair(held, damage);
-        else if (_leadership.CanFinishAccepted) Resume(held, command);
-        command.Release();
+        bool wasAlone = Long.Alone?.Run == command;
+        if (Long.Finish(command) is not { } held) return;
+        var failure = held.Run is { Counts: true } ? command.Failure : null;
+        if (RepairWaits.DamageOf(failure) is { } damage)
+        {
+            Long.End(held);
+            AwaitRepair(held, damage);
+        }
+        else
+        {
+            if (failure is not null) context.Logger.Error(failure, "a long command has failed and changed nothing");
+            // Its result would not survive a write of another lane.
+            if (wasAlone && _leadership.CanFinishAccepted) Resume(held);
+        }
+
         if (_leadership.CanFinishAccepted) ResumeLanes();
-    }
-
-    /// <summary>Ends the long command with that error and without effects. Returns false if none runs.</summary>
-    public bool StopLongCommand(string error)
-    {
-        _long?.Stop(error);
-        return _long is not null;
-    }
-
-    /// <summary>Its batch stays held.</summary>
-    public void AbandonLongCommand()
-    {
-        _long?.Abandon();
-        (_alone, _long) = (null, null);
+        Long.Start();
     }
 
     public void ResumeHeld()
@@ -164,13 +146,12 @@ internal sealed class BatchScheduler(
         waiting.Expire(context.Core, now, _leadership.Term);
         if (HasHeld)
         {
-            // The rest of the timeout is for its reply, and for the commands that have waited behind it.
-            if (now - _alone?.Batch.Progress.SubmittedAt > context.WriteTimeoutMicros / 5 * 4)
-                StopLongCommand("ERR the command was stopped and changed nothing: it takes longer than cluster.write-timeout allows");
-            while (!RunsAlone && _held.FirstOlderThan(now - context.WriteTimeoutMicros / 2, toDefer: true) is { } slow) DeferRest(slow);
+            Long.Tick(now);
+            if (!RunsAlone)
+                foreach (var slow in _held.Overdue(now, context.WriteTimeoutMicros / 2, toDefer: true)) DeferRest(slow);
             long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
-            while (_held.FirstOlderThan(now - heldMax) is { } held) RejectRest(held, HoldReason);
-            CommitAdvanced();
+            foreach (var held in _held.Overdue(now, heldMax)) RejectRest(held, HoldReason);
+            Long.Start();
             if (_leadership.CanFinishAccepted) ResumeLanes();
         }
 
@@ -182,7 +163,7 @@ internal sealed class BatchScheduler(
     {
         var batches = new List<CommandBatch>();
         waiting.TakeAll(batches);
-        AbandonLongCommand();
+        Long.EndAll();
         _held.TakeAll(batches);
         coldReads.TakeLeaderReads(batches);
         return batches;
@@ -201,17 +182,17 @@ internal sealed class BatchScheduler(
         !move.Serves || move.HoldsWrites ? ShardErrors.BeingMoved
         : RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
         : throttle.Reason is { IsEmpty: false } throttled ? throttled
-        : _held.FetchBytes > 0 ? ShardErrors.ReadersBusy
+        : _held.FetchBytes > 0 || Long.Any ? ShardErrors.ReadersBusy
         : ShardErrors.NotAccepted;
 
-    private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null, LongCommand? finished = null)
+    private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null)
     {
         _evaluating = batch;
         int from = held?.Next ?? 0;
         var last = context.Store.LastLsn;
         batch.Trace?.Enter(WriteTrace.Execute, context.Self);
         byte[]? impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
-        var evaluation = appender.Evaluate(batch, _leadership.Term, held, finished, impossible);
+        var evaluation = appender.Evaluate(batch, _leadership.Term, held, held?.Run, impossible);
         Commands += evaluation.Next - from;
         context.Cell.Counters.Evaluated(batch, from, evaluation.Next);
         if (batch.Trace is { } trace)
@@ -289,12 +270,13 @@ internal sealed class BatchScheduler(
         if (wanted is null || (need == Need.ValuesOrWorker && held.Attempts >= DataFetchesMax))
         {
             wanted?.Release();
-            _alone = held;
-            CommitAdvanced();
+            Long.Add(held, isWarmWrite: need == Need.WorkerToWrite && held.Attempts == 0);
             return;
         }
 
         wanted.IsNeeded = true;
+        if (need == Need.ValuesOrWorker) held.Attempts = Math.Min(DataFetchesMax, held.Attempts + wanted.Count / ValuesPerFetch);
+        if (_held.FetchBytes > PrefetchBytesMax) wanted.DropGuesses();
         bool isAllowed = held.Attempts++ < FetchAttemptsMax && _held.FetchBytes + wanted.Bytes <= FetchBytesMax;
         if (isAllowed && wanted.TryStart(held, context.Workers, context.Mailbox))
         {
@@ -328,10 +310,11 @@ internal sealed class BatchScheduler(
             _awaitingCode.Clear();
         }
 
-        foreach (object lane in _held.ReadyLanes()) ResumeLane(lane);
+        if (RunsAlone) return;
+        foreach (var lane in _held.ReadyLanes()) ResumeLane(lane);
     }
 
-    private void ResumeLane(object lane)
+    private void ResumeLane(Lane lane)
     {
         while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch))
         {
@@ -341,14 +324,14 @@ internal sealed class BatchScheduler(
             // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.
             if (isThrottled) appender.Limiter.EndChain(held.Batch);
             if (isThrottled && held.Next > 0) DeferRest(held);
-            else if (Resume(held, finished: null) == Need.Log) return;
+            else if (Resume(held) == Need.Log) return;
         }
     }
 
-    /// <param name="finished">The result of its next command, if that has run on a worker.</param>
-    private Need Resume(HeldBatch held, LongCommand? finished)
+    private Need Resume(HeldBatch held)
     {
-        var evaluation = Evaluate(held.Batch, held, finished);
+        var evaluation = Evaluate(held.Batch, held);
+        Long.End(held);
         held.Advance(evaluation);
         if (evaluation.Need != Need.Nothing)
         {
@@ -365,7 +348,6 @@ internal sealed class BatchScheduler(
     /// <summary>For the first batch of a lane. Its evaluated commands keep their replies.</summary>
     private void RejectRest(HeldBatch held, ReadOnlySpan<byte> error)
     {
-        if (held == _alone) AbandonLongCommand();
         held.Batch.RefuseUnanswered(held.Next, error);
         FinishHeld(held);
     }
@@ -379,6 +361,7 @@ internal sealed class BatchScheduler(
 
     private void FinishHeld(HeldBatch held)
     {
+        Long.End(held);
         _held.RemoveFirst(held, isServed: held.Batch.HasDeferred);
         Finish(held.Batch, held.Cold, held.Dependency);
     }

@@ -25,6 +25,8 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
 
     private const string FullTransaction = "EXECABORT Transaction discarded because of: " + MemoryRules.Full;
 
+    private const string LargeReplies = "ERR the transaction is too large: its replies do not fit, so read less in one transaction";
+
     private readonly ReplyBuffer _reply = new(staged.Keyspace);
     private long _replyBytesMax;
     private bool _isFull;
@@ -129,7 +131,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
                 dependency = dependency.And(RunOne(commands, i));
                 staged.UseMemory(2L * (commands.ReplyLength - before));
                 if (!limiter.HasRoom(batch, index, commands.ReplyLength)) return false;
-                if (commands.ReplyLength > replyBytesMax) throw StagedWrites.TooLarge();
+                if (commands.ReplyLength > replyBytesMax) throw new CommandLimitException(LargeReplies);
             }
 
             commands.WriteReplies(batch.Replies.SetArray(index, commands.EncodedRepliesBytes));
@@ -188,11 +190,12 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         staged.Keyspace.Wait = batch.Arguments.IsTry(index) ? Wait.Clear() : null;
         CommandCall.Run(command, arguments, staged.Keyspace, (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2, _reply);
         var reply = _reply.Span;
-        if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge();
+        bool hasWritten = !staged.Writes.Operations.IsEmpty || staged.Events.HasMessage;
+        // A retry needs the reply of a write in one page (C20).
+        if (reply.Length > _replyBytesMax || (hasWritten && reply.Length > ReplyBuffer.BytesMax)) throw ReplyBuffer.TooLarge();
         if (!limiter.HasRoom(batch, index, reply.Length)) return ReplyDependency.None;
         if (reply[0] == '-') batch.Replies.SetDataError(index, reply[1..^2]);
-        else if (!TrySetWaitReply(batch, index))
-            batch.Replies.SetResp(index, reply, !staged.Writes.Operations.IsEmpty || staged.Events.HasMessage);
+        else if (!TrySetWaitReply(batch, index)) batch.Replies.SetResp(index, reply, hasWritten);
         return ReplyDependency.Look(staged.Seen);
     }
 

@@ -24,6 +24,9 @@ internal enum Need
 
     /// <summary>It takes too long for the actor, or reads more than one fetch holds.</summary>
     Worker,
+
+    /// <summary>It takes too long for the actor, and writes.</summary>
+    WorkerToWrite,
 }
 
 /// <summary>How far a batch has come. The receiver owns the cold values and the fetch.</summary>

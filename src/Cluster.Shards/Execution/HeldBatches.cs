@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Threads;
 
@@ -10,7 +11,7 @@ internal sealed class HeldBatch(CommandBatch batch)
     public CommandBatch Batch => batch;
 
     /// <summary>Cached, because the batch loses its owner on completion.</summary>
-    public object Lane { get; } = batch.Owner!.Lane;
+    public Lane Lane { get; } = Lane.Of(batch);
 
     /// <summary>The first command that is not evaluated yet.</summary>
     public int Next { get; set; }
@@ -33,7 +34,22 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>It waits for a repair, or for code from the first shard.</summary>
     public bool IsSuspended { get; set; }
 
-    public bool IsReady => !IsSuspended && Fetch is null or { IsDone: true };
+    /// <summary>Its next command runs on a worker, or waits for one.</summary>
+    public bool IsLong { get; set; }
+
+    /// <summary>The run of that command, until its result is used.</summary>
+    public LongCommand? Run { get; set; }
+
+    /// <summary>How often that command has begun beside the shard.</summary>
+    public int RunsBeside { get; set; }
+
+    /// <summary>From when its time limit counts, in µs.</summary>
+    public long LongSince { get; set; }
+
+    /// <summary>It does not time out before this, in µs.</summary>
+    public long SparedUntil { get; set; }
+
+    public bool IsReady => !IsSuspended && !IsLong && Fetch is null or { IsDone: true };
 
     /// <summary>An earlier batch of its lane was served while it waited.</summary>
     public bool FollowsProgress { get; set; }
@@ -47,7 +63,7 @@ internal sealed class HeldBatch(CommandBatch batch)
 
     public void Advance(in Evaluation evaluation)
     {
-        if (evaluation.Next > Next) Attempts = 0;
+        if (evaluation.Next > Next) Attempts = RunsBeside = 0;
         (Next, Dependency, Cold) = (evaluation.Next, evaluation.Dependency, evaluation.Cold);
     }
 }
@@ -58,8 +74,8 @@ internal sealed class HeldBatch(CommandBatch batch)
 /// </summary>
 internal sealed class HeldBatches
 {
-    private readonly Dictionary<object, RingDeque<HeldBatch>> _lanes = [];
-    private readonly List<object> _scratch = [];
+    private readonly Dictionary<Lane, RingDeque<HeldBatch>> _lanes = [];
+    private readonly List<Lane> _scratch = [];
     private readonly List<long> _waitsSince = [];
     private long _newestSubmittedAt;
 
@@ -69,10 +85,13 @@ internal sealed class HeldBatches
     /// <summary>Bytes of the fetches that they wait for or have.</summary>
     public long FetchBytes { get; private set; }
 
-    public bool IsHeld(object lane) => _lanes.ContainsKey(lane);
+    /// <summary>The first batch of each lane.</summary>
+    public IEnumerable<HeldBatch> Firsts => _lanes.Values.Select(static line => line[0]);
+
+    public bool IsHeld(Lane lane) => _lanes.ContainsKey(lane);
 
     /// <summary>It is the first of its lane.</summary>
-    public bool IsFirst(CommandBatch batch) => _lanes.TryGetValue(batch.Owner!.Lane, out var line) && line[0].Batch == batch;
+    public bool IsFirst(CommandBatch batch) => _lanes.TryGetValue(Lane.Of(batch), out var line) && line[0].Batch == batch;
 
     public void Add(HeldBatch held)
     {
@@ -83,7 +102,7 @@ internal sealed class HeldBatches
     }
 
     /// <summary>The lane's first batch, if its values have arrived.</summary>
-    public HeldBatch? FirstReady(object lane) => _lanes.TryGetValue(lane, out var line) && line[0].IsReady ? line[0] : null;
+    public HeldBatch? FirstReady(Lane lane) => _lanes.TryGetValue(lane, out var line) && line[0].IsReady ? line[0] : null;
 
     public void SetFetch(HeldBatch held, ValueFetch? fetch)
     {
@@ -115,7 +134,7 @@ internal sealed class HeldBatches
     /// The lanes whose first batch is ready, longest wait first. A lane that has finished a batch goes to the back, so that nobody waits
     /// for the whole pipeline of another client. Valid until the next call.
     /// </summary>
-    public List<object> ReadyLanes()
+    public List<Lane> ReadyLanes()
     {
         _scratch.Clear();
         _waitsSince.Clear();
@@ -130,12 +149,20 @@ internal sealed class HeldBatches
         return _scratch;
     }
 
-    /// <summary>A lane's first batch that was submitted before that moment, or null.</summary>
-    public HeldBatch? FirstOlderThan(long submittedAt, bool toDefer = false)
+    /// <summary>The first batches of lanes that have waited that long. The caller removes each before it takes the next.</summary>
+    public IEnumerable<HeldBatch> Overdue(long now, long waitMax, bool toDefer = false)
     {
-        foreach (var line in _lanes.Values)
-            if (line[0].Batch.Progress.SubmittedAt <= submittedAt && (!toDefer || line[0].MayBeDeferred)) return line[0];
-        return null;
+        foreach (var first in Firsts.Where(IsOverdue).ToArray())
+            while (_lanes.TryGetValue(first.Lane, out var line) && IsOverdue(line[0])) yield return line[0];
+
+        bool IsOverdue(HeldBatch held) =>
+            now - held.Batch.Progress.SubmittedAt >= waitMax && now >= held.SparedUntil && (!toDefer || held.MayBeDeferred);
+    }
+
+    public void RestartTimeouts(Lane lane, long now)
+    {
+        var line = _lanes[lane];
+        for (int i = 0; i < line.Count; i++) line[i].Batch.Progress.SubmittedAt = now;
     }
 
     /// <summary>Moves all batches to the list and releases their values.</summary>

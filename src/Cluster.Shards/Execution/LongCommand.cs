@@ -7,19 +7,23 @@ using Cluster.Shards.Execution.Staging;
 namespace Cluster.Shards.Execution;
 
 /// <summary>
-/// A command that runs on a worker because it takes long or needs many values from disk (C19). It has staged keys and a copy of the
+/// One run of a command on a worker, because it takes long or needs many values from disk (C19, C39). It has staged keys and a copy of the
 /// command of its own, and only reads the store. It comes back to the shard as a message, with its reply and its staged writes.
 /// </summary>
 internal sealed class LongCommand : IBlockingWork, IShardEvent
 {
     private readonly IShardMailbox _mailbox;
+    private readonly ShardStore _store;
+    private readonly long _keysVersion;
     private ScriptKind _killing;
+    private bool _isStopped;
     private int _settled;
 
     public LongCommand(
-        StagedKeys keys, ReplyLimiter limiter, DataGate? gate, CommandBatch batch, int index, long keysVersion, IShardMailbox mailbox)
+        StagedKeys keys, ReplyLimiter limiter, DataGate? gate, CommandBatch batch, int index, ShardStore store, IShardMailbox mailbox)
     {
-        (Index, KeysVersion, _mailbox) = (index, keysVersion, mailbox);
+        (Index, _store, _mailbox) = (index, store, mailbox);
+        (_keysVersion, StartsAfter) = (store.KeysVersion, store.LastPendingLsn);
         Stager = new CommandStager(keys, limiter, fault => Failure = fault) { Gate = gate };
         StandIn.Arguments.AddCopy(batch, index);
         (StandIn.Client, StandIn.Progress.SubmittedAt) = (batch.Client, batch.Progress.SubmittedAt);
@@ -32,27 +36,56 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>The command's place in its own batch.</summary>
     public int Index { get; }
 
-    /// <summary>The result holds only while the store has this version.</summary>
-    public long KeysVersion { get; }
+    /// <summary>It reads committed keys, so it must wait for the commit of this record.</summary>
+    public Lsn StartsAfter { get; }
+
+    /// <summary>A worker has accepted it.</summary>
+    public bool IsStarted { get; set; }
+
+    /// <summary>Null if it has held the shard from its start.</summary>
+    public RunBeside? Beside => Stager.Staged.Beside;
 
     /// <summary>Where it is listed while it runs.</summary>
     public LongScripts? Scripts { get; set; }
 
     public Exception? Failure { get; private set; }
 
-    /// <summary>The kind of script that a request to kill has ended. Valid once it has run.</summary>
-    public ScriptKind Killed => StandIn.IsRefused(0) ? _killing : ScriptKind.None;
+    public bool AwaitsCode => Stager.Staged.Nested.AwaitsCode;
 
-    /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL.</summary>
-    public void KillIfAsked(CommandBatch batch)
+    /// <summary>No key has changed since it began.</summary>
+    public bool IsUndisturbed => _keysVersion == _store.KeysVersion;
+
+    /// <summary>Once it has run: the shard would come to the same result now. Writes may use page owners that others have taken.</summary>
+    public bool Counts => _isStopped || IsUndisturbed
+        || (Beside is { Reads.HasConflict: false, WasFutile: false } && Stager.Staged.Writes.Operations.IsEmpty);
+
+    /// <summary>The kind of script that a request to kill has ended while it held the shard. Valid once it has run.</summary>
+    public ScriptKind Killed => Beside is null && StandIn.IsRefused(0) ? _killing : ScriptKind.None;
+
+    /// <summary>A script or transaction shows that only as it runs.</summary>
+    public static bool MustWrite(CommandBatch batch, int index) => batch[index].IsWrite && batch[index].Kind switch
+    {
+        CommandKind.Transaction => false,
+        CommandKind.Call => DataCommands.Find(batch.CallArguments(index)[0]) is not { Group: CommandGroup.Scripting, Keys.CountAt: > 0 },
+        _ => true,
+    };
+
+    /// <summary>A change feed may have come or gone meanwhile.</summary>
+    public bool StoresStringsLike(Keyspace shard) => Stager.Staged.Keyspace is var own
+        && own.PagesStrings() == shard.PagesStrings() && own.SplitsRenewed() == shard.SplitsRenewed();
+
+    /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL. Returns its kind then.</summary>
+    public ScriptKind KillIfAsked(CommandBatch batch)
     {
         var running = Stager.Staged.Keyspace.RunningScript;
         for (int i = 0; running != ScriptKind.None && i < batch.Count; i++)
         {
             if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.CallArguments(i)) != running) continue;
-            _killing = running;
             Stop("ERR Script killed by user with SCRIPT KILL...");
+            return _killing = running;
         }
+
+        return ScriptKind.None;
     }
 
     public void Run()
@@ -64,9 +97,9 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         }
         catch (Exception e)
         {
-            // Anything can be thrown once the shard has given it up: the keys change under it then, or the store closes.
+            // Anything can be thrown when its keys change under it, or the store closes.
             // One that lacks a script starts again on the actor.
-            if (!Stager.Staged.Nested.AwaitsCode) Failure = e;
+            if (!AwaitsCode) Failure = e;
             StandIn.SetError(0, ShardErrors.Failed);
         }
 
@@ -78,21 +111,36 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>Ends it with that error at its next checkpoint. Any thread.</summary>
     public void Stop(string error) => Stager.Staged.StopReason = error;
 
-    /// <summary>Stops and releases it, whether or not a replica is left to get its message.</summary>
+    /// <summary>Once it has run. A run beside the shard may have ended otherwise before it noticed a stop, and must not repeat.</summary>
+    public void ApplyStop()
+    {
+        if (Beside is null || Stager.Staged.StopReason is not { } error) return;
+        StandIn.SetError(0, error);
+        Stager.Staged.Nested.AwaitsCode = false;
+        (Failure, _isStopped) = (null, true);
+    }
+
+    /// <summary>Takes the lines that its scripts have logged in a host of their own. Without a target it drops them.</summary>
+    public void PassLogLines(ScriptHost? to)
+    {
+        while (Beside is not null && Stager.Staged.Keyspace.Scripts.TryTakeLogLine(out var line)) to?.Log([line]);
+    }
+
+    /// <summary>Stops it if it runs, and releases it, whether or not a replica is left to get its message.</summary>
     public void Abandon()
     {
         Stop("ERR the command was abandoned");
-        Settle();
+        if (IsStarted) Settle();
+        else Release();
     }
 
-    /// <summary>Must not be called while it runs.</summary>
-    public void Release()
+    private void Release()
     {
         Stager.Staged.Close();
         StandIn.Release();
     }
 
-    /// <summary>The worker and an abandoning shard race here. The later one releases it.</summary>
+    /// <summary>The worker and the shard race here. The later one releases it.</summary>
     private void Settle()
     {
         if (Interlocked.Exchange(ref _settled, 1) != 0) Release();

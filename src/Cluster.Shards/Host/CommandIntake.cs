@@ -107,7 +107,7 @@ internal sealed class CommandIntake(
             batch.Owner = proxy.Receiver.OriginOf(from, context.Shard, context.Self, context.Peers);
             batch.OwnerTag = request.Number;
             batch.Shard = context.Shard;
-            batch.Progress.SubmittedAt = now;
+            (batch.Progress.SubmittedAt, batch.Progress.ForwardedLane) = (now, request.Lane);
             if (request.Endorsement != 0)
                 batch.Progress.ConfirmedBy = context.Core.ConfirmationOf(from, new Term(request.Term), request.Endorsement, now);
             parking.NoteActivity(now);

@@ -208,7 +208,7 @@ internal sealed class EffectExecutor(
         parts.Moves.CommitAdvanced();
         parts.Events.CommitAdvanced(commit);
         parts.Waiting.CommitAdvanced(commit);
-        parts.Scheduler.CommitAdvanced();
+        parts.Scheduler.Long.Start();
         if (parts.Scheduler.HasHeld) context.Mailbox.Post(Wake.Instance);
         meta?.CommitAdvanced(commit);
         parts.Bookmarks.Settle(now);

@@ -56,6 +56,7 @@ internal sealed class ReplicaParts
         appender.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
         appender.Keyspace.PagesStrings =
             () => services.AllowsLevel7() && !(services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
+        appender.Keyspace.SplitsRenewed = () => !PagedStrings.HasFeed(store);
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);

@@ -12,7 +12,10 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     private readonly ShardQueue? _queue = services.QueueOf(local.Shard);
 
     public ForwardSender Sender { get; } =
-        new(local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time);
+        new(local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time)
+        {
+            AllowsLanes = services.AllowsLevel9,
+        };
 
     public ForwardReceiver Receiver { get; } = new();
 

@@ -411,6 +411,7 @@ internal sealed class ShardReplica
             case NodeLeaves:
                 _parts.Placement.NodeLeaves(now);
                 _parts.Status.NodeLeaves(now);
+                _parts.Scheduler.Long.IsLeaving = true;
                 break;
             case Resign:
                 Core.Resign(now);
@@ -436,6 +437,7 @@ internal sealed class ShardReplica
 
         if (MaySweep) parts.Fields.Run(now);
         if (MaySweep) parts.Sweep.Run(_leadership.Term, now);
+        if (parts.Scheduler.Long.HasWritten) parts.Pages.KeepReplies(now);
         if (MaySweep) parts.Pages.Run(_leadership.Term, now);
         if (_leadership.IsLeading) parts.Moves.Tick(now);
         parts.Scheduler.Tick(now);

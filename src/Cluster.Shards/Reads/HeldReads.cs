@@ -13,14 +13,14 @@ namespace Cluster.Shards.Reads;
 /// </summary>
 internal sealed class HeldReads(ReplicaContext context)
 {
-    private readonly Dictionary<object, List<HeldBatch>> _lanes = [];
+    private readonly Dictionary<Lane, List<HeldBatch>> _lanes = [];
     private readonly Queue<HeldBatch> _ready = [];
 
     public bool IsEmpty => _lanes.Count + _ready.Count == 0;
 
     public bool TryHoldBehind(CommandBatch batch)
     {
-        if (_lanes.Count == 0 || !_lanes.TryGetValue(batch.Owner!.Lane, out var line)) return false;
+        if (_lanes.Count == 0 || !_lanes.TryGetValue(Lane.Of(batch), out var line)) return false;
         line.Add(new HeldBatch(batch));
         return true;
     }

@@ -246,7 +246,7 @@ internal sealed class MoveKeeper(
 
         gate.Appended(mark);
         if (mark.Phase == MovePhase.Moving) _yieldsUntil = null;
-        if (mark.Phase == MovePhase.Paused) scheduler.AbandonLongCommand();
+        if (mark.Phase == MovePhase.Paused) scheduler.Long.EndAll();
         if (mark.Phase == MovePhase.Open && mark.Move == gate.BornIn) blocked.Lines?.GatherFrom(now);
         if (mark.Phase != MovePhase.Filling || mark.Sequence == 0)
             context.Logger.Info(

@@ -92,7 +92,7 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
             CopyCursor.Pages => _store.Directory.Pages,
             _ => _store.Directory.Space(_store.Databases.CommittedSpaceOf(part)),
         };
-        long end = directory?.ScanAsWriter(from, 1 + request.BytesMax / KeyBytes, step: 1, pending: null, keys) ?? ScannedKey.EndPosition;
+        long end = directory?.ScanPositions(from, 1 + request.BytesMax / KeyBytes, step: 1, pending: null, keys) ?? ScannedKey.EndPosition;
         keys.Sort(static (left, right) => left.Position.CompareTo(right.Position));
         long bytes = 0;
         for (int i = 0; i < keys.Count && keys[i].Position < end; i++)

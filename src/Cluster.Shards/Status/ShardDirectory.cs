@@ -125,6 +125,9 @@ public sealed class ShardCell(int shard)
     /// <summary>Of the local replica's files.</summary>
     internal DamageList Damage { get; set; } = new();
 
+    /// <summary>The long command that has held the shard for seconds, or null.</summary>
+    internal string? HeldBy { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Of the work that only a leader does.</summary>
     internal LastingFailures LeaderFailures { get; } = new();
 

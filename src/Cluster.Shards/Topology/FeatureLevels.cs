@@ -42,6 +42,9 @@ public static class FeatureLevels
     /// <summary>Voters endorse the reads that they forward. A lease is announced, and returns after a failed transfer.</summary>
     public const int FastReads = 9;
 
+    /// <summary>A forwarded batch names its connection, so that the leader holds only that one behind a slow command.</summary>
+    public const int ForwardedLanes = 9;
+
     /// <summary>A bucket may hold collections of documents.</summary>
     public const int DocumentCollections = 9;
 

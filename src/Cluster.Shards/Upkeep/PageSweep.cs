@@ -49,6 +49,9 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
         _cleaned = _stale = _aging = Lsn.None;
     }
 
+    /// <summary>A batch outlasts its timeout, so its retry may come late (C20).</summary>
+    public void KeepReplies(long now) => _agesAt = Math.Max(_agesAt, now + context.WriteTimeoutMicros);
+
     /// <summary>Only while this replica leads and may append.</summary>
     public void Run(Term term, long now)
     {

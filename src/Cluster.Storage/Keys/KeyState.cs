@@ -2,6 +2,7 @@ using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
@@ -29,6 +30,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     private long _cacheGrowth;
 
     public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage(), Live = new LiveData(options.Epochs) };
+
+    public NameCache Names { get; } = new();
 
     public DataFileTable DataFiles { get; } = new();
 
@@ -300,6 +303,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public void Dispose()
     {
+        Names.Close();
         Directory.Dispose();
         DataFiles.Close();
     }

@@ -47,6 +47,9 @@ internal sealed record MemoryPlan(long Bytes, long HeapBytes)
     /// <summary>The cache may always take this much, which is planned for. It borrows the rest from keys and work.</summary>
     public long CacheBytesMin => Math.Min(CacheBytesMax, (long)(Share * (256 << 20)));
 
+    /// <summary>For the names that scans have read. They are borrowed from keys and work too.</summary>
+    public long NameBytesMax => Math.Min(Bytes, HeapBytes) / 8;
+
     /// <summary>The limit of the cache while all else takes that much. It gives way well before memory is short.</summary>
     public long CacheBytesBeside(long otherBytes) => Math.Clamp(Bytes / 5 * 3 - otherBytes, CacheBytesMin, CacheBytesMax);
 

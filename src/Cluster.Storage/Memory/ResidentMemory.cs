@@ -1,5 +1,6 @@
 using Cluster.Actors.Wire;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Log.Buffers;
 using Cluster.Storage.Platform;
 
@@ -57,6 +58,7 @@ internal sealed class ResidentMemory
             if ((then > ReleaseAbove && now > _lowestLoad + GrowthPerRelease) || (then > loadMax && began >= _restsUntil))
             {
                 CollectionCache.OfProcess.LimitTo(_plan.CacheBytesMin);
+                NameTable.EmptyAll();
                 Trim();
                 _restsUntil = Environment.TickCount64 + (Environment.TickCount64 - began) * RestPerRelease;
                 (now, then) = Loads(bytes);

@@ -5,6 +5,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
@@ -98,6 +99,9 @@ public sealed class ShardStore : IDisposable
     internal DatabaseTable Databases { get; }
 
     internal SettledKeys Settled { get; }
+
+    /// <inheritdoc cref="PendingOverlay.ReadSets"/>
+    internal List<ReadSet> ReadSets => _state.Overlay.ReadSets;
 
     public LogRecoveryResult Recovery => Log.Recovery;
 
@@ -267,6 +271,13 @@ public sealed class ShardStore : IDisposable
     /// </summary>
     public ValuePin? Pin(ValueLocation location) => _files.TryPin(location);
 
+    /// <inheritdoc cref="ValuePin.Prefetch"/>
+    internal void Prefetch(ValueLocation location)
+    {
+        using var pin = Pin(location);
+        pin?.Prefetch(location);
+    }
+
     /// <summary>
     /// Copies as much of the value as fits, starting at <paramref name="offset"/>, without reading the rest. The outcomes are those of
     /// <see cref="ReadFromMemory"/>. Never blocks. Any thread.
@@ -369,6 +380,7 @@ public sealed class ShardStore : IDisposable
     public bool ReclaimMemory()
     {
         _state.Directory.Reclaim(tableBuckets: 1024);
+        _state.Names.DropUnsuited(_state.Directory);
         _rest.Observe(Log.WrittenBytes);
         ChargeFiles();
         return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables
@@ -529,7 +541,7 @@ public sealed class ShardStore : IDisposable
 
     /// <summary>
     /// Returns about <paramref name="count"/> keys, starting at a scan position. A page that includes pending records depends on
-    /// <see cref="LastPendingLsn"/> and visits every pending operation. Owner only; no disk access.
+    /// <see cref="LastPendingLsn"/> and visits every pending operation, and only the owner may take it. No disk access.
     /// </summary>
     /// <param name="step">A power of two. Pages begin and end at its multiples.</param>
     public ScanPage TakeScanPage(uint from, int count, bool withPending, uint step = 1, int space = 0) =>

@@ -18,6 +18,9 @@ public interface IBlockingWorkers : IDisposable
     bool TryRunScan(IBlockingWork work);
 
     bool TryRunLong(IBlockingWork work);
+
+    /// <summary>For long work that holds no shard. Work that does hold one must not wait behind it.</summary>
+    internal bool TryRunBeside(IBlockingWork work) => TryRunLong(work);
 }
 
 /// <summary>
@@ -31,6 +34,7 @@ public sealed class BlockingWorkers : IBlockingWorkers
     private readonly WorkerPool _reads;
     private readonly WorkerPool _scans;
     private readonly WorkerPool _long;
+    private readonly WorkerPool _beside;
 
     /// <param name="expectsOnlyReads">No thread is kept ready for scans and long commands.</param>
     public BlockingWorkers(int threads = 4, int queueMax = QueueMax, bool expectsOnlyReads = false)
@@ -43,6 +47,7 @@ public sealed class BlockingWorkers : IBlockingWorkers
         _reads = new("shard-reader", threads, queueMax, keepsThreads: true);
         _scans = new("shard-scanner", Math.Max(1, threads / 2), Math.Max(1, queueMax / 4), keepsAll);
         _long = new("shard-worker", longThreads, Math.Max(1, queueMax / 4), keepsAll);
+        _beside = new("shard-long-reader", threads, Math.Max(1, queueMax / 4));
     }
 
     internal static BlockingWorkers ForNode(ThreadPlan plan) => new(plan.DiskReads, plan.Scripts, QueueMax, keepsAll: true);
@@ -56,11 +61,15 @@ public sealed class BlockingWorkers : IBlockingWorkers
     /// <summary>As <see cref="TryRun"/>, on the threads for work that may take seconds.</summary>
     public bool TryRunLong(IBlockingWork work) => _long.TryRun(work);
 
+    /// <summary>At the process's limit of threads, it borrows one that is kept ready.</summary>
+    bool IBlockingWorkers.TryRunBeside(IBlockingWork work) => _beside.TryRun(work) || _long.TryRun(work);
+
     /// <summary>Waits for the work that was accepted.</summary>
     public void Dispose()
     {
         _reads.Dispose();
         _scans.Dispose();
         _long.Dispose();
+        _beside.Dispose();
     }
 }

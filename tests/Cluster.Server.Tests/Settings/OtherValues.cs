@@ -22,6 +22,7 @@ internal static class OtherValues
         ["feed-large-strings"] = ["value", "length"],
         ["slots.unavailable-start"] = ["later", "refuse"],
         ["disk-check-interval"] = ["0s", "2s"],
+        ["command-time-limit"] = ["auto", "30s"],
         ["maxmemory"] = ["0", "1GiB"],
         ["maxmemory-policy"] = ["noeviction", "allkeys-lru"],
         ["archive.url"] = ["", Path.Combine(Path.GetTempPath(), "cluster-archive-that-no-node-may-use")],

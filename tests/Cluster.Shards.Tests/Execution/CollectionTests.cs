@@ -72,7 +72,7 @@ public sealed class CollectionTests : ShardTestKit
     {
         using var shards = await Start(nodes: 3, actorStepsMax: 10_000);
         var leader = await LeaderOf(shards);
-        await leader.Client().Call(0, Fill("list", 2000));
+        Assert.Equal(":2000", await leader.Client().Call(0, Fill("list", 2000)));
         var follower = shards.Nodes.First(node => node != leader);
         var reader = follower.Client();
         reader.ReadOnly = true;

@@ -63,7 +63,7 @@ public sealed class CostlyCommandTests : PartTestKit
         batch.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
         Node.Services.ReplyMemory.AccountFor(2_000_000)!.Add(1L << 30);
         Parts.Scheduler.Execute(batch);
-        Assert.True(Parts.Scheduler.RunsAlone);
+        Assert.True(Parts.Scheduler.Long.Any);
         FinishLongCommand();
         Assert.Equal(["deferred"], Replies);
     }

@@ -51,6 +51,20 @@ public sealed class DirectReadTests : ShardTestKit
         Assert.StartsWith("WRONGTYPE", await client.Get(0, "hash"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_renewed_string_is_read_on_the_calling_thread_until_it_has_a_patch()
+    {
+        using var shards = await Start(nodes: 1);
+        var (writer, client, value) = (shards.Nodes[0].Client(), Direct(shards.Nodes[0]), new string('s', 6000));
+        await writer.Call(0, "set", "session", value, "ex", "100");
+        await writer.Call(0, "expire", "session", "200");
+        Assert.Equal(1, shards.Nodes[0].Store.PageCount);
+        Assert.Equal([value], await Get(client, "session"));
+        await writer.Call(0, "setrange", "session", "0", "x");
+        Assert.Equal(["x" + value[1..]], await Get(client, "session"));
+        Assert.Equal(1, client.AnsweredDirectly);
+    }
+
     [Theory, InlineData(5), InlineData(20_000)]
     public async Task The_fields_of_a_cache_entry_are_read_on_the_calling_thread_and_counted(int bytes)
     {

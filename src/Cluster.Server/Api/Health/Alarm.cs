@@ -15,6 +15,7 @@ internal enum AlarmKind
     DiskFull,
     DiskUnfit,
     Memory,
+    LongCommand,
     Clock,
     CertificateExpires,
     CertificateUntrusted,

@@ -87,6 +87,9 @@ internal static class NodeAlarms
             .. cells.Where(cell => cell.State == ShardState.Leading)
                 .SelectMany(cell => cell.LeaderFailures.All, (cell, text) => OfFailure(ShardList.Before(text, [cell.Shard])!, name))
                 .Take(ObstaclesMax),
+            .. cells.Select(cell => (cell.Shard, cell.HeldBy)).Where(held => held.HeldBy is not null).Take(ObstaclesMax).SelectMany(held =>
+                Alarm.OfShards(AlarmKind.LongCommand, $"a long {held.HeldBy} holds up all other commands", [held.Shard],
+                    "Wait: it ends within `cluster.command-time-limit`. `SCRIPT KILL` stops a script, and FUNCTION KILL a function.")),
             .. cells.Where(cell => cell is { Obstacle: not null, Leadership.Leader: null }).Take(ObstaclesMax).SelectMany(cell =>
                 Alarm.OfShards(AlarmKind.RecordsLost, $"{cell.Obstacle}", [cell.Shard],
                     $"Take those steps on {name}, or restore from the archive.")),

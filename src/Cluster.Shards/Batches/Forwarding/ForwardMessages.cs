@@ -35,6 +35,9 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// <summary>R22: the incarnation of the sender's replica, which was in <see cref="Term"/> after this read began. 0: none.</summary>
     internal long Endorsement { get; init; }
 
+    /// <summary>C6: the batches of one connection have the same number. 0 for all batches of a stream below feature level 9.</summary>
+    internal int Lane { get; init; }
+
     /// <summary>Sending side: where its bytes count until it is released.</summary>
     internal (ForwardBacklog? Backlog, int Bytes) Charge { get; init; }
 
@@ -65,7 +68,8 @@ public enum ForwardOutcome : byte
     Moving = 4,
 
     /// <summary>
-    /// The batch of that number waits for a commit that comes closer. Its timeout and those of later ones start again. Feature level 8.
+    /// The batch of that number waits for a commit that comes closer, or for a long command. Its timeout and those of later ones start
+    /// again. Feature level 8.
     /// </summary>
     Pending = 5,
 }

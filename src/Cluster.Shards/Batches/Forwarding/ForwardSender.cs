@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Threads;
 
@@ -17,6 +18,7 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
 /// long replies, because the session table does not keep them.
 /// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
+/// F6 All batches of a stream name their lanes, or none does. Otherwise a connection could overtake itself.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
 internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
@@ -66,6 +68,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private long _ledTerm;
 
     private bool _selfLeads;
+    private bool _namesLanes;
 
     /// <summary>F4: the leader that the batches in flight were sent to. The target may be the next one already.</summary>
     private Drain? _drain;
@@ -76,6 +79,9 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     /// <summary>The core that runs on this node, if any. Only it can endorse a read: the term here follows hints, and can fall.</summary>
     public Func<ReplicaCore?> RunningCore { get; set; } = static () => null;
+
+    /// <summary>Whether every node can read <see cref="ForwardRequest.Lane"/>.</summary>
+    public Func<bool> AllowsLanes { get; init; } = static () => false;
 
     public int QueuedCount => _queued.Count;
 
@@ -275,6 +281,12 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private void Pump()
     {
         if (IsDraining && _inFlight.Count == 0) EndStream();
+        if (!_namesLanes && _inFlight.Count == 0 && AllowsLanes())
+        {
+            if (_nextNumber > 1) EndStream();
+            _namesLanes = true;
+        }
+
         while (_usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
         {
             var batch = _queued.PopFront();
@@ -300,11 +312,14 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
             var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
             {
-                Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch),
+                Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = _namesLanes ? LaneOf(batch) : 0,
             };
             peers.Send(_leader, shard, request);
         }
     }
+
+    /// <summary>Two connections that get the same number merely wait for each other.</summary>
+    private static int LaneOf(CommandBatch batch) => RuntimeHelpers.GetHashCode(batch.Owner?.Lane);
 
     /// <summary>A try of a blocking command changes who waits at the leader, so it is more than a read.</summary>
     private long EndorsementOf(CommandBatch batch) =>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches.Routing;
@@ -14,6 +15,9 @@ internal sealed class DirectReader(
     ShardRouter router, HybridClock hybrid, TimeProvider time, ShardStore store, ShardCounters counters, KeyTraffic traffic, Term term)
 {
     private const int KeysMax = 256;
+
+    /// <summary>The cache holds no longer string.</summary>
+    private const int BaseBytesMax = 64 << 10;
 
     /// <summary>Larger replies would hold an event loop, and need the shard's limits.</summary>
     public const int ReplyBytesMax = 256 << 10;
@@ -65,7 +69,7 @@ internal sealed class DirectReader(
         {
             var (commit, now) = (store.CommitLsn, hybrid.Now);
             if (TryFind(batch, commit, spaces, hashes, found) && ArePlain(batch, found, now, out int hits)
-                && TryCopy(batch, spaces, hashes, found) && TryCall(batch, commit, now, spaces, hashes))
+                && TryCopy(batch, commit, spaces, hashes, found) && TryCall(batch, commit, now, spaces, hashes))
             {
                 Count(batch, hashes, hits);
                 return true;
@@ -105,7 +109,7 @@ internal sealed class DirectReader(
         return store.Settled.TryFind(commit, hashes, found);
     }
 
-    /// <summary>Only the shard expires a key (S11) or a field, reads the pages of a string, defers a reply, and announces a miss.</summary>
+    /// <summary>Only the shard expires a key (S11) or a field, defers a reply, and announces a miss.</summary>
     private bool ArePlain(CommandBatch batch, ReadOnlySpan<KeyLookup> found, long now, out int hits)
     {
         long bytes = 0;
@@ -113,8 +117,8 @@ internal sealed class DirectReader(
         for (int i = 0; i < found.Length; i++)
         {
             ref readonly var lookup = ref found[i];
-            if (lookup.IsExpired(now) || (batch[i].Kind == CommandKind.Get ? lookup.Tag != 0 : KeyTags.HasFieldExpiry(lookup.Tag)))
-                return false;
+            bool isPlain = batch[i].Kind == CommandKind.Get ? lookup.Tag is 0 or StringHead.Tag : !KeyTags.HasFieldExpiry(lookup.Tag);
+            if (!isPlain || lookup.IsExpired(now)) return false;
             bytes += lookup.Location.Length;
             hits += lookup.Found ? 1 : 0;
         }
@@ -123,7 +127,8 @@ internal sealed class DirectReader(
     }
 
     /// <summary>Returns false if a value is not in memory, or if a merge has just moved it.</summary>
-    private bool TryCopy(CommandBatch batch, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
+    private bool TryCopy(
+        CommandBatch batch, Lsn commit, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
     {
         var keys = t_keys!;
         for (int i = 0; i < hashes.Length; i++)
@@ -138,11 +143,31 @@ internal sealed class DirectReader(
             }
 
             var key = keys.Of(spaces[i], batch.Key(i));
+            if (found[i].Tag == StringHead.Tag)
+            {
+                if (!TryCopyBase(batch, i, commit, key, hashes[i], found[i].Location)) return false;
+                continue;
+            }
+
             var to = batch.SetBulk(i, Math.Max(0, found[i].ValueLength(key.Length)));
             if (store.ReadWholeFromMemory(hashes[i], found[i].Location, key, to) != ValueReadOutcome.Copied) return false;
         }
 
-        return true;
+        return IsWithinLimits(batch, batch.ReplyLength);
+    }
+
+    /// <summary>For a string with a head and no patches (C38). Head and base are those of one commit (S40).</summary>
+    private bool TryCopyBase(CommandBatch batch, int index, Lsn commit, ReadOnlySpan<byte> key, in KeyHash hash, ValueLocation location)
+    {
+        Span<byte> bytes = stackalloc byte[StringHead.Bytes];
+        if (store.ReadWholeFromMemory(hash, location, key, bytes) != ValueReadOutcome.Copied || bytes[0] != StringHead.Version)
+            return false;
+        var head = StringHead.Read(bytes);
+        if (head.PatchesEnd > 0 || head.Length > BaseBytesMax || !IsWithinLimits(batch, batch.ReplyLength + head.Length)) return false;
+        var page = head.Base;
+        var pageHash = store.HashOf(page);
+        return store.Settled.TryFindPart(commit, hash, pageHash, out var found) && found.PageBytes == head.Length
+            && store.ReadWholeFromMemory(pageHash, found.Location, page, batch.SetBulk(index, head.Length)) == ValueReadOutcome.Copied;
     }
 
     private bool TryCall(CommandBatch batch, Lsn commit, long now, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes)

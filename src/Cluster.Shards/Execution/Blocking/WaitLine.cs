@@ -18,6 +18,9 @@ internal sealed class WaitLine(KeyHash key, LineName name, int replicas = 0)
 
     public SortedSet<Waiter> Waiters { get; } = new(Waiter.ByArrival);
 
+    /// <summary>For <see cref="WaitKind.Replicas"/>: those that no review has woken. So none walks through the others again.</summary>
+    public SortedSet<Waiter>? Asleep { get; } = name.Kind == WaitKind.Replicas ? new(Waiter.ByArrival) : null;
+
     /// <summary>The sum of their counts.</summary>
     public long Demand { get; set; }
 

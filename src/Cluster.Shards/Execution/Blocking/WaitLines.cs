@@ -185,9 +185,9 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
 
     private void ReviewReplicas(WaitLine line)
     {
-        foreach (var waiter in line.Waiters)
+        while (line.Asleep!.Min is { } waiter && ReplicasWith(waiter.Ticket) >= line.Replicas)
         {
-            if (ReplicasWith(waiter.Ticket) < line.Replicas) return;
+            line.Asleep.Remove(waiter);
             Wake(waiter);
         }
     }
@@ -251,6 +251,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     private void Join(Waiter waiter, WaitLine line)
     {
         if (!line.Waiters.Add(waiter)) return;
+        line.Asleep?.Add(waiter);
         waiter.Lines.Add(line);
         line.Demand += waiter.Count;
         _places++;
@@ -266,6 +267,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
         foreach (var line in waiter.Lines)
         {
             line.Waiters.Remove(waiter);
+            line.Asleep?.Remove(waiter);
             line.Demand -= waiter.Count;
             if (line.Waiters.Count > 0) _toReview.Add(line);
             else Close(line);

@@ -66,29 +66,26 @@ internal static class ScanReader
     {
         var page = scan.Page!;
         var keys = page.InOrder();
-        byte[] name = new byte[256];
         uint previous = uint.MaxValue;
-        foreach (var (position, location) in keys)
+        // Looking at the clock costs more than taking a name from the cache.
+        bool wasRead = true;
+        for (int i = 0; i < keys.Length; i++)
         {
+            var (position, location) = keys[i];
             uint stepBegin = position - position % ScanCursor.PositionStep;
             uint? resumeAt = stepBegin > keys[0].Position ? stepBegin : null;
             bool beginsStep = stepBegin > previous;
             previous = position;
-            if (steps < 0 || mustEnd() || (beginsStep && reply.Length >= ReplyBytesAim)) return resumeAt;
-            if (type is not null && type != KeyTags.TypeOf(location.Tag)) continue;
-            var (outcome, length) = (ValueReadOutcome.Copied, 0);
+            if (steps < 0 || (wasRead && mustEnd()) || (beginsStep && reply.Length >= ReplyBytesAim)) return resumeAt;
+            if ((type is not null && type != KeyTags.TypeOf(location.Tag)) || keys[i].IsExpired(scan.Now)) continue;
+            int before = page.NamesRead;
+            ReadOnlySpan<byte> stored;
             // A key whose value is lost still exists, and its repair may have found the name.
-            if (!store.Repair.IsLost(location, out byte[]? lost) || lost is null)
-            {
-                outcome = page.ReadKey(location, name, out length, scan.Now);
-                if (outcome == ValueReadOutcome.Copied && length > name.Length)
-                    outcome = page.ReadKey(location, name = new byte[length], out length, scan.Now);
-            }
-
-            if (outcome == ValueReadOutcome.Gone) throw new ValueGoneException();
-            if (outcome != ValueReadOutcome.Copied) continue;
-            var key = SpaceKeys.NameOf(lost ?? name.AsSpan(0, length));
-            steps -= length;
+            if (store.Repair.IsLost(location, out byte[]? lost) && lost is not null) stored = lost;
+            else if (page.ReadName(i, mayBlock: true, out stored) != ValueReadOutcome.Copied) throw new ValueGoneException();
+            wasRead = page.NamesRead > before;
+            var key = SpaceKeys.NameOf(stored);
+            steps -= stored.Length;
             // As in Redis, not even "**" matches the empty name. A single star arrives as no pattern.
             bool matches = pattern.IsEmpty || (!key.IsEmpty && GlobPattern.Matches(pattern, key, ref steps));
             if (steps < 0) return resumeAt;

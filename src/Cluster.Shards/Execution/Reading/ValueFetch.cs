@@ -16,11 +16,13 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
 
     private const int WholePageBytesMax = 64 << 10;
 
+    private static long GuessedBytesMax => MemoryBudget.Scale(4L << 20);
+
     private readonly PooledBytes _bytes = new();
     private readonly Dictionary<Piece, Entry> _entries = [];
     private IShardMailbox? _mailbox;
 
-    private record struct Entry(int KeyOffset, int KeyLength, int ValueOffset, ValueReadOutcome Outcome);
+    private record struct Entry(int KeyOffset, int KeyLength, int ValueOffset, ValueReadOutcome Outcome, bool IsGuess = false);
 
     /// <summary>A range of a value.</summary>
     internal readonly record struct Piece(ValueLocation Location, int Offset, int Length);
@@ -50,6 +52,21 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     public bool TryAdd(ValueLocation location, ReadOnlySpan<byte> key, int offset = 0, int length = int.MaxValue) =>
         TryAdd(PieceOf(location, key, offset, length), key);
 
+    /// <summary>For a page that the command will probably need. It is left out if the fetch is large already.</summary>
+    public void AddGuess(ValueLocation location, ReadOnlySpan<byte> key)
+    {
+        var piece = PieceOf(location, key, 0, int.MaxValue);
+        if (Bytes < GuessedBytesMax && !_entries.ContainsKey(piece) && TryAdd(piece, key))
+            _entries[piece] = _entries[piece] with { IsGuess = true };
+    }
+
+    /// <summary>Before it starts.</summary>
+    public void DropGuesses()
+    {
+        foreach (var (piece, entry) in _entries)
+            if (entry.IsGuess && _entries.Remove(piece)) Bytes -= entry.KeyLength + piece.Length;
+    }
+
     /// <summary>Returns false if the workers' queue is full.</summary>
     public bool TryStart(HeldBatch target, IBlockingWorkers workers, IShardMailbox mailbox)
     {
@@ -62,12 +79,18 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
     {
         try
         {
+            // All missing values are announced before the first is awaited, so that their reads overlap.
             foreach (var (piece, entry) in _entries)
             {
-                int offset = _bytes.Length;
+                var placed = entry with { ValueOffset = _bytes.Length };
                 var to = _bytes.Reserve(piece.Length);
-                var outcome = Read(piece, entry, to);
-                _entries[piece] = entry with { ValueOffset = offset, Outcome = outcome };
+                _entries[piece] = _entries.Count > 1 ? placed with { Outcome = ReadOrAnnounce(piece, entry, to) } : placed;
+            }
+
+            foreach (var (piece, entry) in _entries)
+            {
+                if (entry.Outcome == ValueReadOutcome.Copied) continue;
+                _entries[piece] = entry with { Outcome = Read(piece, entry, _bytes.Range(entry.ValueOffset, piece.Length)) };
             }
         }
         catch (Exception e) when (e is StorageException or IOException or InvalidOperationException or OutOfMemoryException)
@@ -109,12 +132,26 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
 
     private bool TryAdd(Piece piece, ReadOnlySpan<byte> key)
     {
-        if (_entries.ContainsKey(piece)) return true;
+        if (_entries.TryGetValue(piece, out var known))
+        {
+            _entries[piece] = known with { IsGuess = false };
+            return true;
+        }
+
         if (Bytes + key.Length + piece.Length > BytesMax && _entries.Count > 0) return false;
         Bytes += key.Length + piece.Length;
         _entries.Add(piece, new Entry(_bytes.Length, key.Length, 0, ValueReadOutcome.NotInMemory));
         _bytes.Append(key);
         return true;
+    }
+
+    private ValueReadOutcome ReadOrAnnounce(Piece piece, in Entry entry, Span<byte> to)
+    {
+        if (piece.Offset > 0 || piece.Location.Length > WholePageBytesMax) return ValueReadOutcome.NotInMemory;
+        var key = _bytes.Slice(entry.KeyOffset, entry.KeyLength);
+        var outcome = store.ReadWholeFromMemory(store.HashOf(key), piece.Location, key, to);
+        if (outcome == ValueReadOutcome.NotInMemory) store.Prefetch(piece.Location);
+        return outcome;
     }
 
     private ValueReadOutcome Read(Piece piece, in Entry entry, Span<byte> to)
@@ -129,6 +166,11 @@ internal sealed class ValueFetch(ShardStore store) : IBlockingWork, IShardEvent
         catch (StorageException e) when (e.Notice is not null)
         {
             if (IsNeeded && piece == _entries.Keys.First()) Damage = e.Notice;
+            return ValueReadOutcome.NotInMemory;
+        }
+        catch (Exception e) when (entry.IsGuess && e is StorageException or IOException)
+        {
+            // If the command comes to need the page, the next fetch reports this.
             return ValueReadOutcome.NotInMemory;
         }
     }

@@ -20,7 +20,7 @@ internal enum KeyView
     /// <summary>Committed keys, on the shard's actor.</summary>
     Committed,
 
-    /// <summary>Committed keys, on a worker that may wait for the disk. No key changes meanwhile (C19).</summary>
+    /// <summary>Committed keys, on a worker that may wait for the disk. No key changes meanwhile (C19), or that is noticed (C39).</summary>
     Frozen,
 }
 
@@ -111,6 +111,9 @@ internal sealed class StagedKeys : IStagedKeys
 
     public MemoryGate? Gate { get; set; }
 
+    /// <summary>Set if the shard goes on while a worker uses these keys.</summary>
+    public RunBeside? Beside { get; init; }
+
     /// <summary>The newest pending record that it has read, or none.</summary>
     public Lsn Seen { get => Lsn.Max(field, Table.Seen); private set; }
 
@@ -135,8 +138,11 @@ internal sealed class StagedKeys : IStagedKeys
 
     private StagedScan Scan => field ??= new(this, _store);
 
+    private GuessedPages Guesses => field ??= new(this, _store);
+
     public void SeeAllPending()
     {
+        Beside?.Reads.NoteReadOfAll();
         if (_view == KeyView.Newest) Seen = Lsn.Max(Seen, _store.LastPendingLsn);
         HasReadWrites |= !Writes.Operations.IsEmpty;
     }
@@ -211,7 +217,10 @@ internal sealed class StagedKeys : IStagedKeys
     /// <summary>Notes the range for <see cref="TakeMissing"/>.</summary>
     public CommandInterruptedException Missing(ReadOnlySpan<byte> key, ValueLocation location, int offset, int length)
     {
-        if (_view == KeyView.Newest) (_missing = new ValueFetch(_store)).TryAdd(location, key, offset, length);
+        if (_view != KeyView.Newest) return new CommandInterruptedException();
+        _missing = new ValueFetch(_store);
+        _missing.TryAdd(location, key, offset, length);
+        Guesses.AddTo(_missing, _fetched, key);
         return new CommandInterruptedException();
     }
 
@@ -351,6 +360,7 @@ internal sealed class StagedKeys : IStagedKeys
     public void Checkpoint()
     {
         if (StopReason is { } reason) throw new CommandLimitException(reason);
+        Beside?.Checkpoint(hasWritten: !Writes.Operations.IsEmpty);
         TurnSteps += Keyspace.StepsPerCheckpoint;
         if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen && (!IsShort || HasReadStringPages))
             throw new CommandInterruptedException();
@@ -486,6 +496,7 @@ internal sealed class StagedKeys : IStagedKeys
             return lookup;
         }
 
+        Beside?.NoteLookup(hash);
         lookup = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
         Seen = Lsn.Max(Seen, lookup.PendingLsn);
         return lookup;
@@ -510,8 +521,12 @@ internal sealed class StagedKeys : IStagedKeys
     /// <summary>A merge may move the value between the lookup and the read.</summary>
     private ValueReadOutcome ReadFromDisk(ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to)
     {
+        var cached = ReadFromMemory(key, location, offset, to, hash: null, isNewest: false);
+        if (cached is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return cached;
+        Guesses.Announce(key);
         while (true)
         {
+            Beside?.NoteDiskRead();
             Checkpoint();
             var outcome = offset == 0
                 ? _store.ReadWholeFromDisk(location, key, to)

@@ -1,4 +1,5 @@
 using Cluster.Shards.Execution.Reading;
+using Cluster.Storage.Keys.Names;
 
 namespace Cluster.Shards.Execution.Staging;
 
@@ -50,7 +51,7 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
         return next == 0 ? 0 : CursorAt(next);
     }
 
-    /// <summary>A worker holds the shard, so it takes only the bucket whose names are on disk.</summary>
+    /// <summary>A worker may hold the shard, so it takes only the bucket whose names are on disk.</summary>
     public ulong ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names)
     {
         const int StepsOfName = 20, StepsAim = 20_000;
@@ -97,40 +98,32 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
     /// <summary>Returns false if a merge has moved a key meanwhile.</summary>
     private bool TryAddStoredNames(uint from, int count, KeyType? type, ByteBuffer names, bool deletesExpired, out uint next)
     {
-        foreach (var location in StoredLocations(from, count, out next))
+        const int StepsOfRead = 20;
+        using var page = store.TakeScanPage(from, count, withPending: keys.View == KeyView.Newest, ScanCursor.PositionStep, keys.Space);
+        next = page.Next;
+        var found = page.InOrder();
+        for (int i = 0; i < found.Length; i++)
         {
-            if (type is not null && type != KeyTags.TypeOf(location.Tag)) continue;
-            var outcome = ReadName(location);
-            if (outcome is ValueReadOutcome.NotInMemory or ValueReadOutcome.Gone)
+            ref readonly var key = ref found[i];
+            bool hasExpired = key.IsExpired(keys.ClusterTime);
+            if (type is not null && type != KeyTags.TypeOf(key.Location.Tag)) continue;
+            if ((hasExpired && !deletesExpired) || keys.Writes.TryFind(key.Hash, out _)) continue;
+            int before = page.NamesRead;
+            if (page.ReadName(i, mayBlock: keys.View == KeyView.Frozen, out var name) != ValueReadOutcome.Copied)
             {
                 if (keys.View != KeyView.Frozen) throw new CommandInterruptedException();
                 keys.Checkpoint();
                 return false;
             }
 
-            if (keys.Writes.TryFind(store.HashOf(_name.Span), out _)) continue;
-            if (outcome == ValueReadOutcome.Copied) AddName(_name.Span, names);
-            else if (deletesExpired) keys.Lookup(_name.Span);
+            bool wasRead = page.NamesRead > before;
+            if (wasRead && NameTable.HasRoom) keys.Beside?.NoteDiskRead();
+            keys.Keyspace.Spend((wasRead ? StepsOfRead : 1) + name.Length / 128);
+            if (hasExpired) keys.Lookup(name);
+            else AddName(name, names);
         }
 
         return true;
-    }
-
-    private List<ValueLocation> StoredLocations(uint from, int count, out uint next)
-    {
-        var locations = new List<ValueLocation>();
-        if (keys.View == KeyView.Frozen)
-        {
-            ulong cursor = store.ScanCommitted((ulong)from << 32, count, locations, keys.Space);
-            while ((cursor >> 32) % ScanCursor.PositionStep != 0) cursor = store.ScanCommitted(cursor, 0, locations, keys.Space);
-            next = (uint)(cursor >> 32);
-            return locations;
-        }
-
-        using var page = store.TakeScanPage(from, count, withPending: keys.View == KeyView.Newest, ScanCursor.PositionStep, keys.Space);
-        foreach (var key in page.InOrder()) locations.Add(key.Location);
-        next = page.Next;
-        return locations;
     }
 
     private ValueReadOutcome ReadName(ValueLocation location)

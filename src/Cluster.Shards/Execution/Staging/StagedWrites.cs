@@ -52,7 +52,7 @@ internal sealed class StagedWrites(ShardStore store)
     /// <summary>The command has its reply, so the page that keeps it must not be refused for memory.</summary>
     public bool IsAccepted { get; set; }
 
-    public static CommandLimitException TooLarge() => new("ERR the transaction is too large");
+    public static CommandLimitException TooLarge() => CommandLimitException.WritesTooMuch("do the work in parts");
 
     /// <summary>Whether the location came from <see cref="TryFind"/>.</summary>
     public static bool Holds(ValueLocation location) => location.File == StagedFile;

@@ -60,6 +60,24 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
     public bool TryReadCached(long offset, Span<byte> destination) =>
         extents.At(offset) is { } extent && TryReadBlocks(extent, (int)(offset - extent.Start), destination, mayBlock: false);
 
+    /// <summary>Announces what <see cref="TryRead"/> will need. The first read of an extent needs all of it.</summary>
+    public void Prefetch(long offset, int length)
+    {
+        if (extents.At(offset) is not { } extent)
+            return;
+        try
+        {
+            if (extent.Sums is null)
+                File!.Prefetch(extent.Start, extent.Length);
+            else
+                File!.Prefetch(offset, length);
+        }
+        catch (Exception error) when (error is StorageException or IOException)
+        {
+            // The file could not be opened again. The read itself reports that, if it ever comes.
+        }
+    }
+
     /// <summary>Returns false beyond the file's end. Reports damage and throws a <see cref="StorageException"/>.</summary>
     public bool TryRead(long offset, Span<byte> destination)
     {

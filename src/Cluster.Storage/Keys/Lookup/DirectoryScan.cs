@@ -25,19 +25,27 @@ internal static unsafe class DirectoryScan
 
     /// <summary>
     /// As <see cref="Scan"/>, with positions and without the keys that <paramref name="pending"/> changes. Returns the position after the
-    /// last bucket. Writer only.
+    /// last bucket. Without <paramref name="pending"/>, any thread.
     /// </summary>
-    public static long ScanAsWriter(
+    public static long ScanPositions(
         this KeyDirectory directory, uint from, int count, uint step, PendingOverlay? pending, List<ScannedKey> found)
     {
         long position = from;
         var visits = 1024 + count;
+        using var guard = directory.Epochs.Enter();
         while (position < ScannedKey.EndPosition && ((visits-- > 0 && found.Count < count) || position % step != 0))
         {
+            var before = found.Count;
             var page = directory.PageAt(position, out var end);
             if (page != null)
                 KeyPage.CollectUnchanged(page, position, end, pending, found);
-            position = end;
+
+            // KeyDirectory.I2: a concurrent split may have moved unseen entries out of the page.
+            directory.PageAt(position, out var endNow);
+            if (endNow == end)
+                position = end;
+            else
+                found.RemoveRange(before, found.Count - before);
         }
 
         return position;
@@ -78,7 +86,7 @@ internal static unsafe class DirectoryScan
         var buckets = KeyTable.Buckets(table);
         var bucket = LinearAddress.Bucket(Reverse((ulong)position << 32), buckets);
         end = (long)(Reverse((ulong)bucket) >> 32) + (ScannedKey.EndPosition >> LinearAddress.Bits(bucket, buckets));
-        return (KeyPage*)KeyTable.Slot(table, bucket);
+        return (KeyPage*)Volatile.Read(ref KeyTable.Slot(table, bucket));
     }
 
     /// <summary>Returns the end of the bucket's interval, or 0 after the last bucket.</summary>

@@ -127,16 +127,29 @@ internal unsafe struct KeyPage
         }
     }
 
-    /// <summary>Adds the entries in an interval of positions that no pending record changes. Writer only.</summary>
+    /// <summary>Adds the entries in an interval of positions that no pending record changes. Inside an epoch guard.</summary>
     public static void CollectUnchanged(KeyPage* page, long from, long end, PendingOverlay? pending, List<ScannedKey> found)
     {
-        for (var i = 0; i < page->_count; i++)
+        var before = found.Count;
+        for (var spin = new SpinWait(); ; spin.SpinOnce())
         {
-            var entry = Entry(page, i);
-            var hash = new KeyHash(entry->Low, entry->High);
-            var position = ScannedKey.PositionOf(hash);
-            if (position >= from && position < end && pending?.TryFind(hash, out _) != true)
-                found.Add(new ScannedKey(position, entry->Location));
+            var version = Volatile.Read(ref page->_version);
+            if ((version & 1) != 0)
+                continue;
+            var count = Volatile.Read(ref page->_count);
+            for (var i = 0; i < count; i++)
+            {
+                var entry = Entry(page, i);
+                var hash = new KeyHash(entry->Low, entry->High);
+                var position = ScannedKey.PositionOf(hash);
+                if (position >= from && position < end && pending?.TryFind(hash, out _) != true)
+                    found.Add(new ScannedKey(position, entry->Location) { Hash = hash, ExpiresAt = ExpiresAt(page, i) });
+            }
+
+            Volatile.ReadBarrier();
+            if (Volatile.Read(ref page->_version) == version)
+                return;
+            found.RemoveRange(before, found.Count - before);
         }
     }
 

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys;
@@ -14,17 +16,29 @@ public sealed class ScanPage : IDisposable
     /// <summary>How many keys a page may hold beyond the requested count. More than one bucket holds.</summary>
     private const int ScanSurplusMax = 256;
 
-    private readonly ValueFiles _files;
-    private readonly List<ScannedKey> _keys;
-    private readonly Dictionary<uint, ValuePin?> _pins = [];
+    private const int SpareKeysMax = 16 << 10;
 
-    internal ScanPage(ValueFiles files, List<ScannedKey> keys, uint next)
+    /// <summary>The list of a disposed page. A series of large pages would otherwise cause full collections.</summary>
+    private static List<ScannedKey>? _spare;
+
+    private readonly ValueFiles _files;
+    private readonly Dictionary<uint, ValuePin?> _pins = [];
+    private readonly NameTable _names;
+    private readonly uint _from;
+    private List<ScannedKey> _keys;
+    private bool _isSorted;
+    private NameWalk? _walk;
+
+    /// <summary>The keys that the walk has passed.</summary>
+    private int _walked;
+
+    private byte[] _name = [];
+
+    private ScanPage(ValueFiles files, NameTable names, List<ScannedKey> keys, uint from, uint next)
     {
-        _files = files;
-        _keys = keys;
-        Next = next;
-        foreach (var (_, location) in keys)
-            CollectionsMarshal.GetValueRefOrAddDefault(_pins, location.File, out _) ??= files.TryPin(location);
+        (_files, _names, _keys, _from, Next) = (files, names, keys, from, next);
+        foreach (ref readonly var key in CollectionsMarshal.AsSpan(keys))
+            CollectionsMarshal.GetValueRefOrAddDefault(_pins, key.Location.File, out _) ??= files.TryPin(key.Location);
     }
 
     /// <summary>Where the next page begins; 0 after the last.</summary>
@@ -32,11 +46,22 @@ public sealed class ScanPage : IDisposable
 
     public int Count => _keys.Count;
 
+    /// <summary>The names that were not in the cache.</summary>
+    internal int NamesRead { get; private set; }
+
     /// <summary>Sorts the keys by position.</summary>
     public ReadOnlySpan<ScannedKey> InOrder()
     {
-        _keys.Sort(static (left, right) => left.Position.CompareTo(right.Position));
-        return CollectionsMarshal.AsSpan(_keys);
+        var keys = CollectionsMarshal.AsSpan(_keys);
+        if (_isSorted)
+            return keys;
+        var places = ArrayPool<ulong>.Shared.Rent(keys.Length);
+        for (var i = 0; i < keys.Length; i++)
+            places[i] = NameWalk.PlaceOf(keys[i].Hash);
+        places.AsSpan(0, keys.Length).Sort(keys);
+        ArrayPool<ulong>.Shared.Return(places);
+        _isSorted = true;
+        return keys;
     }
 
     /// <summary>
@@ -47,17 +72,51 @@ public sealed class ScanPage : IDisposable
 
     public void Dispose()
     {
+        EndWalk();
         foreach (var pin in _pins.Values)
             pin?.Dispose();
+        if (_keys.Capacity is 0 or > SpareKeysMax)
+            return;
+        var keys = _keys;
+        _keys = [];
+        keys.Clear();
+        Volatile.Write(ref _spare, keys);
+    }
+
+    /// <summary>The stored key at that index of <see cref="InOrder"/>, valid until the next call. Indexes should ascend.</summary>
+    internal ValueReadOutcome ReadName(int index, bool mayBlock, out ReadOnlySpan<byte> name)
+    {
+        if (index < _walked)
+            EndWalk();
+        _walk ??= new NameWalk(_names, _from);
+        WalkTo(index);
+        ref readonly var key = ref InOrder()[_walked++];
+        if (_walk.TryFind(key.Hash, out name))
+            return ValueReadOutcome.Copied;
+        NamesRead++;
+        var pin = mayBlock ? _pins[key.Location.File] : null;
+        for (var room = 256; ;)
+        {
+            if (_name.Length < room)
+                _name = new byte[room];
+            var outcome = ValueReader.ReadKey(_files, key.Location, _name, out room, now: 0, mayBlock, pin);
+            if (outcome != ValueReadOutcome.Copied)
+                return outcome;
+            if (room > _name.Length)
+                continue;
+            name = _name.AsSpan(0, room);
+            _walk.Add(key.Hash, name);
+            return outcome;
+        }
     }
 
     internal static ScanPage Take(KeyState state, ValueFiles files, uint from, int count, bool withPending, uint step, int space)
     {
-        var keys = new List<ScannedKey>();
+        var keys = Interlocked.Exchange(ref _spare, null) ?? [];
         var pending = withPending ? state.Overlay : null;
         var end = pending is { WholeShardLsn.IsNone: false } || state.Directory.Space(space) is not { } directory
             ? ScannedKey.EndPosition
-            : directory.ScanAsWriter(from, count, step, pending, keys);
+            : directory.ScanPositions(from, count, step, pending, keys);
         pending?.CollectPuts(space, from, end, keys);
         while (keys.Count - ScanSurplusMax > count && end - from >= 2L * step)
         {
@@ -66,6 +125,23 @@ public sealed class ScanPage : IDisposable
             keys.TrimExcess();
         }
 
-        return new ScanPage(files, keys, end == ScannedKey.EndPosition ? 0 : (uint)end);
+        var names = state.Names.TableOf(state.Directory, space);
+        return new ScanPage(files, names, keys, from, end == ScannedKey.EndPosition ? 0 : (uint)end);
+    }
+
+    private void WalkTo(int index)
+    {
+        for (; _walked < index; _walked++)
+            _walk!.TryFind(InOrder()[_walked].Hash, out _);
+    }
+
+    private void EndWalk()
+    {
+        if (_walk is null)
+            return;
+        WalkTo(Count);
+        _walk.End(Next);
+        _walk = null;
+        _walked = 0;
     }
 }

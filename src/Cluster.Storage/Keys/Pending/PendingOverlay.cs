@@ -41,6 +41,9 @@ public sealed class PendingOverlay
     /// <summary>Any thread may read it.</summary>
     internal RecentChanges Recent { get; } = new();
 
+    /// <summary>Each learns of every operation that is added.</summary>
+    internal List<ReadSet> ReadSets { get; } = [];
+
     /// <summary>Pending operations, marks included.</summary>
     public int Operations => _entries.Count;
 
@@ -89,7 +92,7 @@ public sealed class PendingOverlay
         entry.Kind = PendingKind.FlushKeys;
         entry.Older = _newestMark;
         _newestMark = sequence;
-        Recent.NoteAll(lsn);
+        NoteChangeOfAll(lsn);
         PageChanges++;
         TableChanges++;
     }
@@ -235,7 +238,7 @@ public sealed class PendingOverlay
                 continue;
             var position = ScannedKey.PositionOf(entry.Hash);
             if (position >= from && position < end)
-                found.Add(new ScannedKey(position, entry.Location));
+                found.Add(new ScannedKey(position, entry.Location) { Hash = entry.Hash, ExpiresAt = entry.ExpiresAt });
         }
     }
 
@@ -270,15 +273,24 @@ public sealed class PendingOverlay
         else if (DatabaseEntry.Has(hash))
         {
             TableChanges++;
-            Recent.NoteAll(lsn);
+            NoteChangeOfAll(lsn);
         }
 
+        for (var i = 0; i < ReadSets.Count; i++)
+            ReadSets[i].NoteWrite(hash);
         entry.Location = location;
         entry.ExpiresAt = expiresAt;
         var older = _index.Add(sequence);
         entry.Older = older;
         if (older != 0)
             _entries[older].Superseded = true;
+    }
+
+    private void NoteChangeOfAll(Lsn lsn)
+    {
+        Recent.NoteAll(lsn);
+        foreach (var reads in ReadSets)
+            reads.NoteWriteOfAll();
     }
 
     private ref PendingEntry Append(Lsn lsn, int recordBytes, out long sequence)

@@ -42,6 +42,9 @@ public sealed class ValuePin : IDisposable
                 && _segment.Checked.TryRead(location.Offset + (long)offset, destination));
     }
 
+    /// <summary>Starts to read the operation, so that several reads overlap. It may block, and never fails.</summary>
+    internal void Prefetch(ValueLocation location) => (_data?.Checked ?? _segment!.Checked).Prefetch(location.Offset, location.Length);
+
     public void Dispose()
     {
         _segment?.Release();

@@ -12,6 +12,9 @@ internal static class ValueReader
 
     private const int StackBytesMax = 2048;
 
+    /// <summary>A key of this length is read together with its header.</summary>
+    private const int UsualKeyBytes = 128;
+
     public static ValueReadOutcome Read(
         ValueFiles files, ValueLocation location, ReadOnlySpan<byte> key, Span<byte> value, long now, bool mayBlock, ValuePin? pin = null)
     {
@@ -32,12 +35,29 @@ internal static class ValueReader
     {
         keyLength = 0;
         var headerBytes = KeyOperationFormat.HeaderBytes(location.HasExpiry);
-        Span<byte> header = stackalloc byte[headerBytes];
-        if (location.Length < headerBytes || !Fetch(files, location, 0, header, mayBlock, pin))
+        if (location.Length < headerBytes)
             return Missing(mayBlock);
+        Span<byte> header = stackalloc byte[Math.Min(location.Length, headerBytes + UsualKeyBytes)];
+        try
+        {
+            if (!Fetch(files, location, 0, header, mayBlock, pin))
+                return Missing(mayBlock);
+        }
+        catch (StorageException error) when (error.Notice is not null)
+        {
+            // The damage may lie in the value only.
+            header = header[..headerBytes];
+            if (!Fetch(files, location, 0, header, mayBlock, pin))
+                return Missing(mayBlock);
+        }
+
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header[KeyOperationFormat.KeyLengthOffset..]);
-        if (length > (uint)(location.Length - headerBytes)
-            || !Fetch(files, location, headerBytes, key[..(int)Math.Min(length, (uint)key.Length)], mayBlock, pin))
+        if (length > (uint)(location.Length - headerBytes))
+            return Missing(mayBlock);
+        key = key[..(int)Math.Min(length, (uint)key.Length)];
+        if (headerBytes + key.Length <= header.Length)
+            header.Slice(headerBytes, key.Length).CopyTo(key);
+        else if (!Fetch(files, location, headerBytes, key, mayBlock, pin))
             return Missing(mayBlock);
         keyLength = (int)length;
         return location.HasExpiry && now != 0 && BinaryPrimitives.ReadInt64LittleEndian(header[KeyOperationFormat.ExpiryOffset..]) <= now

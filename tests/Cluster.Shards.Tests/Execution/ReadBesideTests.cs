@@ -1,0 +1,134 @@
+using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Tests.Support;
+using Xunit;
+
+namespace Cluster.Shards.Tests.Execution;
+
+/// <summary>C19 and C39. The write timeout is 5 s.</summary>
+public sealed class ReadBesideTests()
+    : WorkerTestKit(new ShardSettings { ActorStepsMax = 10_000, CommandTimeLimit = TimeSpan.FromMinutes(1) })
+{
+    private const string Slowly = "for i = 1, 3000000 do end ";
+
+    [Fact]
+    public void Other_keys_are_written_while_a_long_script_reads_and_it_runs_once()
+    {
+        Run("set", "a", "1");
+        var reader = Send("eval", Slowly + "return redis.call('get', 'a')", "0");
+        Assert.Equal("+OK", WriteMeanwhile("set", "b", "2"));
+        Assert.Equal(("$1 1", 1), (Await(reader), LongRuns));
+        Assert.Empty(Store.ReadSets);
+    }
+
+    [Fact]
+    public void A_long_read_sees_a_write_that_was_pending_when_it_came()
+    {
+        Send("set", "a", "1");
+        var reader = Send("eval", Slowly + "return redis.call('get', 'a')", "0");
+        Assert.Equal(("$1 1", 1), (Await(reader), LongRuns));
+    }
+
+    [Theory]
+    [InlineData("'get', 'a'", "set a 2", "$1 2")]
+    [InlineData("'get', 'absent'", "set absent 2", "$1 2")]
+    [InlineData("'get', 'a'", "del a", "$-1")]
+    [InlineData("'get', 'a'", "swapdb 0 1", "$-1")]
+    [InlineData("'dbsize'", "set b 2", ":2")]
+    [InlineData("'keys', 'b'", "set b 2", "*1 $1 b")]
+    public void A_write_of_what_it_has_read_makes_it_run_again(string call, string write, string expected)
+    {
+        Run("set", "a", "1");
+        var reader = Send("eval", $"{Slowly} return redis.call({call})", "0");
+        Node.RunDiskWork();
+        WriteMeanwhile(write.Split(' '));
+        Assert.Equal((expected, 2), (Await(reader), LongRuns));
+    }
+
+    [Theory, InlineData(false, 1), InlineData(true, 2)]
+    public void A_script_that_turns_out_to_write_counts_only_if_nothing_else_was_written(bool isDisturbed, int runs)
+    {
+        var writer = Send("eval", Slowly + "redis.log(redis.LOG_WARNING, 'ran') return redis.call('incr', 'n')", "0");
+        Node.RunDiskWork();
+        if (isDisturbed) WriteMeanwhile("set", "b", "2");
+        Assert.Equal((":1", runs), (Await(writer), LongRuns));
+        Assert.Single(Node.Lines, line => line == "script: ran");
+    }
+
+    [Fact]
+    public void A_forwarded_long_read_holds_only_the_batches_of_its_own_connection()
+    {
+        var origin = new ForwardOrigin(Third, shard: 0, stream: 9, Core.Term.Value, Self, Node);
+        Forward(origin, number: 1, lane: 7, "eval", Slowly, "0");
+        Forward(origin, number: 2, lane: 7, "set", "a", "1");
+        Forward(origin, number: 3, lane: 8, "set", "b", "1");
+        Commit();
+        Assert.Equal([3], Sent(ForwardOutcome.Answered));
+        RunWorkers();
+        Commit();
+        Commit();
+        Assert.Equal([1, 2, 3], Sent(ForwardOutcome.Answered).Order());
+    }
+
+    [Fact, Trait("Guarantee", "G35")]
+    public void A_long_write_outlasts_the_write_timeout_while_others_get_a_definite_error_and_an_alarm_names_it()
+    {
+        var origin = new ForwardOrigin(Third, shard: 0, stream: 9, Core.Term.Value, Self, Node);
+        Forward(origin, number: 1, lane: 7, "eval", "redis.call('incr', 'n') " + Slowly, "0");
+        var other = Send("incr", "n");
+        for (int second = 0; second < 30; second += 2) Pass(seconds: 2);
+        Assert.StartsWith("TRYAGAIN the shard is busy", other.Reply);
+        Assert.Equal(("EVAL", 15), (Node.Cell.HeldBy, Sent(ForwardOutcome.Pending).Length));
+
+        RunWorkers();
+        Pass(seconds: 0.1);
+        Commit();
+        Assert.Equal("$-1", TestClient.Text(Node.LastSent<ForwardReply>().Batch!, 0));
+        Assert.Equal(("$1 1", null), (Run("get", "n"), Node.Cell.HeldBy));
+    }
+
+    [Theory, InlineData("redis.call('incr', 'n') "), InlineData("")]
+    public void An_endless_script_is_stopped_at_its_own_limit(string first)
+    {
+        var endless = Send("eval", first + "while true do end", "0");
+        Pass(seconds: 60.1);
+        Assert.StartsWith("ERR the command was stopped and changed nothing", Await(endless));
+        Assert.Equal(":0", Run("exists", "n"));
+    }
+
+    [Fact]
+    public void A_node_that_stops_answers_a_long_command_within_the_write_timeout()
+    {
+        var endless = Send("eval", "redis.call('incr', 'n') while true do end", "0");
+        Parts.Scheduler.Long.IsLeaving = true;
+        Pass(seconds: 4.1);
+        Assert.EndsWith("the shard's leader is shutting down", Await(endless));
+    }
+
+    private string? WriteMeanwhile(params string[] command)
+    {
+        Parts.Scheduler.BeginTurn();
+        var writer = Send(command);
+        Commit();
+        return writer.Reply;
+    }
+
+    private void Pass(double seconds)
+    {
+        Node.Advance(seconds);
+        Parts.Scheduler.Tick(Now);
+    }
+
+    private void Forward(ForwardOrigin origin, int number, int lane, params string[] command)
+    {
+        Send(batch =>
+        {
+            TestClient.AddCall(batch, command);
+            (batch.Owner, batch.OwnerTag, batch.Progress.ForwardedLane) = (origin, number, lane);
+        });
+        EndTurn();
+    }
+
+    private long[] Sent(ForwardOutcome outcome) =>
+        [.. Node.Sent.Select(sent => sent.Message).OfType<ForwardReply>().Where(one => one.Outcome == outcome).Select(one => one.Number)];
+}

@@ -139,6 +139,9 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     public TestKeys Copy()
     {
         var copy = new TestKeys { _owners = _owners };
+        // Their growth would count as an allocation of the next command.
+        copy._keys.EnsureCapacity(2 * _keys.Count);
+        copy._versions.EnsureCapacity(2 * _keys.Count);
         foreach (var (key, stored) in _keys) (copy._keys[key], copy._versions[key]) = (stored, -1);
         return copy;
     }

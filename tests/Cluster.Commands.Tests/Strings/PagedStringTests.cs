@@ -65,6 +65,19 @@ public sealed class PagedStringTests
         Assert.InRange(keys.WrittenBytes, 1, 100);
     }
 
+    [Theory, InlineData(1023, false), InlineData(1024, true), InlineData(6000, true)]
+    public void A_string_gets_a_head_when_its_expiry_is_renewed_and_keeps_it(int length, bool isSplit)
+    {
+        var (keys, value) = (new TestKeys(), new string('x', length));
+        keys.Run("SET", "k", value);
+        keys.Run("EXPIRE k 100");
+        Assert.Equal(1, keys.Count);
+        keys.Run("EXPIRE k 200");
+        (keys = keys.Copy()).Run("PERSIST k");
+        keys.Run("EXPIRE k 300");
+        Assert.Equal((isSplit, $"${length} {value}", ":300"), (keys.WrittenBytes < 100, keys.Run("GET k"), keys.Run("TTL k")));
+    }
+
     [Fact]
     public void Comparisons_and_patterns_see_the_value_and_not_its_head()
     {

@@ -36,7 +36,7 @@ internal static class CostSamples
         hexpire timed 9 fields 1 m½; hpexpire timed 9 fields 1 m½; hexpireat timed 1800000000 fields 1 m½; httl timed fields 1 m½
         hpexpireat timed 1800000000000 fields 1 m½; hpttl timed fields 1 m½; hexpiretime timed fields 1 m½; hlen timed; rename timed new
         hpexpiretime timed fields 1 m½; hpersist timed fields 1 m½; hgetex timed ex 9 fields 1 m½; hsetex timed ex 9 fields 1 m½ v
-        hgetdel timed fields 1 m½
+        hgetdel timed fields 1 m½; eval return(redis.call('zincrby','zset',9,'m½')) 0
         """;
 
     private const string ReadingAll = """
@@ -46,7 +46,7 @@ internal static class CostSamples
         srandmember set ½; sunion set few; sinter set set; sdiff set few few; sintercard 2 set set; zrange zset 0 -1 rev
         zunion 2 zset set; zinter 2 zset set; zdiff 2 zset few; zintercard 2 zset words
         geosearch places frommember m1 byradius 20000 km asc; lrange list 0 -1; linsert list before m½ v; lrem list 0 m½; lpos list m½
-        xrange stream - +; xpending stream busy - + ½
+        xrange stream - +; xpending stream busy - + ½; eval return#redis.call('hgetall','hash') 0
         """;
 
     private const string WritingAll = """
@@ -57,6 +57,7 @@ internal static class CostSamples
         zremrangebyscore zset 1 ½; zremrangebylex words - [m4; lpop list ½; ltrim list 1 ½; xtrim stream maxlen ½
         xadd stream minid ½ * f v; xreadgroup group idle c streams stream >; xautoclaim stream busy d 0 0 count ½
         xgroup destroy stream busy; xgroup delconsumer stream busy c
+        eval repeat(redis.call)('lpop','list')until(redis.call('llen','list')<½) 0
         """;
 
     public static IEnumerable<(string Command, bool ReadsAll, bool WritesAll)> All =>

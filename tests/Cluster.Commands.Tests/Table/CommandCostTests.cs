@@ -2,7 +2,7 @@ using Cluster.Commands.Tests.Support;
 
 namespace Cluster.Commands.Tests.Table;
 
-/// <summary>Runs each command on keys of a usual size and of ten times that. It counts pages, bytes and steps, and never time.</summary>
+/// <summary>Runs each command on keys of a usual size and of ten times that. It counts work and memory, and never time.</summary>
 public sealed class CommandCostTests
 {
     private const int Usual = 600;
@@ -12,7 +12,7 @@ public sealed class CommandCostTests
     [Fact]
     public void Every_command_on_keys_has_a_sample()
     {
-        // Scripts cost what their commands cost. Redis has no command with a dot. MOVE is a RENAME into a database that these keys lack.
+        // EVAL stands for all scripts. Redis has no command with a dot. MOVE is a RENAME into a database that these keys lack.
         var names = DataCommands.All.Where(command => command is { Group: not CommandGroup.Scripting, Name: not "move" })
             .Where(command => !command.Name.Contains('.', StringComparison.Ordinal));
         Assert.Empty(names.Select(command => command.Name).Except(CostSamples.All.Select(sample => sample.Command.Split(' ')[0])));
@@ -25,8 +25,9 @@ public sealed class CommandCostTests
         // The margins are for one more level of a tree, and for a split.
         int reads = sample.ReadsAll ? 14 : 2, writes = sample.WritesAll ? 14 : 2;
         bool isWithin = large.Pages <= reads * small.Pages + 6 && large.Bytes <= writes * small.Bytes + 1500
-            && large.Checkpoints <= (sample.ReadsAll ? 20 * (small.Checkpoints + 1) : 0);
-        Assert.True(isWithin, $"pages, bytes and checkpoints grow from {small} to {large}");
+            && large.Checkpoints <= (sample.ReadsAll ? 20 * (small.Checkpoints + 1) : 0)
+            && large.Allocated <= (sample.ReadsAll ? 25 : 2) * small.Allocated + 16_000;
+        Assert.True(isWithin, $"{sample.Command}: pages, bytes, checkpoints and allocations grow from {small} to {large}");
     });
 
     [Theory, InlineData("SDIFFSTORE d"), InlineData("ZDIFFSTORE d 501")]
@@ -37,6 +38,16 @@ public sealed class CommandCostTests
         string many = $"{command} set {string.Join(' ', Enumerable.Range(0, 500).Select(i => $"one{i}"))}";
         Assert.InRange(Measure(keys, many, 0).Checkpoints, 1, 2 * Measure(keys, "ZDIFFSTORE d 2 set one1", 0).Checkpoints);
         Assert.Equal($":{10 * Usual - 500}", keys.Run(many));
+    }
+
+    [Fact]
+    public void A_copy_that_fits_no_record_is_refused_before_it_reads_a_page()
+    {
+        var (keys, element) = (new TestKeys(), new string('x', 1 << 20));
+        for (int i = 0; i < 129; i++) keys.Run("RPUSH", "list", element);
+        keys = keys.Copy();
+        Assert.Contains("copy the key in ranges", Assert.Throws<CommandLimitException>(() => keys.Run("COPY list new")).Message);
+        Assert.Equal((1L, 0L), (keys.PagesRead, keys.WrittenBytes));
     }
 
     [Fact]
@@ -61,16 +72,18 @@ public sealed class CommandCostTests
         Assert.InRange(keys.PagesRead, 100, 150);
     }
 
-    private static (long Pages, long Bytes, int Checkpoints) Measure(TestKeys from, string command, int size)
+    private static (long Pages, long Bytes, int Checkpoints, long Allocated) Measure(TestKeys from, string command, int size)
     {
         const int deleteBytes = 36;
         string[] words = [.. command.Replace("½", $"{size / 2}", StringComparison.Ordinal).Split(' ').Select(word => Expand(from, word))];
         var keys = from.Copy();
         int checkpoints = 0;
         keys.AtCheckpoint = () => checkpoints++;
+        long before = GC.GetAllocatedBytesForCurrentThread();
         string reply = keys.Run(words);
+        long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         Assert.False(reply.StartsWith('-'), reply);
-        return (keys.PagesRead, keys.WrittenBytes + deleteBytes * keys.Deletes, checkpoints);
+        return (keys.PagesRead, keys.WrittenBytes + deleteBytes * keys.Deletes, checkpoints, allocated);
     }
 
     private static string Expand(TestKeys keys, string word) =>

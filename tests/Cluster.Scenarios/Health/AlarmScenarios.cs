@@ -347,6 +347,19 @@ public sealed class AlarmScenarios : IDisposable
         await node.IsHealthyAsync();
     }
 
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "long-command")]
+    public async Task A_script_that_holds_the_shard_is_named_and_killed_and_the_node_keeps_serving()
+    {
+        using var node = await AloneAsync("cluster.command-time-limit=10m");
+        using var client = node.Connect();
+        var endless = client.CallAsync("EVAL", "redis.call('set', 'k', 'v') while true do end", "0");
+        Assert.Contains("a long EVAL holds", (await node.AlarmAsync("long-command", "`SCRIPT KILL`")).Text);
+        await node.ProbeAsync("serving");
+        await node.SendAsync("SCRIPT", "KILL");
+        Assert.Contains("Script killed", (await endless).Text);
+        await node.IsHealthyAsync();
+    }
+
     private static string ShardOf(Member node) => Path.Combine(node.Folder, "shard-0000");
 
     private static async Task FillAsync(Member node, int keys)

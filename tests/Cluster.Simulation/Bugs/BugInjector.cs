@@ -88,8 +88,11 @@ internal sealed class BugInjector(SimulationOptions options)
             case (SeamBug.HeldBatchOvertaken, Wake) when replica.Core is { IsLeading: true }:
                 var held = PrivateState.PartOf<HeldBatches>(replica.Host);
                 foreach (var client in replica.Process.Unanswered.Where(client =>
-                    client.Batch.Progress.Order == 0 && held.IsHeld(client.Lane)))
+                    client.Batch.Progress.Order == 0 && held.IsHeld(new Lane(client.Lane))))
                     client.Lane = client;
+                break;
+            case (SeamBug.ConflictOverlooked, LongCommand { Beside: { } beside }):
+                PrivateState.ForgetConflict(beside.Reads);
                 break;
             case (SeamBug.ForwardStreamsForgotten, PeerUp) when replica.Core is { CanAppend: true } core:
                 PrivateState.PartOf<ForwardReceiver>(replica.Host).BeginLeading(core.Term.Value);
@@ -210,7 +213,10 @@ internal sealed class BugInjector(SimulationOptions options)
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1) };
                 break;
             case (SeamBug.EndorsedByHint, ForwardRequest { Endorsement: 0, Batch.OnlyReads: true } request):
-                return new ForwardRequest(request.Stream, request.Number, request.Term, request.Batch) { Endorsement = 1 };
+                return new ForwardRequest(request.Stream, request.Number, request.Term, request.Batch)
+                {
+                    Endorsement = 1, Lane = request.Lane,
+                };
             case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { IsExplicit: false } batch }):
                 batch.Attempt.MayBeAppended = false;
                 break;

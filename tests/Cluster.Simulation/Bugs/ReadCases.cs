@@ -2,6 +2,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Replication;
+using Cluster.Shards.Execution;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.Scripts;
@@ -10,7 +11,7 @@ using Xunit;
 
 namespace Cluster.Simulation.Bugs;
 
-/// <summary>The cases in which a wrong lease or endorsement shows. Random faults seldom meet a window of 100 ms.</summary>
+/// <summary>The cases in which a wrong lease, endorsement or read set shows. Random faults seldom meet their short windows.</summary>
 internal sealed class ReadCases(Script script)
 {
     public static readonly SimulationOptions Quorum = Script.Defaults with { Reads = ReadMode.Quorum, DamagesFiles = false };
@@ -30,6 +31,7 @@ internal sealed class ReadCases(Script script)
         [nameof(PlantedBug.EndorsedByOldIncarnation)] = Of(Quorum, static run => run.NodeForwardsAfterLosingItsFolder()),
         [nameof(PlantedBug.EndorsementCountsAsEcho)] = Of(Lease, static run => run.EndorsementArrivesLate()),
         [nameof(PlantedBug.EndorsementSkipsNoOp)] = Of(Quorum, static run => run.ReadsWaitForNewLeader()),
+        [nameof(SeamBug.ConflictOverlooked)] = Of(Quorum with { LeavesActorEarly = true }, static run => run.SetChangesWhileItIsRead()),
     };
 
     private readonly SimulatedWorld _world = script.World;
@@ -55,6 +57,40 @@ internal sealed class ReadCases(Script script)
 
     private static SimulationOptions Of(SimulationOptions options, Action<ReadCases> steps) =>
         options with { Script = Script.Of(script => steps(new ReadCases(script))) };
+
+    /// <summary>The worker has read some buckets of a set when its members begin to be replaced.</summary>
+    private void SetChangesWhileItIsRead()
+    {
+        const int Members = 12, Replaced = 6, LookupsBefore = 6;
+        const string SlowRead = "for i = 1, 200000 do end return redis.call('sscan', KEYS[1], 0, 'count', 1000)[2]";
+        var set = _world.Clients.NewKey(0, KeyWorkload.Set);
+        for (int i = 0; i < Members; i++)
+            script.Execute(_old, set, OperationKind.Push)();
+
+        LongCommand? run = null;
+        _old.Disk.HoldsNextReadBeside = work => run = (LongCommand)work;
+        script.Pass(1);
+        var read = _world.Clients.NewOperation(set, OperationKind.Get);
+        set.Add(read);
+        var reply = script.Send(
+            _voters[0], batch => CollectionCodec.Call(batch, "EVAL_RO", SlowRead, "1", CollectionCodec.KeyOf(set.Key)),
+            replies => _world.Clients.Complete(read, _world.Clients.OutcomeOf(read, replies, 0), replies, 0));
+        script.Until(() => run is not null);
+
+        // These come through the node of the read, and do not wait for it.
+        int lookups = 0;
+        run!.Beside!.BeforeLookup = () =>
+        {
+            for (int i = ++lookups == LookupsBefore ? Replaced : 0; i > 0; i--)
+            {
+                script.Execute(_voters[0], set, OperationKind.Push)();
+                script.Execute(_voters[0], set, OperationKind.Pop)();
+            }
+        };
+        run.Run();
+        Assert.True(lookups > LookupsBefore, $"the read has ended after {lookups} lookups: {run.Failure}");
+        reply();
+    }
 
     private void VotersHaveShorterTimeouts()
     {

@@ -178,4 +178,7 @@ internal enum SeamBug : byte
 
     /// <summary>R24: the lease confirms a write that changed nothing.</summary>
     LeaseConfirmsWrite,
+
+    /// <summary>C39: the result of a read beside the shard counts although one of its keys was written meanwhile.</summary>
+    ConflictOverlooked,
 }

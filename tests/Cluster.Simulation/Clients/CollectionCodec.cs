@@ -103,7 +103,7 @@ internal static class CollectionCodec
         return operation.Kind == OperationKind.Pop ? values.SingleOrDefault() : history.States.NumberOf([.. values]);
     }
 
-    private static string KeyOf(int key) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<int>([key]));
+    public static string KeyOf(int key) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<int>([key]));
 
     private static string ElementOf(long value) => string.Concat(Enumerable.Repeat($"<{value}>", 1 + (int)(value * 37 % 90)));
 

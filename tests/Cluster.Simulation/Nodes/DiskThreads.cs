@@ -45,6 +45,15 @@ internal sealed class DiskThreads : IStorageScheduler, IBlockingWorkers
 
     public bool TryRunLong(IBlockingWork work) => TryRun(work);
 
+    bool IBlockingWorkers.TryRunBeside(IBlockingWork work)
+    {
+        if (Disk.HoldsNextReadBeside is not { } hold)
+            return TryRun(work);
+        Disk.HoldsNextReadBeside = null;
+        hold(work);
+        return true;
+    }
+
     public void Run(Action work)
     {
         long queued = _world.Faults.Sometimes(0.2) ? _world.Random.Around(30_000) : 0;

@@ -8,6 +8,7 @@ using Cluster.Shards.Resharding;
 using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Writing;
@@ -48,6 +49,8 @@ internal static class PrivateState
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Body>k__BackingField")]
     public static extern ref ReadOnlyMemory<byte> BodyOf(MoveRead read);
+
+    public static void ForgetConflict(ReadSet reads) => typeof(ReadSet).GetField("_hasConflict", Fields)!.SetValue(reads, false);
 
     public static bool IsLost(ShardHost host) =>
         $"{typeof(ShardHost).GetField("_phase", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(host)}" == "Lost";

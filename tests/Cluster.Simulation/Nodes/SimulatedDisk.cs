@@ -60,6 +60,9 @@ internal sealed class SimulatedDisk : ICrashPoints
     /// <summary>For a script: gets the syncs that follow a lane's writes, and runs them when it chooses.</summary>
     public Action<SimulationEvent>? HoldsSyncs { get; set; }
 
+    /// <summary>Gets the next command that would run beside its shard, so that a script runs it.</summary>
+    public Action<IBlockingWork>? HoldsNextReadBeside { get; set; }
+
     /// <summary>The files are frozen as the crash left them. The running call finishes on a copy that is discarded.</summary>
     public bool HasCrashed => _afterCrash is not null;
 

@@ -35,6 +35,7 @@ internal sealed class Coverage
 
     // Collections.
     public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
+    public long RunsBeside, RunsBesideInConflict;
     public long StringsWithBase, StringsWithPatches, HeadsWithTrash;
 
     // Numbered databases.
@@ -122,6 +123,8 @@ internal sealed class Coverage
             _ => 0,
         },
         ValueFetch => HeldBatchFetches++,
+        LongCommand { Beside.Reads.HasConflict: true } => RunsBesideInConflict++,
+        LongCommand { Beside: not null } => RunsBeside++,
         LongCommand => LongCommands++,
         BatchRead => ReadsFromDisk++,
         LogRead => LogReadsFromDisk++,

@@ -86,6 +86,9 @@ internal sealed record SimulationOptions
 
     public long? SegmentBytes { get; init; }
 
+    /// <summary>Each command that reaches a checkpoint moves to a worker.</summary>
+    public bool LeavesActorEarly { get; init; }
+
     /// <summary>Idle shards are parked.</summary>
     public bool? Parks { get; init; }
 

@@ -35,6 +35,9 @@ public sealed record BucketOptions
     /// <summary>How much of the change stream is retained. 0 retains nothing.</summary>
     public long ChangeBytes { get; init; } = 4 << 20;
 
+    /// <summary>A change carries its document if that has at most this size. It counts against <see cref="ChangeBytes"/>.</summary>
+    public int ChangeDocumentBytes { get; init; } = 1024;
+
     /// <summary>How long a write waits for another transaction.</summary>
     public TimeSpan BusyTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -96,6 +99,7 @@ public sealed record BucketOptions
         ArgumentOutOfRangeException.ThrowIfNegative(CacheBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(CacheBytes, 1L << 40);
         ArgumentOutOfRangeException.ThrowIfNegative(ChangeBytes);
+        ArgumentOutOfRangeException.ThrowIfNegative(ChangeDocumentBytes);
         CheckWait(BusyTimeout, TimeSpan.Zero, nameof(BusyTimeout));
         if (ReplicationKey is not null) ArgumentOutOfRangeException.ThrowIfLessThan(ReplicationKey.Length, 16);
     }

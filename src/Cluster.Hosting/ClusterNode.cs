@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Feed;
 using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
 using Cluster.Server.Settings;
@@ -118,6 +119,13 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         var backend = Host!.Backend!;
         var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
         return Host.Settings.AllDatabases ? changes.OfAllDatabases() : changes;
+    }
+
+    /// <summary>A copy of the data and every change with its elements, through the slot with that name. The node must be ready.</summary>
+    public FeedClient Feed(string slot)
+    {
+        _ = Self;
+        return new FeedClient(slot, [new Uri("http://this-node/")], new FeedClientOptions { Handler = Host!.FeedHandler });
     }
 
     /// <summary>

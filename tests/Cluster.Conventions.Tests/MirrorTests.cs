@@ -10,6 +10,7 @@ public partial class MirrorTests
     /// <summary>Each test project costs seconds in every run, so the tests of a small package lie in a neighbour's.</summary>
     private static readonly Dictionary<string, string> SmallPackages = new()
     {
+        ["Cluster.Feed"] = "Cluster.Node.Tests/Feeds",
         ["Cluster.Journal.Embedded"] = "Cluster.Journal.Tests/Embedded",
         ["Cluster.Sqlite.Daemon"] = "Cluster.Node.Tests/Daemon",
         ["Cluster.Sqlite.EntityFrameworkCore"] = "Cluster.Sqlite.Client.Tests/EntityFrameworkCore",

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Feed;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -78,6 +79,22 @@ public sealed class RemoteFeedTests : IDisposable
         }
 
         await Task.WhenAll(nodes.Select(node => RefusesAsync(node.Changes("audit"), after: 1_000_000, "is after the last record")));
+
+        // A feed of elements moves from node to node with one cursor, and each node can make its copy.
+        var (cursor, list) = ((string?)null, "rpush q");
+        await nodes[0].CallAsync("FLUSHALL");
+        foreach (var node in nodes)
+        {
+            using var feed = node.Feed("elements");
+            await feed.CreateAsync();
+            await node.CallAsync($"RPUSH q {list.Length}");
+            var batches = await feed.ReadAsync(cursor, FeedRange.UntilNow, _deadline.Token).ToListAsync();
+            Assert.Equal($"rpush q {list.Length}", $"{Assert.Single(batches.SelectMany(batch => batch.Changes))}");
+            await feed.ConfirmAsync(cursor = batches[^1].Cursor);
+            list += $" {list.Length}";
+            var copy = await feed.ReadAsync(null, FeedRange.UntilNow, _deadline.Token).SelectMany(batch => batch.Changes).ToListAsync();
+            Assert.Equal(list, $"{Assert.Single(copy)}");
+        }
     }
 
     private static void Configure(ClusterOptions options, int shards)

@@ -5,6 +5,7 @@ using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Host;
+using Cluster.Shards.Reads;
 
 namespace Cluster.Actors.Shards;
 
@@ -38,6 +39,7 @@ public sealed class ShardActor : UntypedActor
         switch (message)
         {
             case ProposeTopology or ConfirmMetaLeadership or SlotRequest or ReadRecords or TransferBeforeLeaving or OfferLeadership:
+            case BeginCopy:
                 _host.Receive(new ShardRequest(message, new ActorMailbox(Sender)));
                 break;
             case TopologySnapshot topology:

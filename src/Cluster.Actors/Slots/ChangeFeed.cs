@@ -33,6 +33,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private readonly SemaphoreSlim _largeTurns = new(LargePiecesMax);
     private int _waiting;
 
+    internal ElementFeed Elements => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(node, this, slots));
+
     /// <summary>Whether another reader waits until this piece is given back.</summary>
     public bool IsWaitedFor(CommittedRecords piece) => piece.Length > SmallPieceBytesMax && Volatile.Read(ref _waiting) > 0;
 
@@ -165,7 +167,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     }
 
     /// <summary>The last record that the slot does not need, as its leader knows it. Null if a sealed shard lacks the slot.</summary>
-    private async Task<Lsn?> PlaceOf(int shard, string name, CancellationToken cancellation)
+    internal async Task<Lsn?> PlaceOf(int shard, string name, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, name, SlotCommand.Advance(0, now: false)).WaitAsync(cancellation).ConfigureAwait(false);
         if (SlotErrors.IsSealed(reply.Error)) return null;

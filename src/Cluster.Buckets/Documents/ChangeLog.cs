@@ -4,9 +4,8 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Buckets.Documents;
 
 /// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
-internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOffset now)
+internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now)
 {
-    private const int DocumentSizeMax = 1024;
     private const int HeaderSize = 10;
 
     private byte[] _entry = [];
@@ -68,7 +67,7 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, DateTimeOf
             return;
         }
 
-        bool isWhole = kind != BucketChangeKind.Delete && document.Length <= DocumentSizeMax;
+        bool isWhole = kind != BucketChangeKind.Delete && document.Length <= documentBytesMax;
         if (!isWhole) document = RawBson.OnlyId(RawBson.IdOf(document));
         int size = HeaderSize + document.Length;
         if (_entry.Length < size) _entry = new byte[size];

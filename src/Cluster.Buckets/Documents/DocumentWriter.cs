@@ -34,7 +34,7 @@ internal sealed class DocumentWriter
         _recorded = catalog.Recorded;
         Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
-        _changes = new ChangeLog(_trees, options.ChangeBytes, Now);
+        _changes = new ChangeLog(_trees, options.ChangeBytes, options.ChangeDocumentBytes, Now);
     }
 
     public DateTimeOffset Now { get; }

@@ -65,6 +65,10 @@ public sealed class Permissions(string user, Selector[] selectors)
         return false;
     }
 
+    /// <summary>Whether each rule holds for both databases or for neither.</summary>
+    internal bool TreatAlike(int first, int second) =>
+        selectors.All(selector => selector.Databases.Allow(first) == selector.Databases.Allow(second));
+
     private static Denial? CheckKeys(Selector selector, CommandInfo command, CommandArguments arguments, List<int> keys)
     {
         var (first, others) = KeyUses.Of(command, arguments);

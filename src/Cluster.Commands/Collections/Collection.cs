@@ -33,6 +33,7 @@ public sealed class Collection
         Expiries = new FieldExpiries(keys, this);
         Trash = new Trash(keys, this);
         Table = new HashTable(keys, this);
+        Notes = new CollectionNotes(keys, this);
     }
 
     public KeyType Type { get; internal set; }
@@ -68,6 +69,8 @@ public sealed class Collection
 
     internal Trash Trash { get; }
 
+    internal CollectionNotes Notes { get; }
+
     internal ByteBuffer Key { get; } = new();
 
     internal bool HasKey { get; set; }
@@ -93,7 +96,7 @@ public sealed class Collection
         }
     }
 
-    public Tree TreeAt(int index) => _trees[index] ??= new Tree(_keys, Pages, Trash);
+    public Tree TreeAt(int index) => _trees[index] ??= new Tree(_keys, Pages, Trash, Notes);
 
     internal static bool HasTrash(ReadOnlySpan<byte> head) => (head[0] & TrashFlag) != 0;
 
@@ -110,10 +113,12 @@ public sealed class Collection
             if ((parts & (FirstTreePart << i)) != 0) TreeAt(i).Load(head, ref at);
         _state.Assign(head[at..]);
         if (Type == KeyType.Hash && _state.Length > 0) Expiries.Load(_state.Span);
+        Notes.Loaded();
     }
 
     internal void Save()
     {
+        Notes.Save();
         if (Type == KeyType.Hash) Expiries.Settle(_state);
         Trash.Settle();
         Pages.Flush();
@@ -160,6 +165,7 @@ public sealed class Collection
         Table.Reset();
         Expiries.Reset();
         Trash.Reset();
+        Notes.Reset();
         foreach (var tree in _trees) tree?.Reset();
     }
 }

@@ -46,6 +46,7 @@ public sealed class HashTable
     public bool Set(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
         if (_expiries.Hides(key)) Remove(key);
+        _collection.Notes.Setting(key, value);
         bool found = Locate(key, out var bucket, out int offset, out var old);
         var encoded = Entry.Encode(_keys, _pages, key, value);
         if (found) old.FreeValue();
@@ -59,6 +60,7 @@ public sealed class HashTable
     {
         if (_expiries.Hides(key)) Remove(key);
         if (Locate(key, out var bucket, out int offset, out _)) return false;
+        _collection.Notes.Setting(key, value);
         _stored++;
         Replace(bucket, offset, 0, Entry.Encode(_keys, _pages, key, value));
         return true;
@@ -69,6 +71,7 @@ public sealed class HashTable
     {
         bool wasHidden = _expiries.Forget(key);
         if (!Locate(key, out var bucket, out int offset, out var old)) return false;
+        _collection.Notes.Removing(key);
         old.FreeValue();
         _stored--;
         Replace(bucket, offset, old.End - offset, default);

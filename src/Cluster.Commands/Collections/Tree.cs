@@ -17,6 +17,7 @@ public sealed partial class Tree
     private readonly Keyspace _keys;
     private readonly PageSet _pages;
     private readonly Trash _trash;
+    private readonly CollectionNotes _notes;
     private readonly Page _inline = new();
 
     /// <summary>The branches from the root to the leaf of the last search. There may be spare ones after them.</summary>
@@ -39,7 +40,8 @@ public sealed partial class Tree
 
     private long _rank;
 
-    internal Tree(Keyspace keys, PageSet pages, Trash trash) => (_keys, _pages, _trash) = (keys, pages, trash);
+    internal Tree(Keyspace keys, PageSet pages, Trash trash, CollectionNotes notes) =>
+        (_keys, _pages, _trash, _notes) = (keys, pages, trash, notes);
 
     public long Count => _inLeaves + _buffered;
 
@@ -101,6 +103,7 @@ public sealed partial class Tree
     /// <param name="rank">From 0 to <see cref="Count"/>.</param>
     public void InsertAt(long rank, scoped ReadOnlySpan<byte> value)
     {
+        _notes.Inserting(rank, value);
         var key = ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]);
         if ((rank == 0 || rank == Count) && TryBuffer(key, value, isFirst: rank == 0)) return;
         Spill();
@@ -111,6 +114,7 @@ public sealed partial class Tree
     /// <summary>Replaces an element of a list.</summary>
     public void SetAt(long rank, scoped ReadOnlySpan<byte> value)
     {
+        _notes.Begin(NoteCode.LSet)?.Add(rank).Add(value);
         Spill();
         SeekRank(rank, Count - 1);
         Write(ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
@@ -119,6 +123,7 @@ public sealed partial class Tree
     /// <summary>The range must lie within the tree. If the trash takes it, the work is logarithmic.</summary>
     public void RemoveRange(long rank, long count)
     {
+        _notes.Removing(rank, count);
         bool isTrashed = _trash.Takes(count);
         count -= RemoveBuffered(rank, count);
         while (count > 0)

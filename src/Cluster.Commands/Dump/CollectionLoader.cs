@@ -43,7 +43,7 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
     {
         ThrowUnless(counters.Last >= _stream.LastId);
         (_stream.LastId, _stream.MaxDeletedId, _stream.EntriesAdded) = counters;
-        _stream.Save();
+        _stream.SaveCounters();
         _hasContent =  true;
     }
 
@@ -65,6 +65,8 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
     public readonly void Pending(StreamId id, long deliveredAt, long deliveries)
     {
         ConsumerGroup.TryFind(_stream, _group.Span, out var group);
+        // No change can say that a deleted entry is pending.
+        if (to.Notes.IsOn && !_stream.TryFind(id, out _)) to.Notes.IsReplaced = true;
         group.SetPending(id, new PendingEntry(_consumer, deliveredAt, deliveries));
     }
 }

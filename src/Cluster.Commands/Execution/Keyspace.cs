@@ -43,6 +43,7 @@ public sealed class Keyspace
     {
         Staged = staged;
         Commands = commands;
+        Note = new RecordNote(this);
     }
 
     public IStagedKeys Staged { get; }
@@ -65,6 +66,8 @@ public sealed class Keyspace
 
     /// <summary>A range of more entries goes to the <see cref="Trash"/>.</summary>
     internal int RemovedAtOnceMax { get; set; } = Trash.DefaultRemovedAtOnceMax;
+
+    internal RecordNote Note { get; }
 
     internal RecentPolls Polls => field ??= new RecentPolls(this);
 
@@ -240,7 +243,7 @@ public sealed class Keyspace
         if (Delete(key) && collection.IsEmpty) Notify(KeyEvent.Generic, "del"u8, key);
         Name(collection, key);
         collection.ExpiresAt = expiresAt;
-        collection.IsChanged = true;
+        collection.IsChanged = collection.Notes.IsReplaced = true;
     }
 
     /// <summary>Returns false if the key does not exist. A collection that is open under it must not be used afterwards.</summary>
@@ -258,6 +261,7 @@ public sealed class Keyspace
         if (TryCopyString(from, to, stored, deletes: true)) return;
         var value = ReadStored(from);
         Release(to);
+        if (stored.Type != KeyType.String) Note.Copied(from, to);
         Staged.Delete(from);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);
@@ -270,6 +274,7 @@ public sealed class Keyspace
         if (TryCopyString(from, to, stored, deletes: false)) return;
         var value = ReadStored(from);
         Release(to);
+        if (stored.Type != KeyType.String) Note.Copied(from, to);
         if (KeyTags.HasPages(stored.Tag)) PageRange.CopyPages(this, value.Span);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);

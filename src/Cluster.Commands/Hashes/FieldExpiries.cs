@@ -55,6 +55,7 @@ internal sealed class FieldExpiries
     /// <summary>For a field that the table has. 0 lets it stay, and a time that has come removes it.</summary>
     public void Set(scoped ReadOnlySpan<byte> field, long at)
     {
+        if (at == 0 && _hash.Notes.IsOn && Of(field) != 0) _hash.Notes.Begin(NoteCode.HPersist)!.AddFieldExpiry(_keys, field, at);
         Forget(field);
         if (at == 0) return;
         if (at <= _keys.Staged.ClusterTime)
@@ -68,6 +69,7 @@ internal sealed class FieldExpiries
 
         // I2: the leader that set the horizon may have had a faster clock.
         var key = KeyOf(Hidden > 0 ? Math.Max(at, _horizon + 1) : at, field);
+        _hash.Notes.Begin(NoteCode.HPExpireAt)?.AddFieldExpiry(_keys, field, BinaryPrimitives.ReadInt64BigEndian(key));
         ByTime.Set(key, default);
         ByField.Set(field, key[..sizeof(long)]);
         (Stored, _visible) = (Stored + 1, null);

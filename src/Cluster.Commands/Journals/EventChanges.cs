@@ -68,6 +68,7 @@ internal ref struct EventChanges(Keyspace keys)
         var mark = new StoredNumber(call.Keys, JournalKeys.Deletion);
         long through = changes.DeleteSome(call[1], call[2], call.Number(3)), hidden = mark.Read(call[1], call[2]);
         long end = hidesRest ? Math.Max(hidden, Math.Min(call.Number(3), changes._events.Last)) : hidden;
+        call.Keys.Note.Begin(NoteCode.DeleteEvents, call[1])?.Add(call[2]).Add(1).Add(Math.Max(through, end));
         if (end <= through) end = 0;
         if (end != hidden) mark.Write(call[1], end, call[2]);
         changes.Save();
@@ -85,6 +86,7 @@ internal ref struct EventChanges(Keyspace keys)
         if (number <= _events.Last && _events.TryFind(number, _found, out var old)) Index(call[1], old, pointer: default);
         if (call[at - 1].IsEmpty)
         {
+            keys.Note.Begin(NoteCode.DeleteEvents, call[1])?.Add(id).Add(number).Add(number);
             _events.Set(number, default);
             _events.Remove(number);
             return;
@@ -137,6 +139,7 @@ internal ref struct EventChanges(Keyspace keys)
 
     private void Store(scoped ReadOnlySpan<byte> partition, scoped ReadOnlySpan<byte> id, long number)
     {
+        keys.Note.Begin(NoteCode.AddEvent, partition)?.AddEvent(id, number, _value.Span);
         _events.Set(number, _value.Span);
         _found.Clear();
         _found.AppendVarint(number);

@@ -35,6 +35,7 @@ internal static class JournalScans
         {
             if (PartitionState.Of(call.Keys, call[key]) is not [PartitionState.Dropping, ..])
                 throw new CommandLimitException("ERR the journal is not being dropped, or another drop has finished");
+            call.Keys.Note.Begin(NoteCode.DeletePartition, call[key]);
         }
 
         ByteBuffer found = call.Keys.RentBuffer(), named = call.Keys.RentBuffer();

@@ -145,7 +145,12 @@ internal static class KeyRequests
             keys.EndPeek(hash);
         }
         else if (stored.Type == KeyType.String) new StoredString(keys, key, stored).SetExpiry(at);
-        else keys.Staged.Rewrite(key, stored.Length, at);
+        else
+        {
+            keys.Staged.Rewrite(key, stored.Length, at);
+            if (at == 0) keys.Note.Begin(NoteCode.Persist, key);
+            else keys.Note.Begin(NoteCode.PExpireAt, key)?.Add(Dump.DumpFormat.MillisOf(keys, at));
+        }
 
         keys.Notify(KeyEvent.Generic, at == 0 ? "persist"u8 : "expire"u8, key);
         return true;

@@ -12,6 +12,9 @@ internal sealed class StoredLibraries
     private const int SourceBytesMax = 16 << 20;
     private const int CatalogBytesMax = 1 << 20;
 
+    /// <summary>The name of a library follows.</summary>
+    public static readonly byte[] SourcePrefix = SourceKey("");
+
     private static readonly byte[] CatalogKey = ScriptKeys.Of("fn/catalog");
 
     private readonly Keyspace _keys;

@@ -49,6 +49,7 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     public bool Remove(scoped ReadOnlySpan<byte> member)
     {
         if (!TryScore(member, out double score)) return false;
+        collection.Notes.Begin(NoteCode.ZRem)?.Add(member);
         collection.Tree.Remove(KeyOf(score, member));
         return collection.Table.Remove(member);
     }
@@ -89,6 +90,7 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <param name="old">The member's present score, or null if it is new.</param>
     internal void Put(scoped ReadOnlySpan<byte> member, double score, double? old)
     {
+        collection.Notes.Begin(NoteCode.ZAdd)?.AddScore(score).Add(member);
         if (old is { } replaced) collection.Tree.Remove(KeyOf(replaced, member));
         collection.Tree.Set(KeyOf(score, member), default);
         PutScore(collection.Table, member, score);
@@ -97,6 +99,10 @@ public readonly struct SortedSet(Keyspace keys, Collection collection)
     /// <summary>Changes of the table leave the tree's pages alone, so the members need no copies.</summary>
     internal void Remove(RankRange range)
     {
+        if (range.Count > keys.RemovedAtOnceMax)
+            collection.Notes.Begin(NoteCode.ZRemRangeByRank)?.Add(range.Start).Add(range.End - 1);
+        else if (collection.Notes.IsOn)
+            foreach (var element in Read(range, backwards: false)) collection.Notes.Begin(NoteCode.ZRem)!.Add(element.Member);
         if (!collection.Trash.Takes(range.Count))
             foreach (var element in Read(range, backwards: false)) collection.Table.Remove(element.Member);
         collection.Tree.RemoveRange(range.Start, range.Count);

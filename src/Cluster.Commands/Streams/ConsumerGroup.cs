@@ -96,17 +96,22 @@ internal ref struct ConsumerGroup
     /// <summary>The name must be new.</summary>
     public static ConsumerGroup Create(scoped ref StoredStream stream, ReadOnlySpan<byte> name, StreamId lastId, long entriesRead)
     {
+        stream.Notes.Begin(NoteCode.XGroup)?.AddCreation(name, lastId);
         ulong number = stream.NewNumber();
         var group = new ConsumerGroup(stream, name, number) { LastId = lastId, EntriesRead = entriesRead };
         group.Save();
         return group;
     }
 
-    public readonly void Save() =>
+    public readonly void Save()
+    {
+        _stream.Notes.Begin(NoteCode.XGroup)?.AddPosition(Name, LastId, EntriesRead);
         _stream.Groups.Set(Name, new PackedNumbers(_number, LastId.Millis, LastId.Sequence, (ulong)(EntriesRead + 1)).Span);
+    }
 
     public readonly void Destroy()
     {
+        _stream.Notes.Begin(NoteCode.XGroup)?.Add("DESTROY"u8).Add(Name);
         foreach (var entry in Consumers) Forget(Consumer.Of(entry));
         Consumers.Remove();
         Pending.Remove();
@@ -130,6 +135,7 @@ internal ref struct ConsumerGroup
     /// <summary>The name must be new.</summary>
     public Consumer AddConsumer(scoped ref StoredStream stream, scoped ReadOnlySpan<byte> name)
     {
+        stream.Notes.Begin(NoteCode.XGroup)?.Add("CREATECONSUMER"u8).Add(Name).Add(name);
         var consumer = new Consumer(stream.NewNumber(), stream.Keys.NowMillis, Consumer.Never);
         stream.ConsumerNames.Set(new PackedNumbers(consumer.Number).Span, name);
         SaveConsumer(name, consumer);
@@ -159,6 +165,7 @@ internal ref struct ConsumerGroup
     /// <summary>Returns how many pending entries were dropped with it.</summary>
     public long RemoveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer)
     {
+        _stream.Notes.Begin(NoteCode.XGroup)?.Add("DELCONSUMER"u8).Add(Name).Add(name);
         var pending = PendingOf(consumer);
         RemoveFromGroup(pending);
         Forget(consumer);
@@ -193,6 +200,7 @@ internal ref struct ConsumerGroup
     /// <summary>Takes the entry from its previous owner, if it had another one.</summary>
     public readonly void SetPending(StreamId id, PendingEntry pending)
     {
+        _stream.Notes.Begin(NoteCode.XClaim)?.AddClaim(Name, OwnerOf(pending), id, pending);
         bool existed = TryFindPending(id, out var old);
         _stream.PendingByGroup.Set(OwnedRange.KeyOf(_number, id).Span, pending.Pack().Span);
         if (existed && old.Consumer == pending.Consumer) return;
@@ -204,6 +212,7 @@ internal ref struct ConsumerGroup
     public readonly bool RemovePending(StreamId id)
     {
         if (!TryFindPending(id, out var pending)) return false;
+        _stream.Notes.Begin(NoteCode.XAck)?.Add(Name).Add(id);
         _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, id).Span);
         _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
         return true;
@@ -212,6 +221,8 @@ internal ref struct ConsumerGroup
     /// <summary>Removes all pending entries between two IDs, as a range for each consumer.</summary>
     public readonly void RemovePending(StreamId first, StreamId last)
     {
+        if (_stream.Notes.IsOn)
+            foreach (var entry in PendingBetween(first, last)) _stream.Notes.Begin(NoteCode.XAck)!.Add(Name).Add(OwnedRange.IdOf(entry));
         foreach (var entry in Consumers) PendingOf(Consumer.Of(entry), first, last).Remove();
         PendingBetween(first, last).Remove();
     }

@@ -63,6 +63,8 @@ internal struct StoredStream
 
     public readonly HashTable ConsumerNames => _collection.Table;
 
+    public readonly CollectionNotes Notes => _collection.Notes;
+
     /// <summary>A missing key opens as a stream that does not exist.</summary>
     public static bool TryOpen(ref CommandCall call, int index, out StoredStream stream)
     {
@@ -123,6 +125,7 @@ internal struct StoredStream
     /// <summary>The ID must be above <see cref="LastId"/>.</summary>
     public void Add(StreamId id, ReadOnlySpan<byte> items)
     {
+        Notes.Begin(NoteCode.XAdd)?.AddEntry(id, items);
         Entries.Append(KeyOf(id).Span, items);
         LastId = id;
         EntriesAdded++;
@@ -132,6 +135,7 @@ internal struct StoredStream
     public bool Delete(StreamId id)
     {
         if (!Entries.Remove(KeyOf(id).Span)) return false;
+        Notes.Begin(NoteCode.XDel)?.Add(id);
         if (id > MaxDeletedId) MaxDeletedId = id;
         Removed(1);
         return true;
@@ -139,6 +143,9 @@ internal struct StoredStream
 
     public void Remove(long rank, long count)
     {
+        if (rank == 0) Notes.Begin(NoteCode.XTrim)?.Add("MAXLEN"u8).Add(Length - count);
+        else if (Notes.IsOn)
+            foreach (var entry in Entries.Read(rank, count)) Notes.Begin(NoteCode.XDel)!.Add(IdOf(entry));
         Entries.RemoveRange(rank, count);
         Removed(count);
     }
@@ -167,6 +174,13 @@ internal struct StoredStream
     public readonly void Save() => _collection.State = new PackedNumbers(
         LastId.Millis, LastId.Sequence, MaxDeletedId.Millis, MaxDeletedId.Sequence,
         (ulong)EntriesAdded, (ulong)_blockOffset, _lastNumber).Span;
+
+    /// <summary>After an ID or counter was set, other than by a change of the entries.</summary>
+    public readonly void SaveCounters()
+    {
+        Notes.Begin(NoteCode.XSetId)?.AddCounters(this);
+        Save();
+    }
 
     private static PackedNumbers KeyOf(StreamId id) => new(id.Millis, id.Sequence);
 

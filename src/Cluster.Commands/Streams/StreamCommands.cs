@@ -121,7 +121,7 @@ internal static class StreamCommands
             stream.LastId = id;
             if (added >= 0) stream.EntriesAdded = added;
             if (maxDeleted != StreamId.Zero) stream.MaxDeletedId = maxDeleted;
-            stream.Save();
+            stream.SaveCounters();
             call.Keys.Notify(KeyEvent.Stream, "xsetid"u8, call[1]);
             call.Reply.Ok();
         }

@@ -1,10 +1,11 @@
 using System.CommandLine;
+using Cluster.Node.Feeds;
 using Cluster.Node.Verbs;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.Import;
 
-/// <summary>`export`: writes the keys and functions of a running cluster as an RDB file (docs/redis/moving.md).</summary>
+/// <summary>`export`: writes the keys and functions of a running cluster as an RDB file, or into a server (docs/redis/moving.md).</summary>
 internal static class ExportVerb
 {
     private static readonly Dictionary<string, int> Versions = new()
@@ -16,15 +17,31 @@ internal static class ExportVerb
 
     public static Command Create()
     {
-        var file = new Argument<string>("file") { Description = "The RDB file to create." };
+        var file = new Argument<string?>("file") { Description = "The RDB file to create.", Arity = ArgumentArity.ZeroOrOne };
         var (at, databases) = (SharedOptions.At(), DatabaseMap.Option());
         var reader = new Option<string?>("--for") { Description = "The server that will load it; by default any from Redis 7.0 on." };
         var replace = new Option<bool>("--replace") { Description = "Replaces an existing file." };
         reader.AcceptOnlyFromAmong([.. Versions.Keys]);
-        var command = new Command("export", "Writes an RDB file that Redis and Valkey load.") { file, at, reader, databases, replace };
+        var follow = new Option<bool>("--follow") { Description = "Keeps the server of --into equal to the cluster. Resumes if repeated." };
+        var finish = new Option<bool>("--finish") { Description = "Ends --follow: applies the last writes, and turns expiry on." };
+        var into = new Option<string?>("--into") { Description = "An empty Redis or Valkey, or its URL.", HelpName = "HOST:PORT" };
+        var command = new Command("export", "Writes an RDB file that Redis and Valkey load, or keeps one of them up to date.")
+        {
+            file, at, reader, databases, replace, follow, finish, into,
+        };
         command.SetAction((parsed, cancellation) => ImportAction.RunAsync(parsed, log =>
         {
             using var signals = new StopSignals(cancellation);
+            if (parsed.GetValue(into) is not null || parsed.GetValue(follow) || parsed.GetValue(finish) || parsed.GetValue(file) is null)
+            {
+                bool isForFile = parsed.GetValue(file) is not null
+                    || Array.Exists<Option>([reader, databases, replace], option => parsed.GetResult(option) is { Implicit: false });
+                if (isForFile || parsed.GetValue(into) is not { } target || parsed.GetValue(follow) == parsed.GetValue(finish))
+                    throw new NodeRefusedException("expected a file with its options, or --into HOST:PORT with --follow or --finish");
+                LiveExport.Run(parsed.GetValue(at)!, target, parsed.GetValue(finish), log, signals.Token);
+                return true;
+            }
+
             var (path, map) = (parsed.GetValue(file)!, new DatabaseMap(parsed.GetValue(databases)!));
             if (path is "" or "-" || !FileStatus.Of(path).IsOrdinaryOrMissing || Path.GetFullPath(path).Split('/') is ["", "dev", _])
                 throw new NodeRefusedException($"expected the name of an ordinary file, got '{path}'");
@@ -33,7 +50,7 @@ internal static class ExportVerb
             var cluster = new TargetCluster(parsed.GetValue(at)!, "--at", log, signals.Token);
             Export(cluster, path, map, parsed.GetValue(reader) is { } name ? Versions[name] : null);
             return true;
-        }, () => "No file was written"));
+        }, () => parsed.GetValue(into) is null ? "No file was written" : "Run the same command again to resume"));
         return command;
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Feed;
 
 namespace Cluster.Node.Import;
 
@@ -16,7 +17,7 @@ internal static class ImportAction
             return run(log) ? ExitCode.Ok : ExitCode.Failed;
         }
         catch (Exception e) when (e is ImportException or IOException or UnauthorizedAccessException or DumpFormatException
-            or CommandLimitException or OperationCanceledException)
+            or CommandLimitException or FeedException or OperationCanceledException)
         {
             string cause = e is OperationCanceledException ? "interrupted" : e.Message.ReplaceLineEndings(" ").TrimEnd('.');
             errors.WriteLine($"cluster: {cause}. {(e is ImportException { IsFinal: true } ? "" : aftermath())}".TrimEnd());

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
+using Cluster.Node.Feeds;
 using Cluster.Node.Import;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
@@ -65,6 +66,7 @@ internal static class ClusterProgram
         root.Add(ImportVerb.Create());
         root.Add(ExportVerb.Create());
         root.Add(SlotVerb.Create());
+        root.Add(ChangesVerb.Create());
         root.Add(JournalVerb.Create());
         root.Add(SqliteVerb.CreateEmpty());
         root.Add(arguments is [BucketVerb.Name, ..] ? BucketVerb.Create() : BucketVerb.CreateEmpty());

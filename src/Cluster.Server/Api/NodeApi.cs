@@ -5,6 +5,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
@@ -63,6 +64,8 @@ internal sealed class NodeApi(
             new(Get, "/api/status", new StatusGatherer(resp, health, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
             new(Get, "/api/topology", _topology.GetAsync, Right.View),
             new(Get, "/api/changes/{**slot}", new ChangesEndpoint(resp, peers).HandleAsync, Right.Feed),
+            new(Get, "/api/feeds/{slot}", context => new FeedEndpoint(resp, peers, context).ReadAsync(), Right.Feed),
+            new(Put, "/api/feeds/{slot}", context => new FeedEndpoint(resp, peers, context).ConfirmAsync(), Right.Feed),
             new(Get, "/api/archive", context => _archive.ReplyAsync(context, order: false), Right.View),
             new(Post, "/api/archive/snapshot", context => _archive.ReplyAsync(context, order: true), Right.Admin),
             new(Get, "/api/archive/points", context => Restore?.PointsAsync(context) ?? NotFoundAsync(context), Right.View),

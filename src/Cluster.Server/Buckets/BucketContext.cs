@@ -17,6 +17,8 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
 
     public long ChangeBytes { get; init; } = 4 << 20;
 
+    public int ChangeDocumentBytes { get; init; } = 1024;
+
     /// <summary>The cluster's time of day, so that one wrong clock expires nothing.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

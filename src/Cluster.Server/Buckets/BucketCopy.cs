@@ -153,6 +153,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
             NewIndexes = () => context.AllowsNewFormats() ? KeyVersion.Second : KeyVersion.First,
             AllowsCopies = context.AllowsNewFormats, ChangeBytes = context.ChangeBytes, Time = context.Time,
+            ChangeDocumentBytes = context.ChangeDocumentBytes,
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,
             // A transaction holds half of this before it moves pages to the WAL.

@@ -187,7 +187,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
         AllowsNewFormats = () => _self.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
-        ExpiryClock = _expiryClock,
+        ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock,
             Cache = _cache,
         ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
             Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),

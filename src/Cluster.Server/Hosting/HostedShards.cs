@@ -9,6 +9,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
+using Cluster.Shards.Reads;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Threading;
@@ -55,6 +56,7 @@ internal sealed class HostedShards : NodeShards
         _lineage = lineage;
         _clocks = clocks;
         _time = time;
+        ShardCopy.DeleteLeftover(storage.Folder);
         _shardSettings = new ShardSettings
         {
             WriteTimeout = settings.WriteTimeout,

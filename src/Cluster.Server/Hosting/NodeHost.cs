@@ -14,6 +14,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
@@ -141,6 +142,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     /// <summary>For a node that is ready.</summary>
     internal RemoteChanges RemoteChanges => new(_resp!, _peers);
+
+    /// <inheritdoc cref="RemoteChanges"/>
+    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!, _peers);
 
     /// <summary>The address advertised to clients, with the actual port.</summary>
     private string RespAddress

@@ -13,6 +13,12 @@ public enum SlotCommandKind : byte
 
     /// <summary>As Advance, but recorded and committed before the answer.</summary>
     AdvanceNow = 4,
+
+    /// <summary>For a slot of elements: replies with the record that created it.</summary>
+    Origin = 5,
+
+    /// <summary>For a slot of elements: appends a record and replies with it. Every write that was acknowledged lies before it.</summary>
+    Mark = 6,
 }
 
 /// <summary>
@@ -24,6 +30,10 @@ public enum SlotCommandKind : byte
 public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
 {
     public const int Bytes = 2 + (4 * sizeof(long));
+
+    internal static SlotCommand Origin => new(SlotCommandKind.Origin, default, Lsn.None, default);
+
+    internal static SlotCommand Mark => new(SlotCommandKind.Mark, default, Lsn.None, default);
 
     /// <summary>
     /// Creates an archiver or consumer slot that retains the log from <paramref name="from"/> (0: from now on). A limit of 0 uses the
@@ -61,6 +71,7 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
             new ReplicationSlotLimits(Number(from, 10), Number(from, 18), Number(from, 26)));
         var limits = command.Limits;
         return Enum.IsDefined(command.Kind) && command.Lsn >= Lsn.None && limits.Records >= 0 && limits.Bytes >= 0 && limits.IdleMicros >= 0
-            && (command.Kind != SlotCommandKind.Create || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Consumer);
+            && (command.Kind != SlotCommandKind.Create
+                || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Consumer or ReplicationSlotKind.Elements);
     }
 }

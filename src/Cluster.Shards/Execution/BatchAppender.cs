@@ -258,6 +258,7 @@ internal sealed class BatchAppender
             || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
         bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
         var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
+        from.Staged.StageNote(isSystem);
         var result = writes.Operations.IsEmpty
             ? _store.AppendReply(_term, _store.Stamp(_clock), session)
             : _store.Appender.AppendKeys(
@@ -498,6 +499,7 @@ internal sealed class BatchAppender
         var watches = ReplyDependency.None;
         if (batch[index].Kind == CommandKind.Transaction && !_watches.AreUnchanged(batch, index, _term, ref watches)) return watches;
         if (finished?.Index == index && finished.KeysVersion == _store.KeysVersion && !finished.Stager.Staged.Nested.AwaitsCode
+            && finished.Stager.Staged.Keyspace.Note.IsOn == _store.ReplicationSlots.Newest.WantsElements
             && finished.Stager.Staged.Keyspace.PagesStrings() == Keyspace.PagesStrings())
         {
             var looked = watches.And(ReplyDependency.Look(Lsn.None));

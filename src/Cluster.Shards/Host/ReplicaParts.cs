@@ -54,8 +54,8 @@ internal sealed class ReplicaParts
         };
         (appender.Keyspace.AllowsLevel7, appender.Keyspace.StringPageBits) = (services.AllowsLevel7, services.Settings.StringPageBits);
         appender.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
-        appender.Keyspace.PagesStrings =
-            () => services.AllowsLevel7() && !(services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
+        appender.Keyspace.PagesStrings = () => services.AllowsLevel7() && !store.ReplicationSlots.Newest.WantsElements
+            && !(services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);

@@ -6,6 +6,7 @@ using Cluster.Shards.Execution;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Repair;
 using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Retention;
@@ -283,6 +284,7 @@ internal sealed class ShardHost
         if (request is ProposeTopology proposal) replyTo.Post(new TopologyProposed(TopologyProposal.NotLeader, Lsn.None, proposal.Tag));
         else if (request is ConfirmMetaLeadership question) replyTo.Post(new MetaLeadership(Confirmed: false, question.Tag));
         else if (request is TransferBeforeLeaving) replyTo.Post(ReadyToLeave.Instance);
+        else if (request is BeginCopy copy) copy.Answer(null);
         else if (request is not OfferLeadership) SlotRefusals.Answer(request, replyTo, _local.Shard, _cell);
     }
 

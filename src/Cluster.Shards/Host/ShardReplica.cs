@@ -7,6 +7,7 @@ using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Resharding;
@@ -294,6 +295,7 @@ internal sealed class ShardReplica
     {
         if (request is SlotRequest slot) _parts.Slots.Serve(slot, replyTo, now);
         else if (request is ReadRecords read) _parts.Readers.Read(read, replyTo, now);
+        else if (request is BeginCopy copy) copy.Answer(_context.Store.IsTruncating ? null : new ShardCopy(_context, _local.Options));
         else if (request is TransferBeforeLeaving) _parts.Transfer.BeforeLeaving(replyTo, now);
         else if (request is OfferLeadership offer) _parts.Placement.Offer(offer.Nodes, now);
         else if (request is ProposeTopology proposal && _meta is not null) _meta.Propose(proposal, replyTo, now);

@@ -1,4 +1,5 @@
 using Cluster.Shards.Contracts;
+using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Replica;
 
@@ -16,6 +17,10 @@ internal sealed class ReplicaContext(
     public ShardSettings Settings => services.Settings;
 
     public bool AllowsLevel8 => services.AllowsLevel8();
+
+    public bool AllowsLevel9 => services.AllowsLevel9();
+
+    public HybridClock Hybrid => services.Hybrid;
 
     public ShardRouter Router => services.Router;
 

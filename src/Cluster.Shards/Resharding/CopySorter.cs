@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Actors.Wire;
+using Cluster.Commands.Notes;
 using Cluster.Shards.Execution.Sessions;
 
 namespace Cluster.Shards.Resharding;
@@ -135,6 +136,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
     private void Add(int parent, in KeyOperationView operation, bool isLog)
     {
         var key = operation.Key;
+        if (RecordNote.IsKey(key)) return;
         if (PageKey.Is(key))
         {
             AddPage(parent, operation, isLog);

@@ -72,21 +72,43 @@ internal sealed class ReplicaSlots(
             return;
         }
 
+        if (command.SlotKind == ReplicationSlotKind.Elements && (!context.AllowsLevel9 || !command.Lsn.IsNone))
+        {
+            batch.Reject(command.Lsn.IsNone
+                ? "ERR a slot of elements needs feature level 9: upgrade all nodes and run `cluster level raise`"u8
+                : "ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
+            return;
+        }
+
         var (verdict, slot, lsn) = Change(command.Kind switch
         {
             SlotCommandKind.Create => new CreateSlot(name, command.SlotKind, command.Lsn, command.Limits),
-            SlotCommandKind.Advance => new AdvanceSlot(name, command.Lsn, Record: false),
+            SlotCommandKind.Advance or SlotCommandKind.Origin or SlotCommandKind.Mark => new AdvanceSlot(name, command.Lsn, Record: false),
             SlotCommandKind.AdvanceNow => new AdvanceSlot(name, command.Lsn, Record: true),
             _ => new DropSlot(name),
         }, now);
+        if (verdict == SlotVerdict.Done && command.Kind == SlotCommandKind.Mark && FeedSlots.HasSeal(_store)) verdict = SlotVerdict.Moving;
         if (verdict != SlotVerdict.Done)
         {
             batch.Reject(Encoding.UTF8.GetBytes(SlotErrors.Describe(verdict, name, context.Shard, slot)));
             return;
         }
 
-        if (slot is null) batch.SetOk(0);
-        else batch.SetBulk(0, Encoding.ASCII.GetBytes(slot.Restart.Value.ToString(CultureInfo.InvariantCulture)));
+        if (command.Kind is SlotCommandKind.Origin or SlotCommandKind.Mark && slot!.Kind != ReplicationSlotKind.Elements)
+        {
+            batch.Reject(Encoding.UTF8.GetBytes($"ERR the slot '{name}' has no elements: create another one with --kind elements"));
+            return;
+        }
+
+        if (command.Kind == SlotCommandKind.Mark)
+        {
+            parking.Unpark(now);
+            lsn = _store.AppendTime(_leadership.Term, context.Stamp());
+        }
+
+        var answer = command.Kind switch { SlotCommandKind.Origin => slot!.Created, SlotCommandKind.Mark => lsn, _ => slot?.Restart };
+        if (answer is null) batch.SetOk(0);
+        else batch.SetBulk(0, Encoding.ASCII.GetBytes(answer.Value.Value.ToString(CultureInfo.InvariantCulture)));
         bool hasAppended = lsn > _store.CommitLsn;
         if (hasAppended) batch.Arguments[0].AppendedLsn = lsn.Value;
         waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));
@@ -194,7 +216,7 @@ internal sealed class ReplicaSlots(
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
         // No failover may bring back a parent's changes once its consumer has gone on to the children.
-        bool isFinal = slot.Kind == ReplicationSlotKind.Consumer && FeedSlots.HasSeal(_store);
+        bool isFinal = slot.Kind is ReplicationSlotKind.Consumer or ReplicationSlotKind.Elements && FeedSlots.HasSeal(_store);
         _keeper.Confirmed(slot, request.Through, isFinal ? _store.LastLsn : _store.CommitLsn, context.Stamp());
         var newest = _keeper.Newest(slot);
         if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) PassOnSignOfLife(slot.Name, now);

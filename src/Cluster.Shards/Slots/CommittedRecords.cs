@@ -35,6 +35,9 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
 
     internal int Length => _length;
 
+    /// <summary>That of the record at <see cref="After"/>. None if this replica does not know it.</summary>
+    internal Term AfterTerm { get; init; }
+
     /// <summary>If the shard is sealed: no later record changes a key.</summary>
     internal Lsn? End { get; init; }
 

@@ -15,14 +15,19 @@ internal sealed class RecordRead(int shard, ShardStore store, ReadRecords reques
     /// <inheritdoc cref="_expiryOffset"/>
     private readonly Lsn? _end = FeedSlots.IsSealed(store) ? store.CommitLsn : null;
 
+    /// <inheritdoc cref="_expiryOffset"/>
+    private readonly Term _afterTerm = request.After <= store.CommitLsn ? store.Terms.TermAt(request.After) : Term.None;
+
     public void Run()
     {
         CommittedRecords? answer = null;
         var verdict = ReadVerdict.Unavailable;
         try
         {
-            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After,
-                request.Tag) { Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset, End = _end };
+            answer = new CommittedRecords(shard, ReadVerdict.Done, request.After, request.Tag)
+            {
+                Commit = store.CommitLsn, First = store.FirstLsn, ExpiryOffset = _expiryOffset, End = _end, AfterTerm = _afterTerm,
+            };
             Read(answer);
             asker.Post(answer);
             return;

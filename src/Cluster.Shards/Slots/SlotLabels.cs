@@ -10,6 +10,7 @@ public static class SlotLabels
     {
         ReplicationSlotKind.Replica => "replica",
         ReplicationSlotKind.Archiver => "archiver",
+        ReplicationSlotKind.Elements => "elements",
         _ => "consumer",
     };
 

@@ -45,6 +45,9 @@ public static class FeatureLevels
     /// <summary>A bucket may hold collections of documents.</summary>
     public const int DocumentCollections = 9;
 
+    /// <summary>A slot may ask for elements, and records then carry notes (docs/formats/notes.md).</summary>
+    public const int ElementSlots = 9;
+
     /// <summary>A small tail of the archive lies within its side object.</summary>
     public const int InlineTails = 9;
 

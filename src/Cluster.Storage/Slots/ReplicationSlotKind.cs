@@ -12,6 +12,9 @@ public enum ReplicationSlotKind : byte
 
     /// <summary>Reads changes.</summary>
     Consumer = 3,
+
+    /// <summary>Reads changes with the elements of collections. While it is valid, records carry notes of those.</summary>
+    Elements = 4,
 }
 
 /// <summary>Why a slot no longer retains log. The values are on disk: append only.</summary>

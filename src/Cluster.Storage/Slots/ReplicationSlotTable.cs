@@ -31,6 +31,7 @@ public sealed class ReplicationSlotTable
         {
             if (slot.IsValid)
                 floor = Lsn.Min(floor, slot.Restart);
+            WantsElements |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
         }
 
         Floor = floor;
@@ -44,6 +45,9 @@ public sealed class ReplicationSlotTable
 
     /// <summary>The lowest restart LSN of a valid slot; <see cref="Unheld"/> if there is none.</summary>
     public Lsn Floor { get; }
+
+    /// <summary>A valid slot has the kind <see cref="ReplicationSlotKind.Elements"/>.</summary>
+    internal bool WantsElements { get; }
 
     /// <summary>Sorted by name, ordinally.</summary>
     public ImmutableArray<ReplicationSlot> Slots => _slots;

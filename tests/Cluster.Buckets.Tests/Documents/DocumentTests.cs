@@ -257,6 +257,27 @@ public class DocumentTests : BucketTest
     }
 
     [Fact]
+    public void Changes_with_whole_documents_bring_a_copy_up_to_date_that_was_read_after_its_cursor()
+    {
+        var bucket = Open(options: new BucketOptions { ChangeDocumentBytes = 16 << 20, ChangeBytes = 300_000 });
+        bucket.InsertMany(Docs(0, 5, 50_000));
+        var cursor = bucket.Status.ChangeCursor;
+        bucket.Replace(1, Doc(1, 60_000));
+        var copy = bucket.Find().ToDictionary(document => document["_id"]);
+        bucket.Replace(1, Doc(1, 70_000));
+        bucket.Delete("{_id: 2}");
+        bucket.Insert(Doc(9, 80_000));
+        foreach (var change in bucket.ReadChanges(cursor))
+        {
+            if (change.Kind == BucketChangeKind.Delete) copy.Remove(change.Id);
+            else copy[change.Id] = change.Document!;
+        }
+
+        Assert.Equal(bucket.Find(), copy.Values.OrderBy(document => document["_id"]));
+        bucket.Verify();
+    }
+
+    [Fact]
     public void A_change_cursor_works_on_a_replica_but_not_in_a_history_that_has_reused_its_sequence()
     {
         var (primary, replica) = (Open(), Open("replica"));

@@ -7,8 +7,8 @@ internal sealed class PublicApi : IDisposable
 {
     public static readonly string[] PackagesForUsers =
     [
-        "Cluster.Aspire", "Cluster.Buckets", "Cluster.Hosting", "Cluster.Journal", "Cluster.Journal.Embedded", "Cluster.Persistence",
-        "Cluster.Sqlite", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore", "Cluster.TestKit",
+        "Cluster.Aspire", "Cluster.Buckets", "Cluster.Feed", "Cluster.Hosting", "Cluster.Journal", "Cluster.Journal.Embedded",
+        "Cluster.Persistence", "Cluster.Sqlite", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore", "Cluster.TestKit",
     ];
 
     private const BindingFlags Declared =

@@ -14,6 +14,8 @@ public abstract class MoveFixture(RunningNode node) : IClassFixture<RunningNode>
 
     protected int Port => node.Port;
 
+    protected Uri Http => node.Http;
+
     protected string Address => $"127.0.0.1:{Port}";
 
     protected string Exported => Path.Combine(Files.Path, "out.rdb");

@@ -12,10 +12,13 @@ public sealed class RunningNode : IAsyncLifetime
 
     public int Port { get; private set; }
 
+    public Uri Http { get; private set; } = null!;
+
     public async Task InitializeAsync()
     {
         _process = NodeProcess.StartNode(_folder.Path, "cluster.shards=3", "cluster.write-timeout=30s", Contents.KeepsDates);
-        Port = (await _process.ReadyAsync()).Resp.Port;
+        var ready = await _process.ReadyAsync();
+        (Port, Http) = (ready.Resp.Port, new Uri($"http://{ready.Http}"));
     }
 
     public Task DisposeAsync()

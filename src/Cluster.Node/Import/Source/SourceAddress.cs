@@ -15,21 +15,25 @@ internal sealed class SourceAddress
     private static readonly TimeSpan ConnectTime = TimeSpan.FromSeconds(5);
 
     private readonly Uri _url;
+    private readonly string _role;
     private readonly string? _user, _password;
 
-    public SourceAddress(string url)
+    /// <param name="isTarget">It is that of a live export, which has variables of its own.</param>
+    public SourceAddress(string url, bool isTarget = false)
     {
+        _role = isTarget ? "target" : "source";
         // A password may hold any character, so it is split off first. No message repeats it.
         int start = url.IndexOf("://", StringComparison.Ordinal) + 3, end = Math.Max(start, url.LastIndexOf('@') + 1);
         if (!Uri.TryCreate(url[..start] + url[end..], UriKind.Absolute, out _url!)
             || _url is not { Scheme: "redis" or "rediss" or "valkey" or "valkeys", Host: not "", Query: "" })
         {
-            throw new NodeRefusedException("expected redis://[[USER]:PASSWORD@]HOST[:PORT] as the source, or rediss://... for TLS");
+            throw new NodeRefusedException($"expected redis://[[USER]:PASSWORD@]HOST[:PORT] as the {_role}, or rediss://... for TLS");
         }
 
         if (_url.AbsolutePath is not ("" or "/" or "/0"))
-            throw new NodeRefusedException($"leave out {_url.AbsolutePath}: all databases move, unless --only-db names some");
-        _password = Environment.GetEnvironmentVariable(PasswordVariable)?.TrimEnd('\r', '\n');
+            throw new NodeRefusedException(
+                $"leave out {_url.AbsolutePath}: all databases move{(isTarget ? "" : ", unless --only-db names some")}");
+        _password = Environment.GetEnvironmentVariable(Own(PasswordVariable))?.TrimEnd('\r', '\n');
         string[] given = end == start ? [] : [.. url[start..(end - 1)].Split(':', 2).Select(Uri.UnescapeDataString)];
         if (given.Length == 2 || (given.Length == 1 && _password is { Length: > 0 })) _user = given[0];
         if (given is [_, not ""] || (given.Length == 1 && _user is null)) _password = given[^1];
@@ -51,7 +55,7 @@ internal sealed class SourceAddress
             var channel = new RespChannel(_url.Scheme is "rediss" or "valkeys" ? Secure(plain, host) : plain);
             var reply = _user is { Length: > 0 } ? channel.Ask("AUTH", _user, _password ?? "")
                 : _password is { Length: > 0 } ? channel.Ask("AUTH", _password) : channel.Ask("PING");
-            return reply.IsError ? throw Refusal(node, reply.Text) : channel;
+            return reply.IsError ? throw Refusal(node, reply.Text, Own(PasswordVariable)) : channel;
         }
         catch (Exception e)
         {
@@ -59,16 +63,18 @@ internal sealed class SourceAddress
             if (e is SocketException or OperationCanceledException or IOException) throw new IOException($"{node}: {e.Message}", e);
             if (e is not (AuthenticationException or CryptographicException)) throw;
             throw new ImportException($"no TLS connection to {node}: {e.Message} SSL_CERT_FILE names a private authority, and "
-                + $"{CertificateVariable} a PEM file with the client's certificate and key");
+                + $"{Own(CertificateVariable)} a PEM file with the client's certificate and key");
         }
     }
 
-    public static Exception Refusal(string node, string error) => error.Split(' ')[0] switch
+    public static Exception Refusal(string node, string error, string variable = PasswordVariable) => error.Split(' ')[0] switch
     {
         "LOADING" or "NOMASTERLINK" or "MASTERDOWN" or "BUSY" or "MOVED" or "ASK" or "CLUSTERDOWN" => new IOException(error),
-        "NOAUTH" or "WRONGPASS" => new ImportException($"{node} answers: {error} Put its password into the URL or {PasswordVariable}"),
+        "NOAUTH" or "WRONGPASS" => new ImportException($"{node} answers: {error} Put its password into the URL or {variable}"),
         _ => new ImportException($"{node} answers: {error}"),
     };
+
+    private string Own(string variable) => variable.Replace("source", _role.ToUpperInvariant(), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>A cluster announces its nodes by address, so a certificate for the URL's host holds for all of them.</summary>
     private SslStream Secure(Stream plain, string host)
@@ -78,7 +84,7 @@ internal sealed class SourceAddress
                 ? true
                 : throw new AuthenticationException($"its certificate is not trusted for this name ({errors})."));
         var options = new SslClientAuthenticationOptions { TargetHost = host };
-        if (Environment.GetEnvironmentVariable(CertificateVariable) is { Length: > 0 } file)
+        if (Environment.GetEnvironmentVariable(Own(CertificateVariable)) is { Length: > 0 } file)
             options.ClientCertificateContext =
                 SslStreamCertificateContext.Create(NodeCertificate.ForTls(X509Certificate2.CreateFromPemFile(file)), null, true);
         secured.AuthenticateAsClient(options);

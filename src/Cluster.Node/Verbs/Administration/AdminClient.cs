@@ -203,13 +203,17 @@ internal static class AdminClient
             ? LocalAccess.For(host, port)?.ReadSecret()
             : null;
 
-    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects)
+    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects) =>
+        new(NewHandler(followsRedirects)) { BaseAddress = root, Timeout = patience };
+
+    /// <summary>For the requests to one node.</summary>
+    public static HttpMessageHandler NewHandler(bool followsRedirects)
     {
         var credentials = new CredentialsHandler(NewTransport(followsRedirects), Environment.GetEnvironmentVariable)
         {
             SecretFor = url => SecretFor(url.IdnHost, url.Port),
         };
-        return new(new HttpPortHandler(credentials)) { BaseAddress = root, Timeout = patience };
+        return new HttpPortHandler(credentials);
     }
 
     public static HttpMessageHandler NewTransport(bool followsRedirects)

@@ -1,6 +1,7 @@
 using Cluster.Actors.Membership;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Resources;
+using Cluster.Shards.Reads;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
@@ -45,7 +46,7 @@ internal static class DataFolderFiles
             string name = Path.GetFileName(path);
             if (shards.Contains(path) || name.EndsWith(".new", StringComparison.Ordinal)
                 || name.Contains(".damaged-", StringComparison.Ordinal) || SnapshotLeftovers.IsOne(name)
-                || name is TestRestore.FolderName or OwnArchive.FolderName)
+                || name is TestRestore.FolderName or OwnArchive.FolderName or ShardCopy.FolderName)
                 continue;
             // It belongs to the file system, and only root may read it.
             if (name == "lost+found") continue;

@@ -42,6 +42,17 @@ internal static class ApiOperations
         new("parents", "array", "With children: the shards to read to their ends before them."),
     ];
 
+    private static readonly ApiField[] Element =
+    [
+        Text("op", "What happened, such as set, hset or lpop."), Number("db", "The database."), Text("key", "The key."),
+        new("args", "array", "The arguments, as strings."), Flag("base64", "The key and the arguments are in Base64."),
+        Number("time", "µs since 1970; absent in a copy."), Flag("more", "The atomic write has further changes."),
+        Text("cursor", "In place of a change: the end of a batch."), Flag("copying", "With a cursor: the copy is not complete."),
+        Number("behind", "With a cursor: the records still to come."), Flag("end", "The last line of a stream with until=now."),
+        Text("error", "In place of a change: why the stream ends."),
+        Text("code", "With an error: its kind.", "unavailable", "gap", "other-history", "no-slot", "invalid"),
+    ];
+
     /// <exception cref="InvalidOperationException">The row has no description.</exception>
     public static ApiOperation Describe(string method, string path) => $"{method} {path}" switch
     {
@@ -89,13 +100,20 @@ internal static class ApiOperations
             Number("shard", "The default is 0."), Number("after", "An LSN. The default is the slot's position."),
             Number("maxValue", "Values of more bytes are omitted. The default is 1 MiB."),
             Text("db", "A database, or all. The default is 0.")),
+        "GET /api/feeds/{slot}" => new(
+            "streamFeed", "Stream a copy and the changes of all shards, for a slot of elements", Lines with { Fields = Element },
+            Text("cursor", "Continue after it."), Text("from", "Where to begin without a cursor. The default is copy.", "copy", "now"),
+            Text("until", "End after the writes that were acknowledged before the request.", "now")),
+        "PUT /api/feeds/{slot}" => new(
+            "confirmFeed", "Release the changes through a cursor", Of(Flag("confirmed", "Always true.").Required()),
+            Text("cursor", "One that the consumer has stored.").Required()),
         "GET /api/slots" => new(
             "listSlots", "The replication slots", Json with { Records = [typeof(SlotList), typeof(SlotHistoryDocument)] },
             Text("view", "Return their history and the default limits instead.", "history")),
         "PUT /api/slots" => new(
             "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
         "POST /api/slots/{slot}" => OnSlot(
-            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver"),
+            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver", "elements"),
             Number("from", "The first LSN that it needs."), MaxBytes, MaxRecords, MaxIdle),
         "PUT /api/slots/{slot}" => OnSlot(
             "advanceSlot", "Acknowledge changes", Number("through", "The last LSN that is no longer needed.").Required(),

@@ -51,10 +51,16 @@ internal static class ChangeJson
     public static byte[] LineOf(object document) => [.. JsonSerializer.SerializeToUtf8Bytes(document, Unescaped), (byte)'\n'];
 
     /// <summary>Writes valid UTF-8 as text, and anything else as Base64.</summary>
-    private static async ValueTask TextAsync(Utf8JsonWriter json, string field, string base64, ReadOnlyMemory<byte> bytes, Func<Task> drain)
+    private static ValueTask TextAsync(Utf8JsonWriter json, string field, string base64, ReadOnlyMemory<byte> bytes, Func<Task> drain)
     {
         bool isText = Utf8.IsValid(bytes.Span);
         json.WritePropertyName(isText ? field : base64);
+        return TextAsync(json, isText, bytes, drain);
+    }
+
+    /// <summary>Writes a value in segments, and drains between them.</summary>
+    public static async ValueTask TextAsync(Utf8JsonWriter json, bool isText, ReadOnlyMemory<byte> bytes, Func<Task> drain)
+    {
         for (; ; bytes = bytes[SegmentBytes..])
         {
             bool isLast = bytes.Length <= SegmentBytes;

@@ -3,6 +3,7 @@ using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
 using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Slots;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -18,18 +19,22 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
     private const string LocalView = Path + "?view=local";
 
     private const string Usage =
-        "expected POST with kind=archiver or consumer, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; "
-        + "or PUT, or DELETE";
+        "expected POST with kind=archiver, consumer or elements, and optionally from=LSN, maxRecords=N, maxBytes=N, "
+        + "maxIdle=SECONDS; or PUT, or DELETE";
 
     private string Name => context.RouteValue("slot");
 
     public Task GetAsync() => context.Query("view") == "history" ? HistoryAsync() : ListAsync();
 
-    public Task CreateAsync() =>
-        context.Query("kind") is null or "" or "archiver" or "consumer" && context.TryNumber("from", out long from)
-        && TryLimits(out long records, out long bytes, out long idle)
-            ? ChangeAsync(SlotCommand.Create(context.Query("kind") == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle)))
-            : InvalidAsync(Usage);
+    public Task CreateAsync()
+    {
+        string? kind = context.Query("kind");
+        if (kind is not (null or "" or "archiver" or "consumer" or "elements") || !context.TryNumber("from", out long from)
+            || !TryLimits(out long records, out long bytes, out long idle))
+            return InvalidAsync(Usage);
+        var command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
+        return ChangeAsync(kind == "elements" ? command with { SlotKind = ReplicationSlotKind.Elements } : command);
+    }
 
     public Task AdvanceAsync() => context.Query("through") is not null && context.TryNumber("through", out long through)
         ? ChangeAsync(SlotCommand.Advance(through, context.Query("now") == "true"))

@@ -1,3 +1,4 @@
+using Cluster.Commands.Notes;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Execution.Admission;
@@ -148,6 +149,7 @@ internal sealed class StagedKeys : IStagedKeys
         (_ownerLsn, _owners, _steps, _readBytes, Seen) = (_store.LastLsn.Value + 1, 0, 0, 0, Lsn.None);
         _database = _space = 0;
         Table.Open(view);
+        Keyspace.Note.IsOn = _store.ReplicationSlots.Newest.WantsElements;
         HasReadStringPages = Nested.AwaitsCode = false;
     }
 
@@ -157,6 +159,7 @@ internal sealed class StagedKeys : IStagedKeys
         Keyspace.Abandon();
         _borrowed.Reset();
         Writes.Clear();
+        Keyspace.Note.Clear();
         Events.Clear();
         Accesses.Clear();
         Quotes.Clear();
@@ -185,6 +188,17 @@ internal sealed class StagedKeys : IStagedKeys
     public void NoteAppended()
     {
         if (Keyspace.HasUnstored) Keyspace.NoteStored(VersionOf(_store.Find(Stored(Keyspace.UnstoredKey))));
+    }
+
+    /// <summary>The last write before the append. A note that does not fit is stored as a deletion, which ends the feed.</summary>
+    /// <param name="isSystem">The record holds system keys.</param>
+    public void StageNote(bool isSystem)
+    {
+        if (Keyspace.Note is not { IsNeeded: true } note || Writes.Operations.IsEmpty) return;
+        var key = isSystem ? RecordNote.SystemKey : RecordNote.Page.Span;
+        Writes.IsAccepted = true;
+        if (note.HasOverflowed || !Writes.HasRoom(note.Length)) Writes.Remove(key);
+        else note.WriteTo(Writes.Put(key, note.Length), Table, static (table, space) => table.DatabaseOf(space));
     }
 
     public ReadOnlySpan<byte> NameIn(int database, scoped ReadOnlySpan<byte> key, ByteBuffer buffer)
@@ -339,6 +353,7 @@ internal sealed class StagedKeys : IStagedKeys
     {
         key = Stored(key);
         Keyspace.Spend(4);
+        Keyspace.Note.Deleted(key);
         Writes.Remove(key);
     }
 
@@ -396,6 +411,7 @@ internal sealed class StagedKeys : IStagedKeys
         if (_view != KeyView.Committed)
         {
             DiscardPages(key, lookup);
+            Keyspace.Note.Deleted(key);
             Writes.Remove(key);
             HasExpired = true;
             int before = Events.Bytes.Length;

@@ -18,6 +18,9 @@ public sealed class ChangeFeedException(string message, bool isTransient) : Exce
     /// <summary>The position at which the feed has ended. None if the shard no longer has the slot.</summary>
     internal Lsn Through { get; init; }
 
+    /// <summary>The position belongs to another history of the shard.</summary>
+    internal bool IsOfOtherHistory { get; init; }
+
     /// <param name="error">The reply to a slot command.</param>
     public static ChangeFeedException Of(string error) =>
         new(error, error.Split(' ')[0] is not ("NOSLOT" or "SLOTLOST" or "SEALED" or "ERR"));

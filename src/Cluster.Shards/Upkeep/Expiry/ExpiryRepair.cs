@@ -1,3 +1,5 @@
+using Cluster.Commands.Dump;
+using Cluster.Commands.Notes;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Staging;
@@ -73,11 +75,28 @@ internal sealed class ExpiryRepair(
         var result = needsText && StringHead.Read(value) is var head
             ? new PagedStrings(store, isNewest: true)
                 .AppendSet(_term, store.Stamp(clock), session: default, found.Key, found.Text, found.Right, head.PageBits, head)
+            : KeyTags.TypeOf(lookup.Tag) != KeyType.String && store.ReplicationSlots.Newest.WantsElements
+                ? AppendNoted(found, value, lookup.Tag)
             : store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right, lookup.Tag);
         if (!result.Appended) return false;
         if (!watched.IsEmpty) watched.Changed(store.HashOf(found.Key), result.Lsn);
         _repaired++;
         return true;
+    }
+
+    /// <summary>A hash that ends with its fields is stored with their time, which is not the key's own.</summary>
+    private AppendResult AppendNoted(FutureExpiry found, byte[] head, byte tag)
+    {
+        var keys = new StagedKeys(store, clock);
+        keys.Open(KeyView.Newest, shard: 0, clock.Now);
+        keys.Writes.IsAccepted = true;
+        keys.Put(found.Key, head, tag, found.Right);
+        if (tag == KeyTags.EndsWithFields) keys.Keyspace.Note.Add(found.Key, new NoteWriter(0));
+        else keys.Keyspace.Note.Begin(NoteCode.PExpireAt, found.Key)!.Add(DumpFormat.MillisOf(keys.Keyspace, found.Right));
+        keys.StageNote(isSystem: false);
+        var result = store.AppendKeys(_term, store.Stamp(clock), session: default, keys.Writes.Bytes, keys.Writes.Operations);
+        keys.Close();
+        return result;
     }
 
     private void Finish()

@@ -1,0 +1,137 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using Akka.Actor;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Shards.Reads;
+using Cluster.Shards.Slots.Changes;
+using Cluster.Storage;
+
+namespace Cluster.Actors.Slots;
+
+/// <summary>Reads one shard of this node for a slot of elements: its initial copy, or its changes (docs/design/feed.md).</summary>
+internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClient slots)
+{
+    private const int SnapshotAttemptsMax = 50;
+    private static readonly TimeSpan SnapshotPause = TimeSpan.FromMilliseconds(200), Patience = TimeSpan.FromSeconds(20);
+
+    /// <summary>A copy takes the disk space and key memory of its shard once more.</summary>
+    private readonly SemaphoreSlim _copying = new(1);
+
+    public ClusterLineage Lineage => node.Topology!.Content.Lineage;
+
+    /// <summary>The record that created the slot in that shard. Only the later ones have notes.</summary>
+    public async Task<long> OriginAsync(int shard, string slot, CancellationToken cancellation)
+    {
+        var reply = await slots.Ask(shard, slot, SlotCommand.Origin).WaitAsync(cancellation).ConfigureAwait(false);
+        if (SlotErrors.IsSealed(reply.Error)) throw Passed(shard);
+        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : reply.Restart;
+    }
+
+    /// <summary>Ends after a copy, at a seal, by cancellation or with a <see cref="ChangeFeedException"/>.</summary>
+    public IAsyncEnumerable<FeedPiece> ReadAsync(int shard, string slot, FeedPosition from, CancellationToken cancellation) =>
+        from.Stage == FeedStage.Reading
+            ? FollowAsync(shard, slot, from, cancellation)
+            : CopyAsync(shard, slot, isRepeated: from.Stage == FeedStage.Copying, cancellation);
+
+    private static ChangeFeedException Passed(int shard) => new(
+        $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again without a cursor",
+        isTransient: false);
+
+    private async IAsyncEnumerable<FeedPiece> FollowAsync(
+        int shard, string slot, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (position.Lsn < await OriginAsync(shard, slot, cancellation).ConfigureAwait(false))
+            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again without a cursor", false);
+        var reader = new ElementReader();
+        await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
+        {
+            if (records.Commit.Value < position.Lsn) continue;
+            if (position.Term != 0 && records.AfterTerm.Value != 0 && records.AfterTerm.Value != position.Term)
+            {
+                throw new ChangeFeedException(
+                    $"shard {shard} has another record at LSN {position.Lsn} than the cursor: start again without a cursor", false)
+                {
+                    IsOfOtherHistory = true,
+                };
+            }
+
+            var pieces = reader.Read(records, position);
+            // A slow consumer must not keep other readers from their turn at large records.
+            records.Dispose();
+            foreach (var piece in pieces) yield return piece;
+            position = pieces[^1].Position;
+            if (position.Stage == FeedStage.Ended) yield break;
+        }
+    }
+
+    private async IAsyncEnumerable<FeedPiece> CopyAsync(
+        int shard, string slot, bool isRepeated, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var pieces = Channel.CreateBounded<FeedPiece>(1);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var copying = SendCopyAsync(shard, slot, isRepeated, pieces.Writer, end.Token);
+        try
+        {
+            await foreach (var piece in pieces.Reader.ReadAllAsync(cancellation).ConfigureAwait(false)) yield return piece;
+            await copying.ConfigureAwait(false);
+        }
+        finally
+        {
+            await end.CancelAsync().ConfigureAwait(false);
+            await copying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task SendCopyAsync(int shard, string slot, bool isRepeated, ChannelWriter<FeedPiece> to, CancellationToken cancellation)
+    {
+        bool hasTurn = false;
+        try
+        {
+            await _copying.WaitAsync(cancellation).ConfigureAwait(false);
+            hasTurn = true;
+            var least = new Lsn(await OriginAsync(shard, slot, cancellation).ConfigureAwait(false));
+            least = Lsn.Max(least, await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw Passed(shard));
+            for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)
+            {
+                if (attempt == SnapshotAttemptsMax)
+                    throw new ChangeFeedException($"this node has no current replica of shard {shard} to copy", isTransient: true);
+                await Task.Delay(SnapshotPause, node.Time, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException or CommandLimitException
+            or InvalidDataException or OutOfMemoryException or TimeoutException)
+        {
+            throw new ChangeFeedException($"this node cannot copy shard {shard}: {e.Message}", isTransient: true);
+        }
+        finally
+        {
+            if (hasTurn) _copying.Release();
+            to.Complete();
+        }
+    }
+
+    private async Task<bool> TrySendCopyAsync(
+        int shard, Lsn least, bool isRepeated, ChannelWriter<FeedPiece> to, CancellationToken cancellation)
+    {
+        if (node.ShardActor(shard) is not { } actor) return false;
+        var request = new BeginCopy();
+        actor.Tell(request, ActorRefs.NoSender);
+        await ((Task)request.Task).WaitAsync(Patience, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        request.Answer(null);
+        using var copy = await request.Task.ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        return copy is not null && await Task.Factory.StartNew(
+            TrySend, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+
+        bool TrySend()
+        {
+            if (!copy!.TryReach(least)) return false;
+            copy.Send(slots.Map[shard].Keys, isRepeated, Send, cancellation);
+            return true;
+        }
+
+        // The thread is the copy's own.
+        void Send(FeedPiece piece) => to.WriteAsync(piece, cancellation).AsTask().GetAwaiter().GetResult();
+    }
+}

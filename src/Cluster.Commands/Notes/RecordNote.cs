@@ -1,0 +1,111 @@
+using Cluster.Commands.Scripting;
+using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Spaces;
+
+namespace Cluster.Commands.Notes;
+
+/// <summary>
+/// What the staged writes do to the elements of collections and journals, for the slots that ask for it (docs/design/feed.md).
+/// Invariants:
+/// N1 A note is stored in the record that it describes, and is dropped with the staged writes.
+/// N2 It has every change of a collection and every deletion of a key, in order. The values of strings are in the record itself.
+/// N3 A record that has only strings and deletions gets none.
+/// </summary>
+internal sealed class RecordNote(Keyspace keys)
+{
+    public const byte Version = 1;
+
+    /// <summary>Leaves room for the version, and for the length of the last argument.</summary>
+    public const int BytesMax = KeyOperationFormat.ValueBytesMax - 16;
+
+    public static readonly PageOwner Owner = new(0, 0xFEED);
+
+    /// <summary>Each note replaces the one before it.</summary>
+    public static readonly PageKey Page = new(Owner, 0);
+
+    /// <summary>For a record of system keys, which can hold no page.</summary>
+    public static readonly byte[] SystemKey = ScriptKeys.Of("note");
+
+    private readonly NoteWriter _items = new(BytesMax);
+    private readonly ByteBuffer _name = new();
+
+    /// <summary>The bytes that hold a key's space. Its database is known only after the record's last swap.</summary>
+    private readonly List<int> _spacesAt = [];
+
+    public bool IsOn { get; set; }
+
+    /// <summary>N3.</summary>
+    public bool IsNeeded { get; private set; }
+
+    public bool HasOverflowed => _items.HasOverflowed;
+
+    public int Length => 1 + _items.Bytes.Length;
+
+    public static bool IsKey(ReadOnlySpan<byte> key) => key.SequenceEqual(Page.Span) || key.SequenceEqual(SystemKey);
+
+    /// <summary>Begins an item of a key in the selected database. Null while no notes are taken.</summary>
+    public NoteWriter? Begin(NoteCode code, scoped ReadOnlySpan<byte> name)
+    {
+        if (!IsOn) return null;
+        IsNeeded = true;
+        Select(Qualified(name));
+        return _items.Begin(code);
+    }
+
+    /// <summary>For the head of a collection that is written or deleted. Housekeeping has no items.</summary>
+    public void Add(scoped ReadOnlySpan<byte> name, NoteWriter items)
+    {
+        IsNeeded = true;
+        if (items.HasOverflowed) _items.Overflow();
+        if (items.Bytes.IsEmpty) return;
+        Select(Qualified(name));
+        _items.AddItems(items.Bytes);
+    }
+
+    public void Deleted(scoped ReadOnlySpan<byte> storedKey)
+    {
+        if (!IsOn || SpaceKeys.IsHidden(storedKey)) return;
+        Select(storedKey);
+        _items.Begin(NoteCode.Del);
+    }
+
+    public void Copied(scoped ReadOnlySpan<byte> from, scoped ReadOnlySpan<byte> to)
+    {
+        if (Begin(NoteCode.CopyFrom, to) is not null) AddKey(Qualified(from));
+    }
+
+    /// <param name="databaseOf">Null for a space that a flush has abandoned.</param>
+    public void WriteTo<T>(Span<byte> to, T table, Func<T, int, int?> databaseOf)
+    {
+        var items = to[1..];
+        to[0] = Version;
+        _items.Bytes.CopyTo(items);
+        foreach (int at in _spacesAt) items[at] = (byte)(databaseOf(table, items[at]) ?? DatabaseTable.None);
+    }
+
+    public void Clear()
+    {
+        if (!IsOn) return;
+        _items.Clear();
+        _name.Reset();
+        _spacesAt.Clear();
+        if (_spacesAt.Capacity > 1024) _spacesAt.Capacity = 0;
+        IsNeeded = false;
+    }
+
+    private ReadOnlySpan<byte> Qualified(ReadOnlySpan<byte> name) =>
+        SpaceKeys.HasHeader(name) ? name : keys.Staged.NameIn(keys.Staged.Database, name, _name);
+
+    private void Select(scoped ReadOnlySpan<byte> storedKey)
+    {
+        _items.Begin(NoteCode.Key);
+        AddKey(storedKey);
+    }
+
+    private void AddKey(scoped ReadOnlySpan<byte> storedKey)
+    {
+        var name = SpaceKeys.NameOf(storedKey);
+        _items.AddKey(SpaceKeys.SpaceOf(storedKey), name);
+        if (!HasOverflowed) _spacesAt.Add(_items.Bytes.Length - name.Length - 1);
+    }
+}

@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+
+namespace Cluster.Feed;
+
+/// <summary>
+/// Reads a copy of a cluster's data and then every change, through a replication slot. After a failure it continues on the next node,
+/// without a gap or a repetition. Thread-safe. Failures are a <see cref="FeedException"/>.
+/// </summary>
+public sealed class FeedClient : IDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250), ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly string _slot;
+    private readonly Uri[] _nodes;
+    private readonly TimeSpan _retryFor;
+    private readonly HttpClient _http;
+    private int _preferred;
+
+    /// <param name="slot">One name for each consumer.</param>
+    /// <param name="nodes">The HTTP ports of some nodes, or of a load balancer.</param>
+    public FeedClient(string slot, IEnumerable<Uri> nodes, FeedClientOptions? options = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(slot);
+        ArgumentNullException.ThrowIfNull(nodes);
+        options ??= new();
+        (_slot, _nodes, _retryFor) = (Uri.EscapeDataString(slot), [.. nodes], options.RetryFor);
+        if (_nodes is [] || !Array.TrueForAll(_nodes, static node => node is { IsAbsoluteUri: true, Scheme: "http" or "https" }))
+            throw new ArgumentException("Expected one or more addresses such as http://HOST:8379.", nameof(nodes));
+        var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
+        _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = TimeSpan.FromSeconds(30) };
+        if (options.Password is not { } password) return;
+        _http.DefaultRequestHeaders.Authorization =
+            new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{options.User}:{password}")));
+    }
+
+    /// <summary>Creates the slot unless it exists. From now on the cluster keeps all changes that are not confirmed.</summary>
+    public Task CreateAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(HttpMethod.Post, $"api/slots/{_slot}?kind=elements", cancellationToken);
+
+    /// <summary>Drops the slot, which frees its log.</summary>
+    public Task DropAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(HttpMethod.Delete, $"api/slots/{_slot}", cancellationToken);
+
+    /// <summary>Lets the cluster free the changes through a cursor that you have stored. Every few seconds is often enough.</summary>
+    public Task ConfirmAsync(string cursor, CancellationToken cancellationToken = default) =>
+        CallAsync(HttpMethod.Put, $"api/feeds/{_slot}?cursor={Uri.EscapeDataString(cursor)}", cancellationToken);
+
+    /// <summary>The changes of a key come in order. Applying one twice may give another result, so resume at the right cursor.</summary>
+    /// <param name="cursor">That of the last batch whose results were stored. Null if there are no results.</param>
+    public async IAsyncEnumerable<FeedBatch> ReadAsync(
+        string? cursor = null, FeedRange range = FeedRange.All, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        string options = (range.HasFlag(FeedRange.FromNow) ? "&from=now" : "") + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "");
+        for (var failing = new Stopwatch(); ;)
+        {
+            var (node, began) = (Volatile.Read(ref _preferred), Stopwatch.GetTimestamp());
+            string target = $"api/feeds/{_slot}?cursor={Uri.EscapeDataString(cursor ?? "")}{options}";
+            FeedResponse? response = null;
+            try
+            {
+                while (true)
+                {
+                    FeedBatch? batch;
+                    try
+                    {
+                        response ??= new(await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false));
+                        batch = await response.ReadAsync(cancellationToken).ConfigureAwait(false);
+                    }
+                    catch (Exception e) when (IsPassing(e, cancellationToken))
+                    {
+                        if (cursor is not null && Stopwatch.GetElapsedTime(began) > 2 * _retryFor) failing.Reset();
+                        await TurnFromAsync(node, e, failing, cancellationToken).ConfigureAwait(false);
+                        break;
+                    }
+
+                    if (batch is null) yield break;
+                    // Any node sends a first batch. Only one that reaches all shards knows the lag.
+                    if (batch.Behind is not null) failing.Reset();
+                    cursor = batch.Cursor;
+                    yield return batch;
+                }
+            }
+            finally
+            {
+                response?.Dispose();
+            }
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private static bool IsPassing(Exception error, CancellationToken cancellation) => !cancellation.IsCancellationRequested
+        && error is FeedException { Error: FeedError.Unavailable } or HttpRequestException or IOException or TimeoutException
+            or OperationCanceledException;
+
+    /// <summary>The routes of slots report the outcome of each shard, and guards and proxies reply with plain text.</summary>
+    private static FeedException RefusalOf(HttpStatusCode status, string body)
+    {
+        var kind = (int)status >= 500 ? FeedError.Unavailable : FeedError.Refused;
+        if (!body.StartsWith('{')) return new(kind, $"HTTP {(int)status}: {body[..Math.Min(body.Length, 400)].Trim()}");
+        using var document = JsonDocument.Parse(body);
+        var reply = document.RootElement;
+        if (reply.TryGetProperty("code", out _)) return FeedResponse.ErrorOf(reply);
+        if (!reply.TryGetProperty("shards", out var shards))
+            return new(kind, reply.TryGetProperty("error", out var text) ? $"{text}" : body);
+        string error = shards.EnumerateArray().Select(static row => row.TryGetProperty("error", out var text) ? $"{text}" : "").Max()!;
+        kind = error.Split(' ')[0] switch { "ERR" => FeedError.Refused, "SLOTLOST" => FeedError.Gap, _ => FeedError.Unavailable };
+        return new(kind, error);
+    }
+
+    private async Task CallAsync(HttpMethod method, string target, CancellationToken cancellation)
+    {
+        for (var failing = new Stopwatch(); ;)
+        {
+            int node = Volatile.Read(ref _preferred);
+            try
+            {
+                (await SendAsync(node, method, target, cancellation).ConfigureAwait(false)).Dispose();
+                return;
+            }
+            catch (Exception e) when (IsPassing(e, cancellation))
+            {
+                await TurnFromAsync(node, e, failing, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(int node, HttpMethod method, string target, CancellationToken cancellation)
+    {
+        using var request = new HttpRequestMessage(method, new Uri(_nodes[node], target));
+        var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+        if (response.IsSuccessStatusCode) return response;
+        using (response)
+        {
+            var body = response.Content.ReadAsStringAsync(cancellation);
+            throw RefusalOf(response.StatusCode, await body.WaitAsync(_http.Timeout, cancellation).ConfigureAwait(false));
+        }
+    }
+
+    private Task TurnFromAsync(int node, Exception cause, Stopwatch failing, CancellationToken cancellation)
+    {
+        failing.Start();
+        Interlocked.CompareExchange(ref _preferred, (node + 1) % _nodes.Length, node);
+        return failing.Elapsed < _retryFor
+            ? Task.Delay(Pause, cancellation)
+            : throw new FeedException(FeedError.Unavailable, $"no node serves the feed, last {_nodes[node].Authority}: {cause.Message}");
+    }
+}

@@ -1,0 +1,30 @@
+namespace Cluster.Feed;
+
+public sealed class FeedClientOptions
+{
+    /// <summary>A user with the ACL rule feed:SLOT. It gets only the keys that it may read.</summary>
+    public string User { get; init; } = "default";
+
+    /// <summary>Null sends no credentials.</summary>
+    public string? Password { get; init; }
+
+    /// <summary>How long the client tries the nodes in turn before it fails with <see cref="FeedError.Unavailable"/>.</summary>
+    public TimeSpan RetryFor { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>For a private certificate authority, for example. The client does not dispose it.</summary>
+    public HttpMessageHandler? Handler { get; init; }
+}
+
+/// <summary>Where a reading begins and ends.</summary>
+[Flags]
+public enum FeedRange
+{
+    /// <summary>Without a cursor it begins with a copy. It never ends.</summary>
+    All = 0,
+
+    /// <summary>Without a cursor it begins with the next write.</summary>
+    FromNow = 1,
+
+    /// <summary>It ends once it has delivered every write that was acknowledged before it began.</summary>
+    UntilNow = 2,
+}

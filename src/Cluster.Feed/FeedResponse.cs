@@ -1,0 +1,107 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Cluster.Feed;
+
+/// <summary>
+/// Reads the lines of one stream as batches. Invariant: changes are passed on only with the cursor that follows them, so a broken stream
+/// repeats and splits nothing.
+/// </summary>
+internal sealed class FeedResponse(HttpResponseMessage response) : IDisposable
+{
+    private const int BufferBytes = 128 << 10;
+
+    /// <summary>A node sends a line at least every 5 s.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(30);
+
+    private Stream? _body;
+    private byte[] _buffer = new byte[BufferBytes];
+    private int _start, _searched, _end;
+
+    /// <summary>For a line or a reply that has an error and its code.</summary>
+    public static FeedException ErrorOf(JsonElement line) => new(
+        line.GetProperty("code").GetString() switch
+        {
+            "unavailable" => FeedError.Unavailable,
+            "gap" => FeedError.Gap,
+            "other-history" => FeedError.OtherHistory,
+            "no-slot" => FeedError.NoSlot,
+            _ => FeedError.Refused,
+        },
+        line.GetProperty("error").GetString()!);
+
+    /// <summary>Null at the end that the request has asked for.</summary>
+    public async Task<FeedBatch?> ReadAsync(CancellationToken cancellation)
+    {
+        for (List<FeedChange> changes = []; ;)
+        {
+            int length = _buffer.AsSpan(_searched.._end).IndexOf((byte)'\n');
+            if (length < 0)
+            {
+                await FillAsync(cancellation).ConfigureAwait(false);
+                continue;
+            }
+
+            var text = _buffer.AsMemory(_start..(_searched + length));
+            _start = _searched += length + 1;
+            if (text.Span.StartsWith("{\"op\":"u8))
+            {
+                changes.Add(ChangeOf(text.Span));
+                continue;
+            }
+
+            using var document = JsonDocument.Parse(text);
+            var line = document.RootElement;
+            if (line.TryGetProperty("error", out _)) throw ErrorOf(line);
+            if (line.TryGetProperty("end", out _)) return null;
+            if (!line.TryGetProperty("cursor", out var cursor)) throw new JsonException("a line is neither a change nor a cursor");
+            return new FeedBatch
+            {
+                Changes = changes, Cursor = cursor.GetString()!, IsCopying = line.TryGetProperty("copying", out _),
+                Behind = line.TryGetProperty("behind", out var behind) ? behind.GetInt64() : null,
+            };
+        }
+    }
+
+    public void Dispose() => response.Dispose();
+
+    /// <summary>A node writes "op" first, and "base64" before what it concerns.</summary>
+    private static FeedChange ChangeOf(ReadOnlySpan<byte> line)
+    {
+        var (operation, database, key, isBase64, hasMore) = ("", 0, Array.Empty<byte>(), false, false);
+        var (arguments, time) = (new List<ReadOnlyMemory<byte>>(), (DateTimeOffset?)null);
+        var json = new Utf8JsonReader(line);
+        for (json.Read(); json.Read() && json.TokenType == JsonTokenType.PropertyName;)
+        {
+            if (Is(ref json, "op"u8)) operation = json.GetString()!;
+            else if (Is(ref json, "db"u8)) database = json.GetInt32();
+            else if (Is(ref json, "base64"u8)) isBase64 = json.GetBoolean();
+            else if (Is(ref json, "key"u8)) key = BytesOf(ref json, isBase64);
+            else if (Is(ref json, "time"u8)) time = DateTimeOffset.UnixEpoch.AddTicks(json.GetInt64() * TimeSpan.TicksPerMicrosecond);
+            else if (Is(ref json, "more"u8)) hasMore = json.GetBoolean();
+            else if (!Is(ref json, "args"u8)) json.Skip();
+            else while (json.Read() && json.TokenType == JsonTokenType.String) arguments.Add(BytesOf(ref json, isBase64));
+        }
+
+        return new() { Operation = operation, Database = database, Key = key, Arguments = arguments, Time = time, HasMore = hasMore };
+
+        static bool Is(ref Utf8JsonReader json, ReadOnlySpan<byte> name) => json.ValueTextEquals(name) && json.Read();
+    }
+
+    private static byte[] BytesOf(ref Utf8JsonReader json, bool isBase64) =>
+        isBase64 ? json.GetBytesFromBase64() : json.ValueIsEscaped ? Encoding.UTF8.GetBytes(json.GetString()!) : json.ValueSpan.ToArray();
+
+    private async Task FillAsync(CancellationToken cancellation)
+    {
+        int kept = _end - _start;
+        var target = kept == _buffer.Length ? new byte[2 * kept]
+            : kept == 0 && _buffer.Length > BufferBytes ? new byte[BufferBytes]
+            : _buffer;
+        if (_start > 0 || target != _buffer) _buffer.AsSpan(_start.._end).CopyTo(target);
+        (_buffer, _start, _searched, _end) = (target, 0, kept, kept);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(SilenceMax);
+        _body ??= await response.Content.ReadAsStreamAsync(limit.Token).ConfigureAwait(false);
+        _end += await _body.ReadAtLeastAsync(_buffer.AsMemory(_end), minimumBytes: 1, cancellationToken: limit.Token).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,89 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Unicode;
+using Cluster.Feed;
+using Cluster.Node.Import;
+using Cluster.Node.Verbs;
+
+namespace Cluster.Node.Feeds;
+
+/// <summary>`changes`: prints the feed of a slot of elements as lines of JSON (docs/operations/feed.md).</summary>
+internal static class ChangesVerb
+{
+    private const int ConfirmMillis = 2000;
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    };
+
+    public static Command Create()
+    {
+        var slot = new Argument<string>("slot") { Description = "A slot from `cluster slot create NAME --kind elements`." };
+        var at = SharedOptions.Http();
+        var file = new Option<string?>("--cursor-file")
+        {
+            Description = "Resumes at the cursor in this file, stores each later one there, and confirms it.", HelpName = "FILE",
+        };
+        var fromNow = new Option<bool>("--from-now") { Description = "Without a cursor, begins with the next write instead of a copy." };
+        var untilNow = new Option<bool>("--until-now") { Description = "Ends after the writes that are acknowledged now." };
+        var command = new Command("changes", "Prints a copy of the data, and then every change.") { slot, at, file, fromNow, untilNow };
+        command.SetAction((parsed, cancellation) => ImportAction.RunAsync(parsed, _ =>
+        {
+            using var signals = new StopSignals(cancellation);
+            using var access = FeedAccess.OpenAsync(parsed.GetValue(at)!, signals.Token).GetAwaiter().GetResult();
+            using var feed = access.ClientOf(parsed.GetValue(slot)!);
+            var range = (parsed.GetValue(fromNow) ? FeedRange.FromNow : 0) | (parsed.GetValue(untilNow) ? FeedRange.UntilNow : 0);
+            PrintAsync(feed, range, parsed.GetValue(file), parsed.InvocationConfiguration.Output, signals.Token).GetAwaiter().GetResult();
+            return true;
+        }, () => ""));
+        return command;
+    }
+
+    /// <summary>A batch is printed before its cursor is stored, so a kill between the two repeats it.</summary>
+    private static async Task PrintAsync(FeedClient feed, FeedRange range, string? file, TextWriter output, CancellationToken stop)
+    {
+        string? cursor = File.Exists(file) ? File.ReadAllText(file).Trim() : null;
+        long confirmedAt = Environment.TickCount64;
+        await foreach (var batch in feed.ReadAsync(cursor, range, stop).ConfigureAwait(false))
+        {
+            foreach (var change in batch.Changes) output.WriteLine(LineOf(change));
+            output.Flush();
+            if (file is null) continue;
+            if (batch.Cursor != cursor) Store(file, cursor = batch.Cursor);
+            if (Environment.TickCount64 - confirmedAt < ConfirmMillis) continue;
+            await feed.ConfirmAsync(batch.Cursor, stop).ConfigureAwait(false);
+            confirmedAt = Environment.TickCount64;
+        }
+
+        if (file is not null) await feed.ConfirmAsync(cursor!, stop).ConfigureAwait(false);
+    }
+
+    private static void Store(string file, string cursor)
+    {
+        using (var part = new FileStream(file + ".part", FileMode.Create))
+        {
+            part.Write(Encoding.ASCII.GetBytes(cursor + "\n"));
+            part.Flush(flushToDisk: true);
+        }
+
+        File.Move(file + ".part", file, overwrite: true);
+    }
+
+    private static string LineOf(FeedChange change)
+    {
+        bool isText = change.Arguments.Append(change.Key).All(static word => Utf8.IsValid(word.Span));
+        var line = new
+        {
+            op = change.Operation, db = change.Database, base64 = isText ? (bool?)null : true, key = TextOf(change.Key),
+            args = change.Arguments.Select(TextOf), time = (change.Time - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond,
+            more = change.HasMore ? true : (bool?)null,
+        };
+        return JsonSerializer.Serialize(line, Json);
+
+        string TextOf(ReadOnlyMemory<byte> word) => isText ? Encoding.UTF8.GetString(word.Span) : Convert.ToBase64String(word.Span);
+    }
+}

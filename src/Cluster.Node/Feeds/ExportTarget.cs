@@ -1,0 +1,154 @@
+using System.Text;
+using Cluster.Node.Import;
+
+namespace Cluster.Node.Feeds;
+
+/// <summary>
+/// The Redis or Valkey of a live export, and the hash in it that holds the export's state (docs/design/feed.md#the-live-export).
+/// Invariants:
+/// X1 Every change of the target is a transaction that also stores the state. So a kill leaves a cursor that fits the data.
+/// X2 Only the run that has claimed the hash last changes the target. A transaction of an earlier one fails its WATCH.
+/// </summary>
+internal sealed class ExportTarget : IDisposable
+{
+    public const string StateKey = "cluster:export";
+
+    private readonly RespChannel _channel;
+    private readonly string _name, _run = Guid.NewGuid().ToString("N");
+    private readonly ByteBuffer _queued = new();
+    private int _commands, _database;
+    private bool _isOwner = true;
+
+    /// <exception cref="ImportException">It cannot hold the data, or has other data.</exception>
+    public ExportTarget(SourceAddress address, bool mustExist)
+    {
+        (_name, _channel) = (address.Seed, address.Connect(address.Seed));
+        try
+        {
+            CheckServer();
+            if (Call("EXISTS", StateKey).Number == 0) Begin(mustExist);
+            Call("HSET", StateKey, "run", _run);
+            Call("WATCH", StateKey);
+            State = Call("HGETALL", StateKey).Items!.Chunk(2).ToDictionary(static pair => pair[0].Text, static pair => pair[1].Text);
+            _isOwner = State["run"] == _run;
+            if (State.TryGetValue("failure", out string? failure)) throw Diverged(failure);
+        }
+        catch
+        {
+            _channel.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The next <see cref="Commit"/> stores it.</summary>
+    public Dictionary<string, string> State { get; }
+
+    public string Slot => State["slot"];
+
+    public string StartOver => $"To start over, run `cluster slot drop {Slot}`, and FLUSHALL and FUNCTION FLUSH on {_name}";
+
+    public static bool IsState(int database, ReadOnlySpan<byte> key) => database == 0 && Ascii.Equals(key, StateKey);
+
+    /// <summary>Adds a command to the next transaction.</summary>
+    public void Queue(int database, params ReadOnlySpan<object> words) => Queue(database, words, []);
+
+    /// <inheritdoc cref="Queue(int, ReadOnlySpan{object})"/>
+    public void Queue(int database, ReadOnlySpan<object> first, IReadOnlyList<ReadOnlyMemory<byte>> rest)
+    {
+        if (database != _database) Queue(_database = database, "SELECT", database);
+        var request = new RespOutput(_queued, protocol: 2);
+        request.ArrayHeader(first.Length + rest.Count);
+        foreach (object word in first) request.Bulk(word is ReadOnlyMemory<byte> bytes ? bytes.Span : RespChannel.BytesOf(word));
+        for (int i = 0; i < rest.Count; i++) request.Bulk(rest[i].Span);
+        request.Flush();
+        _commands++;
+    }
+
+    /// <summary>The state leaves the database while the commands run, because they may flush or swap that.</summary>
+    /// <param name="isLast">The state does not return.</param>
+    public void Commit(bool isLast = false)
+    {
+        if (!_isOwner) throw Superseded();
+        if (!isLast) Queue(0, ["HSET", StateKey, .. State.SelectMany(static field => new[] { field.Key, field.Value })]);
+        int queued = _commands + 2;
+        _queued.Append([.. Encode("EXEC"), .. Encode("SELECT", 0), .. Encode("WATCH", StateKey), .. Encode("HGET", StateKey, "run")]);
+        _channel.Write([.. Encode("MULTI"), .. Encode("SELECT", 0), .. Encode("DEL", StateKey)], _queued.Span);
+        _queued.Reset(keptBytesMax: 1 << 20);
+        (_commands, _database) = (0, 0);
+        var replies = Enumerable.Range(0, queued + 5).Select(_ => _channel.Input.Reply()).ToList();
+        if (replies.Find(static reply => reply.IsError) is { } refusal) throw new ImportException($"{_name} answers: {refusal.Text}");
+        _isOwner = replies[^1].Text == _run;
+        if ((replies[^4].Items ?? throw Superseded()).Find(static reply => reply.IsError) is not { } failure) return;
+        Call("HSET", StateKey, "failure", failure.Text);
+        throw Diverged(failure.Text);
+    }
+
+    /// <summary>Sends commands that only read, and returns their replies.</summary>
+    public List<RespReply> Read(int database, IEnumerable<object[]> commands)
+    {
+        List<byte[]> encoded = [Encode("SELECT", database), .. commands.Select(static words => Encode(words))];
+        _channel.Write(encoded);
+        var replies = encoded.ConvertAll(_ => _channel.Input.Reply());
+        return replies.Find(static reply => reply.IsError) is { } refusal
+            ? throw new ImportException($"{_name} answers: {refusal.Text}")
+            : replies[1..];
+    }
+
+    /// <summary>The keys in pages, without the state. A key may come twice.</summary>
+    public IEnumerable<List<byte[]>> Scan(int database, params object[] options)
+    {
+        string cursor = "0";
+        do
+        {
+            var page = Read(database, [["SCAN", cursor, "COUNT", 1000, .. options]])[0];
+            cursor = page[0].Text;
+            yield return [.. page[1].Items!.Select(static key => key.Bytes).Where(key => !IsState(database, key))];
+        }
+        while (cursor != "0");
+    }
+
+    public IEnumerable<int> DatabasesWithKeys() =>
+        Info().Keys.Where(static name => name is ['d', 'b', >= '0' and <= '9', ..]).Select(static name => int.Parse(name.AsSpan(2)));
+
+    public void Dispose() => _channel.Dispose();
+
+    private static byte[] Encode(params ReadOnlySpan<object> words) => RespChannel.Encode(words);
+
+    private RespReply Call(params ReadOnlySpan<object> words) => _channel.Ask(words) is var reply && reply.IsError
+        ? throw new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
+        : reply;
+
+    private Dictionary<string, string> Info() => Call("INFO").Text.Split('\n', StringSplitOptions.TrimEntries)
+        .Select(static line => line.Split(':', 2)).Where(static parts => parts.Length == 2)
+        .DistinctBy(static parts => parts[0]).ToDictionary(static parts => parts[0], static parts => parts[1]);
+
+    private void CheckServer()
+    {
+        var info = Info();
+        string? problem = !_channel.Ask("CLUSTER", "POLICY", "quorum").IsError ? "is a node of Cluster: fill it from a backup"
+            : info.GetValueOrDefault("cluster_enabled") == "1" ? "is part of a Redis Cluster, but the export needs a single server"
+            : Version.TryParse(info.GetValueOrDefault("redis_version"), out var version) && version.Major < 7
+                ? $"has version {version}, but the export needs Redis 7.0 or Valkey"
+            : info.GetValueOrDefault("maxmemory", "0") != "0" && info.GetValueOrDefault("maxmemory_policy") != "noeviction"
+                ? "may evict keys: set its maxmemory-policy to noeviction until the export is finished"
+            : null;
+        if (problem is not null) throw new ImportException($"{_name} {problem}") { IsFinal = true };
+    }
+
+    /// <summary>The slot's name is stored before the slot exists, so no kill leaves a slot that nobody knows.</summary>
+    private void Begin(bool mustExist)
+    {
+        if (mustExist) throw new ImportException($"{_name} has no export to finish: begin one with --follow") { IsFinal = true };
+        if (DatabasesWithKeys().Any() || Call("FUNCTION", "LIST").Items is not [])
+            throw new ImportException($"{_name} has other data: the export needs a server without keys and functions") { IsFinal = true };
+        Call("HSETNX", StateKey, "slot", $"export-{_run[..8]}");
+    }
+
+    private ImportException Superseded() => new($"another export has taken over {_name}, or a client has changed {StateKey} there")
+    {
+        IsFinal = true,
+    };
+
+    private ImportException Diverged(string failure) =>
+        new($"{_name} differs from the cluster, because a change has failed there: {failure.TrimEnd('.')}. {StartOver}") { IsFinal = true };
+}

@@ -1,0 +1,54 @@
+using System.Collections.Concurrent;
+using Cluster.Feed;
+using Cluster.Node.Verbs;
+using Cluster.Server.Api.Status;
+
+namespace Cluster.Node.Feeds;
+
+/// <summary>How a verb reaches a feed: with the credentials and TLS of <see cref="AdminClient"/>, at any node of the cluster.</summary>
+internal sealed class FeedAccess : HttpMessageHandler
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>Each finds the HTTP port of its own node.</summary>
+    private readonly ConcurrentDictionary<string, HttpMessageInvoker> _handlers = [];
+
+    private readonly List<Uri> _nodes;
+
+    /// <param name="addresses">The value of --at: one or more, with commas between them.</param>
+    private FeedAccess(string addresses) => _nodes = [.. addresses.Split(',', StringSplitOptions.TrimEntries).Select(AdminClient.RootOf)];
+
+    /// <summary>Adds the other nodes to a single address, if the user may see them.</summary>
+    /// <exception cref="NodeRefusedException">No node answers at a single address.</exception>
+    public static async Task<FeedAccess> OpenAsync(string addresses, CancellationToken cancellation)
+    {
+        var access = new FeedAccess(addresses);
+        if (access._nodes is not [var first]) return access;
+        await AdminClient.AskAsync<object>(first, HttpMethod.Get, "api/session", Patience, cancellation).ConfigureAwait(false);
+        try
+        {
+            var topology = await AdminClient.AskAsync<TopologyDocument>(first, HttpMethod.Get, "api/topology", Patience, cancellation)
+                .ConfigureAwait(false);
+            foreach (var node in topology.Nodes)
+                if (Uri.TryCreate($"{first.Scheme}://{node.Http}/", UriKind.Absolute, out var url) && url != first) access._nodes.Add(url);
+        }
+        catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
+        {
+            // The user lacks http:view. The verb then keeps to the node that it was given.
+        }
+
+        return access;
+    }
+
+    public FeedClient ClientOf(string slot) => new(slot, _nodes, new FeedClientOptions { Handler = this });
+
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) => _handlers
+        .GetOrAdd(request.RequestUri!.Authority, static _ => new(AdminClient.NewHandler(followsRedirects: false)))
+        .SendAsync(request, cancellationToken);
+
+    protected override void Dispose(bool disposing)
+    {
+        foreach (var handler in _handlers.Values) handler.Dispose();
+        base.Dispose(disposing);
+    }
+}

@@ -1,0 +1,158 @@
+using System.Globalization;
+using Cluster.Feed;
+using Cluster.Node.Import;
+
+namespace Cluster.Node.Feeds;
+
+/// <summary>`export --follow` and `--finish`: applies a feed to a running Redis or Valkey (docs/redis/moving.md). Blocks.</summary>
+internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog log, CancellationToken stop)
+{
+    private const int ConfirmMillis = 2000;
+
+    // Fields of the state.
+    private const string Cursor = "cursor", HasFieldTimes = "field-times", IsFinishing = "finishing";
+
+    /// <summary>Redis inserts and removes only by value, so the place gets a value that no list has.</summary>
+    private const string InsertAt = """
+        local old = redis.call('LINDEX', KEYS[1], ARGV[2])
+        redis.call('LSET', KEYS[1], ARGV[2], ARGV[1])
+        redis.call('LINSERT', KEYS[1], 'AFTER', ARGV[1], old)
+        return redis.call('LSET', KEYS[1], ARGV[2], ARGV[3])
+        """;
+
+    private readonly string _placeholder = Guid.NewGuid().ToString("N");
+    private long _changes;
+    private bool _hasMetJournal;
+
+    public static void Run(string at, string into, bool finishes, ImportLog log, CancellationToken stop)
+    {
+        var address = new SourceAddress(into.Contains("://") ? into : "redis://" + into, isTarget: true);
+        using var access = FeedAccess.OpenAsync(at, stop).GetAwaiter().GetResult();
+        using var target = new ExportTarget(address, mustExist: finishes);
+        using var feed = access.ClientOf(target.Slot);
+        var export = new LiveExport(feed, target, log, stop);
+        try
+        {
+            if (finishes) export.Finish();
+            else if (target.State.ContainsKey(IsFinishing)) throw new ImportException("--finish has begun: repeat it") { IsFinal = true };
+            else export.Follow(FeedRange.All);
+        }
+        catch (FeedException e) when (e.Error is FeedError.Gap or FeedError.OtherHistory or FeedError.NoSlot)
+        {
+            throw new ImportException($"the export cannot continue: {e.Message.Split(": start again")[0]}. {target.StartOver}")
+            {
+                IsFinal = true,
+            };
+        }
+    }
+
+    private static long NumberOf(ReadOnlyMemory<byte> text) => long.Parse(text.Span, CultureInfo.InvariantCulture);
+
+    private void Follow(FeedRange range)
+    {
+        string? cursor = target.State.GetValueOrDefault(Cursor);
+        if (cursor is null) feed.CreateAsync(stop).GetAwaiter().GetResult();
+        log.Say($"{(cursor is null ? "copying" : "resuming")} through the replication slot {target.Slot}");
+        var (confirmedAt, hasCaughtUp, newest) = (Environment.TickCount64, range == FeedRange.UntilNow, (DateTimeOffset?)null);
+        foreach (var batch in feed.ReadAsync(cursor, range, stop).ToBlockingEnumerable(stop))
+        {
+            foreach (var change in batch.Changes) Queue(change);
+            target.State[Cursor] = batch.Cursor;
+            target.Commit();
+            newest = batch.Changes is [.., { Time: { } time }] ? time : newest;
+            Show(batch, batch.Behind == 0 ? null : DateTimeOffset.UtcNow - newest);
+            if (!hasCaughtUp && (hasCaughtUp = batch.Behind == 0))
+                log.Say("the target has caught up. To switch, stop the cluster's writers, and run this with --finish instead of --follow");
+            if (Environment.TickCount64 - confirmedAt < ConfirmMillis) continue;
+            feed.ConfirmAsync(batch.Cursor, stop).GetAwaiter().GetResult();
+            confirmedAt = Environment.TickCount64;
+        }
+    }
+
+    /// <summary>Each step can be repeated, and the state goes last.</summary>
+    private void Finish()
+    {
+        if (!target.State.ContainsKey(IsFinishing)) Follow(FeedRange.UntilNow);
+        target.State[IsFinishing] = "1";
+        target.Commit();
+        feed.DropAsync(stop).GetAwaiter().GetResult();
+        log.Say("the target has every write that was acknowledged before this command; turning its expiry on");
+        HeldTimes.Release(target, target.State.ContainsKey(HasFieldTimes), stop);
+        target.Commit(isLast: true);
+        log.Say("clients can switch now");
+    }
+
+    private void Show(FeedBatch batch, TimeSpan? lag)
+    {
+        _changes += batch.Changes.Count;
+        if (batch.IsCopying) log.Show($"copying: {_changes} changes applied");
+        else if (batch.Behind is { } behind)
+            log.Show($"following: {_changes} changes applied, {behind} records and {Math.Max(0, lag?.TotalSeconds ?? 0):0.0} s behind");
+    }
+
+    private void Queue(FeedChange change)
+    {
+        var (database, key, words) = (change.Database, change.Key, change.Arguments);
+        if (ExportTarget.IsState(database, key.Span))
+            throw new ImportException($"delete the cluster's key {ExportTarget.StateKey}. {target.StartOver}") { IsFinal = true };
+        switch (change.Operation)
+        {
+            case "pexpireat" or "hpexpireat":
+                if (change.Operation == "hpexpireat") target.State[HasFieldTimes] = "1";
+                target.Queue(database, [change.Operation, key, HeldTimes.Hold(NumberOf(words[0]))], [.. words.Skip(1)]);
+                break;
+            case "copyfrom":
+                target.Queue((int)NumberOf(words[1]), "COPY", words[0], key, "DB", database, "REPLACE");
+                break;
+            case "linsertat":
+                target.Queue(database, ["EVAL", InsertAt, 1, key, _placeholder], words);
+                break;
+            case "lremat":
+                target.Queue(database, "LSET", key, words[0], _placeholder);
+                target.Queue(database, "LREM", key, 1, _placeholder);
+                break;
+            case "xgroup":
+                target.Queue(database, ["XGROUP", words[0], key], [.. words.Skip(1)]);
+                break;
+            case "swapdb":
+                target.Queue(database, "SWAPDB", database, words[0]);
+                break;
+            case "flush":
+                Flush(database, NumberOf(words[0]), NumberOf(words[1]), withLibraries: words.Count > 2);
+                break;
+            case "loadlibrary":
+                target.Queue(database, "FUNCTION", "LOAD", "REPLACE", words[1]);
+                break;
+            case "deletelibrary":
+                target.Queue(database, "FUNCTION", "DELETE", words[0]);
+                break;
+            case "addevent" or "deleteevents" or "deletepartition":
+                if (!_hasMetJournal) log.Say("leaving out the journals of Akka.Persistence, which Redis cannot hold");
+                _hasMetJournal = true;
+                break;
+            default:
+                target.Queue(database, [change.Operation, key], words);
+                break;
+        }
+    }
+
+    /// <summary>A flush begins its batch. So the steps of a partial one commit with the old cursor, and a kill only repeats them.</summary>
+    private void Flush(int database, long first, long last, bool withLibraries)
+    {
+        if (withLibraries && database == 0 && first == 0) target.Queue(database, "FUNCTION", "FLUSH");
+        if (last - first + 1 == HashSlot.Count)
+        {
+            target.Queue(database, "FLUSHDB");
+            return;
+        }
+
+        foreach (var keys in target.Scan(database))
+        {
+            stop.ThrowIfCancellationRequested();
+            keys.RemoveAll(key => HashSlot.Of(key) is var slot && (slot < first || slot > last));
+            if (keys.Count == 0) continue;
+            target.Queue(database, ["UNLINK", .. keys]);
+            target.Commit();
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using System.Buffers.Text;
+using System.IO.Hashing;
+using System.Text;
+using Cluster.Actors.Membership;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Slots.Changes;
+
+namespace Cluster.Server.Api.Feeds;
+
+/// <summary>
+/// How far a consumer has come in all shards (docs/formats/notes.md#cursors).
+/// Invariants:
+/// U1 A shard is listed only after all its parents have ended.
+/// U2 An ended shard stays until its children are listed and its parents are not. So no shard begins twice.
+/// U3 The consumer has finished every ancestor of a listed shard.
+/// </summary>
+internal sealed class FeedCursor(ClusterLineage lineage, string slot)
+{
+    private const byte Version = 1;
+    private const int HistoryBytes = 8, SlotBytes = 4, ChecksumBytes = 4, HeaderBytes = 1 + HistoryBytes + SlotBytes;
+
+    private readonly byte[] _header =
+    [
+        Version, .. XxHash64.Hash([.. lineage.ClusterId.ToByteArray(), .. lineage.Recovery.ToByteArray()]),
+        .. Crc32.Hash(Encoding.UTF8.GetBytes(slot)),
+    ];
+
+    public SortedDictionary<int, FeedPosition> Positions { get; } = [];
+
+    public bool IsCopying => Positions.Values.Any(static position => position.Stage < FeedStage.Reading);
+
+    /// <exception cref="FormatException">The text is no cursor, or that of another slot.</exception>
+    /// <exception cref="ChangeFeedException">It is of another history, or newer than this node's map.</exception>
+    public static FeedCursor Parse(string text, ClusterLineage lineage, string slot, ShardMap map)
+    {
+        var cursor = new FeedCursor(lineage, slot);
+        ReadOnlySpan<byte> bytes = Base64Url.IsValid(text) ? Base64Url.DecodeFromChars(text) : [];
+        if (bytes.Length <= HeaderBytes + ChecksumBytes || !bytes.EndsWith(Crc32.Hash(bytes[..^ChecksumBytes])) || bytes[0] != Version)
+            throw new FormatException("expected a cursor of this feed, whole and unchanged");
+        if (!bytes.StartsWith(cursor._header.AsSpan(..^SlotBytes)))
+        {
+            throw new ChangeFeedException(
+                "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again without a cursor", false)
+            {
+                IsOfOtherHistory = true,
+            };
+        }
+
+        if (!bytes.StartsWith(cursor._header)) throw new FormatException($"the cursor is of another slot than '{slot}'");
+        cursor.ReadPositions(bytes[HeaderBytes..^ChecksumBytes]);
+        return cursor.Positions.Keys.Last() < map.Shards.Length
+            ? cursor
+            : throw new ChangeFeedException("this node does not know all shards of the cursor yet", isTransient: true);
+    }
+
+    /// <summary>U1: the children of an ended shard that can begin now.</summary>
+    public IEnumerable<int> DueAfter(int ended, ShardMap map) => map.ChildrenOf(ended).Where(child =>
+        map.ParentsOf(child).All(parent => Positions.TryGetValue(parent, out var position) && position.Stage == FeedStage.Ended));
+
+    /// <summary>U2. A parent has a lower number than its children.</summary>
+    public void ForgetEnded(ShardMap map)
+    {
+        foreach (int shard in Positions.Where(static one => one.Value.Stage == FeedStage.Ended).Select(static one => one.Key).ToList())
+        {
+            if (map.ChildrenOf(shard) is [_, ..] children && children.All(Positions.ContainsKey)
+                && !map.ParentsOf(shard).Any(Positions.ContainsKey))
+                Positions.Remove(shard);
+        }
+    }
+
+    /// <summary>U3: the running shards of which the consumer needs nothing more, parents first.</summary>
+    public IEnumerable<int> Finished(ShardMap map)
+    {
+        SortedSet<int> finished = [.. Positions.Where(static one => one.Value.Stage == FeedStage.Ended).Select(static one => one.Key)];
+        for (var open = new Stack<int>(Positions.Keys); open.TryPop(out int shard);)
+            foreach (int parent in map.ParentsOf(shard).Where(finished.Add)) open.Push(parent);
+        return finished.Where(map.Runs);
+    }
+
+    public override string ToString()
+    {
+        var bytes = new ByteBuffer();
+        bytes.Append(_header);
+        foreach (var (shard, position) in Positions)
+        {
+            bytes.AppendVarint(4 * shard + (int)position.Stage);
+            bytes.AppendVarint(position.Lsn);
+            bytes.AppendVarint(position.Term);
+        }
+
+        bytes.Append(Crc32.Hash(bytes.Span));
+        return Base64Url.EncodeToString(bytes.Span);
+    }
+
+    private void ReadPositions(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            for (int at = 0; at < bytes.Length;)
+            {
+                var (shard, stage) = Math.DivRem(checked((ushort)Varint.Read(bytes, ref at)), 4);
+                Positions.Add(shard, new FeedPosition((FeedStage)stage, Varint.Read(bytes, ref at), Varint.Read(bytes, ref at)));
+            }
+        }
+        catch (Exception e) when (CommandCall.IsFault(e))
+        {
+            throw new FormatException("the cursor is malformed", e);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using System.Buffers;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Api.Slots;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Shards.Slots.Changes;
+using Cluster.Storage;
+using Microsoft.AspNetCore.Http;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Api.Feeds;
+
+/// <summary>Serves one request for /api/feeds/SLOT: the elements of all shards under one cursor (docs/operations/feed.md).</summary>
+internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpContext context)
+{
+    public const string Path = "/api/feeds/";
+
+    private readonly string _slot = context.RouteValue("slot");
+    private readonly ArrayBufferWriter<byte> _lines = new();
+    private bool _hasSent;
+
+    private ChangeFeed Changes => resp.Backend?.Changes ?? throw new ChangeFeedException(resp.Loading, isTransient: true);
+
+    private SlotClient Slots => new(resp.Backend!.Router);
+
+    private ShardPieces Pieces => new(resp, peers, Changes.Elements, _slot);
+
+    public Task ReadAsync() =>
+        RunAsync(ReferenceEquals(Caller.Of(context), Caller.Node) && context.Query("shard") is not null ? ServeNodeAsync : StreamAsync);
+
+    /// <summary>Parents come first, so that a failure leaves no child ahead of its parent.</summary>
+    public Task ConfirmAsync() => RunAsync(async () =>
+    {
+        var cursor = Parse(context.Query("cursor") ?? "");
+        foreach (int shard in cursor.Finished(Slots.Map)) await AdvanceAsync(shard, long.MaxValue).ConfigureAwait(false);
+        await Task.WhenAll(cursor.Positions.Where(static one => one.Value.Stage == FeedStage.Reading)
+            .Select(one => AdvanceAsync(one.Key, one.Value.Lsn))).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new { confirmed = true }).ConfigureAwait(false);
+    });
+
+    private static (int Status, string Code) KindOf(Exception error) => error switch
+    {
+        ChangeFeedException { IsTransient: true } => (Status503ServiceUnavailable, "unavailable"),
+        ChangeFeedException { IsOfOtherHistory: true } => (Status409Conflict, "other-history"),
+        ChangeFeedException when error.Message.Split(' ')[0] is "NOSLOT" or "ERR" => (Status409Conflict, "no-slot"),
+        ChangeFeedException => (Status409Conflict, "gap"),
+        _ => (Status400BadRequest, "invalid"),
+    };
+
+    private async Task RunAsync(Func<Task> serve)
+    {
+        try
+        {
+            try
+            {
+                await serve().ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is ChangeFeedException or FormatException)
+            {
+                var (status, code) = KindOf(e);
+                string error = code == "no-slot"
+                    ? $"there is no slot of elements '{_slot}': create it with `cluster slot create {_slot} --kind elements`"
+                    : e.Message;
+                _lines.Write(ChangeJson.LineOf(new { error, code }));
+                if (_hasSent) await SendAsync().ConfigureAwait(false);
+                else await context.ReplyAsync(status, _lines.WrittenMemory, HttpExchange.JsonType).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The consumer has left or stalled, or the node is stopping.
+            context.Abort();
+        }
+    }
+
+    private async Task StreamAsync()
+    {
+        if (context.Query("from") is not (null or "copy" or "now") || context.Query("until") is not (null or "now"))
+            throw new FormatException("expected from=copy or from=now, and until=now, each optional");
+        var cursor = context.Query("cursor") is { Length: > 0 } text ? Parse(text) : await BeginAsync().ConfigureAwait(false);
+        var ends = context.Query("until") is null ? null : await AskAllAsync(SlotCommand.Mark).ConfigureAwait(false);
+        var reading = new FeedReading(Pieces, Changes, Slots, _slot, cursor);
+        var json = new FeedJson(Caller.Of(context), _lines, SendAsync);
+        context.Response.ContentType = "application/x-ndjson; charset=utf-8";
+        if (HttpMethods.IsHead(context.Request.Method)) return;
+        await foreach (byte[] items in reading.ReadAsync(ends, context.RequestAborted).ConfigureAwait(false))
+        {
+            await json.WriteAsync(items).ConfigureAwait(false);
+            _lines.Write(ChangeJson.LineOf(new CursorLine(cursor.ToString(), cursor.IsCopying ? true : null, reading.Behind)));
+            await SendAsync().ConfigureAwait(false);
+        }
+
+        _lines.Write(ChangeJson.LineOf(new { end = true }));
+        await SendAsync().ConfigureAwait(false);
+    }
+
+    private Task ServeNodeAsync() =>
+        context.TryNumber("shard", out long shard) && shard < (resp.Backend?.Router.Shards ?? 0)
+        && context.TryNumber("stage", out long stage) && context.TryNumber("lsn", out long lsn) && context.TryNumber("term", out long term)
+            ? Pieces.ServeAsync(context.Response.Body, (int)shard, new((FeedStage)stage, lsn, term), context.RequestAborted)
+            : throw new ChangeFeedException("this node does not know that shard yet", isTransient: true);
+
+    private FeedCursor Parse(string text) => FeedCursor.Parse(text.Trim(), Changes.Elements.Lineage, _slot, Slots.Map);
+
+    private async Task<FeedCursor> BeginAsync()
+    {
+        var cursor = new FeedCursor(Changes.Elements.Lineage, _slot);
+        foreach (var (shard, now) in await AskAllAsync(SlotCommand.Mark).ConfigureAwait(false))
+            cursor.Positions[shard] = context.Query("from") == "now" ? new(FeedStage.Reading, now) : new(FeedStage.Uncopied);
+        return cursor;
+    }
+
+    private async Task<Dictionary<int, long>> AskAllAsync(SlotCommand command)
+    {
+        var rows = await Slots.AskAllAsync(_slot, command, context.RequestAborted).ConfigureAwait(false);
+        if (rows.Select(static row => row.Reply.Error).FirstOrDefault(static error => error is not null) is not { } failure)
+            return rows.ToDictionary(static row => row.Shard, static row => row.Reply.Restart);
+        throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? SlotErrors.Moving : failure);
+    }
+
+    private async Task AdvanceAsync(int shard, long through)
+    {
+        string? error = await Changes.ConfirmAsync(shard, _slot, new Lsn(through)).WaitAsync(context.RequestAborted).ConfigureAwait(false);
+        if (error is not null && !SlotErrors.IsSealed(error)) throw ChangeFeedException.Of(error);
+    }
+
+    /// <exception cref="OperationCanceledException">The consumer has left, or has stalled.</exception>
+    private async Task SendAsync()
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        if (resp.Guard.Limits.StallTimeout is { Ticks: > 0 } timeout) limit.CancelAfter(timeout);
+        _hasSent = true;
+        await context.Response.Body.WriteAsync(_lines.WrittenMemory, limit.Token).ConfigureAwait(false);
+        _lines.ResetWrittenCount();
+    }
+
+    private sealed record CursorLine(string Cursor, bool? Copying = null, long? Behind = null);
+}

@@ -1,0 +1,125 @@
+using System.Runtime.CompilerServices;
+using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Shards.Slots.Changes;
+using Cluster.Storage;
+
+namespace Cluster.Server.Api.Feeds;
+
+/// <summary>
+/// One request's reading of all shards. It copies one shard at a time, follows the others meanwhile, and begins the children of a move
+/// when their parents have ended. So the changes of a key stay in order.
+/// </summary>
+/// <param name="cursor">It moves past each piece before that is returned.</param>
+internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotClient slots, string slot, FeedCursor cursor)
+{
+    /// <summary>After this long without a piece, the consumer gets an empty one.</summary>
+    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<int, Source> _sources = [];
+
+    /// <summary>The records that the replicas have yet to send. Null until all of them have said that.</summary>
+    public long? Behind => cursor.IsCopying || _sources.Values.Any(static source => source.Behind is null)
+        ? null
+        : _sources.Values.Sum(static source => source.Behind);
+
+    /// <param name="ends">If given, the reading ends when each of these shards has reached its record.</param>
+    public async IAsyncEnumerable<byte[]> ReadAsync(Dictionary<int, long>? ends, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var timer = new PeriodicTimer(Quiet);
+        var tick = timer.WaitForNextTickAsync(end.Token).AsTask();
+        try
+        {
+            BeginDue(end.Token);
+            yield return [];
+            while (ends is not { Count: 0 })
+            {
+                await Task.WhenAny(_sources.Values.Select(static source => source.Next).Append(tick)).ConfigureAwait(false);
+                if (tick.IsCompleted && await tick.ConfigureAwait(false))
+                {
+                    KeepUncopiedActive();
+                    tick = timer.WaitForNextTickAsync(end.Token).AsTask();
+                    yield return [];
+                }
+
+                // In turn, so that a busy shard starves no other.
+                foreach (var (shard, source) in _sources.Where(static one => one.Value.Next.IsCompleted).ToList())
+                {
+                    var piece = await TakeAsync(shard, source, end.Token).ConfigureAwait(false);
+                    var (stage, lsn, _) = piece.Position;
+                    if (stage == FeedStage.Ended || lsn >= ends?.GetValueOrDefault(shard)) ends?.Remove(shard);
+                    yield return piece.Items;
+                }
+            }
+        }
+        finally
+        {
+            // An enumerator cannot be disposed during a read.
+            await end.CancelAsync().ConfigureAwait(false);
+            foreach (var source in _sources.Values)
+            {
+                await ((Task)source.Next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await source.Pieces.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<FeedPiece> TakeAsync(int shard, Source source, CancellationToken cancellation)
+    {
+        Invariant.Check(await source.Next.ConfigureAwait(false), "a source ends only after its last piece");
+        var piece = source.Pieces.Current;
+        (cursor.Positions[shard], source.Behind) = (piece.Position, piece.Behind);
+        if (piece.Position.Stage == (source.IsCopy ? FeedStage.Copying : FeedStage.Reading))
+        {
+            source.Next = source.Pieces.MoveNextAsync().AsTask();
+            return piece;
+        }
+
+        _sources.Remove(shard);
+        await source.Pieces.DisposeAsync().ConfigureAwait(false);
+        if (piece.Position.Stage == FeedStage.Ended) await ListChildrenAsync(shard, cancellation).ConfigureAwait(false);
+        BeginDue(cancellation);
+        return piece;
+    }
+
+    /// <summary>
+    /// A child begins where it got the slot, which is after its keys arrived. That is looked up while the parent still has the slot, so
+    /// it cannot be the place of a later slot with the same name.
+    /// </summary>
+    private async Task ListChildrenAsync(int parent, CancellationToken cancellation)
+    {
+        if (await changes.EndOfAsync(parent, Lsn.None, cancellation).ConfigureAwait(false) is { Children.Count: 0 } pending) throw pending;
+        foreach (int child in cursor.DueAfter(parent, slots.Map).ToList())
+            cursor.Positions[child] = new(FeedStage.Reading, await OriginAsync(child).ConfigureAwait(false));
+        await OriginAsync(parent).ConfigureAwait(false);
+        cursor.ForgetEnded(slots.Map);
+
+        Task<long> OriginAsync(int shard) => changes.Elements.OriginAsync(shard, slot, cancellation);
+    }
+
+    private void BeginDue(CancellationToken cancellation)
+    {
+        foreach (var (shard, position) in cursor.Positions)
+        {
+            bool isCopy = position.Stage < FeedStage.Reading;
+            if (position.Stage == FeedStage.Ended || _sources.ContainsKey(shard)) continue;
+            if (isCopy && _sources.Values.Any(static source => source.IsCopy)) continue;
+            _sources[shard] = new Source(pieces.ReadAsync(shard, position, cancellation).GetAsyncEnumerator(cancellation), isCopy);
+        }
+    }
+
+    /// <summary>Nobody waits for the replies: the next sign of life replaces a lost one.</summary>
+    private void KeepUncopiedActive()
+    {
+        foreach (var (shard, position) in cursor.Positions)
+            if (position.Stage < FeedStage.Reading) _ = changes.ConfirmAsync(shard, slot, Lsn.None);
+    }
+
+    private sealed record Source(IAsyncEnumerator<FeedPiece> Pieces, bool IsCopy)
+    {
+        public Task<bool> Next { get; set; } = Pieces.MoveNextAsync().AsTask();
+
+        public long? Behind { get; set; }
+    }
+}

@@ -1,0 +1,217 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Cluster.Node.Tests.Import;
+using Cluster.Node.Tests.Support;
+using Cluster.Scenarios.Import;
+using Xunit;
+using Poll = Cluster.Scenarios.Harness.Poll;
+using ReplyKind = Cluster.Scenarios.Harness.ReplyKind;
+
+namespace Cluster.Node.Tests.Feeds;
+
+/// <summary>`cluster export --follow` into a real Valkey, which judges the copy and the changes.</summary>
+[Trait("Needs", "valkey")]
+public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
+{
+    private static readonly string[] Flushes = ["FLUSHALL", "FLUSHDB"];
+
+    [Fact]
+    public async Task The_tests_run_every_write_command_of_the_command_table()
+    {
+        var table = (await Contents.RunAsync(Port, "COMMAND"))[0].Items!.Select(command => command.Items!);
+        var writes = table.Where(command => command[2].Items!.Any(flag => flag.Text == "write")).Select(command => command[0].Text)
+            .Union(DataCommands.All.Where(command => command.IsWrite).Select(command => command.Name));
+        string[] run = [.. EveryWrite.OnKeys, .. EveryWrite.AcrossDatabases, .. EveryWrite.OnJournals, .. EveryWrite.OfImports, .. Flushes];
+        Assert.Empty(writes.Except(run.Select(command => command.Split(' ')[0].ToLowerInvariant())));
+    }
+
+    [Fact]
+    public async Task A_target_with_other_data_is_refused_and_left_alone()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        await ExpectAsync(1, "has no export to finish", Export("--finish", Port, valkey));
+        await valkey.RunAsync("SELECT 3", "SET mine 1");
+        await ExpectAsync(1, "has other data", Export("--follow", Port, valkey));
+        Assert.Equal(["3 mine -1 '1'"], await ContentsAsync(valkey.Port));
+        await ExpectAsync(1, "is a node of Cluster", "export", "--follow", "--at", Address, "--into", Address);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task The_copy_and_the_changes_of_every_write_leave_Valkey_equal_and_a_failed_change_stops_the_export()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        await RunAsync([.. SampleData.AllTypes()]);
+        await ExportAsync("valkey-9");
+        Assert.Empty(await EveryWrite.RunAsync(Port, 0, "copied", EveryWrite.OnKeys));
+        using (var first = await FollowAsync(Port, valkey))
+        {
+            Assert.Empty(await EveryWrite.RunAsync(Port, 0, "followed", EveryWrite.OnKeys));
+            Assert.Empty(await EveryWrite.RunAsync(Port, 0, "b", EveryWrite.AcrossDatabases));
+            Assert.Empty(await EveryWrite.RunAsync(Port, 0, "", EveryWrite.OnJournals));
+            await FinishAsync(Port, valkey);
+            Assert.Equal(1, await first.ExitCodeAsync());
+        }
+
+        await valkey.RunAsync("FLUSHALL", "FUNCTION FLUSH");
+        using (await FollowAsync(Port, valkey))
+        {
+            await RunAsync("FLUSHALL", "FUNCTION FLUSH");
+            await ImportAsync(0, "imported", Exported);
+            await FinishAsync(Port, valkey);
+        }
+
+        await valkey.RunAsync("FLUSHALL", "FUNCTION FLUSH");
+        using var disturbed = await FollowAsync(Port, valkey);
+        await valkey.RunAsync("SET taken text");
+        await RunAsync("RPUSH taken element");
+        Assert.Equal(1, await disturbed.ExitCodeAsync());
+        await ExpectAsync(1, "differs from the cluster", Export("--finish", Port, valkey));
+    }
+
+    [Fact, Trait("Tier", "3")]
+    public async Task Valkey_ends_up_equal_after_kills_of_leaders_and_of_the_exporter_and_a_resharding()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        using var nodes = await ThreeNodes.StartAsync(Files.Path);
+        await nodes.WriteAsync(2, "copied", EveryWrite.OnKeys);
+        var exporter = await FollowAsync(nodes.Port, valkey);
+        try
+        {
+            await nodes.WriteAsync(0, "across", EveryWrite.AcrossDatabases);
+            await EvictAsync(nodes);
+            foreach (string round in new[] { "before", "during", "after" })
+            {
+                var writing = Task.WhenAll(nodes.WriteAsync(0, round, EveryWrite.OnKeys), nodes.WriteAsync(3, round, EveryWrite.OnKeys));
+                await nodes.KillLeaderAsync();
+                exporter.Dispose();
+                // The exporter misses the whole move, and must read the old shard to its end.
+                if (round == "during") await nodes.ReshardAsync(shards: 3);
+                exporter = NodeProcess.Start(Export("--follow", nodes.Port, valkey));
+                await writing;
+                if (round == "during") await nodes.WriteAsync(0, "flush", ["FLUSHDB"]);
+            }
+
+            await nodes.ReshardAsync(shards: 2);
+            await nodes.WriteAsync(0, "last", EveryWrite.OnKeys);
+            await FinishAsync(nodes.Port, valkey);
+        }
+        finally
+        {
+            exporter.Dispose();
+        }
+    }
+
+    private static string[] Export(string mode, int port, RedisServer into) =>
+        ["export", mode, "--at", $"127.0.0.1:{port}", "--into", $"127.0.0.1:{into.Port}"];
+
+    private static async Task<NodeProcess> FollowAsync(int port, RedisServer into)
+    {
+        var exporter = NodeProcess.Start(Export("--follow", port, into));
+        Assert.StartsWith("copying", await exporter.LineAsync());
+        while (await exporter.LineAsync() is var line && !line.StartsWith("the target has caught up")) Assert.Contains("journals", line);
+        return exporter;
+    }
+
+    private static async Task FinishAsync(int port, RedisServer valkey)
+    {
+        await ExpectAsync(0, "clients can switch now", Export("--finish", port, valkey));
+        string[] expected = await Contents.OfAsync([port]);
+        Assert.InRange(expected.Length, 20, int.MaxValue);
+        Contents.AssertEqual(expected, await Contents.OfAsync([valkey.Port]));
+        string[] groups =
+        [
+            .. expected.Where(line => line.Contains(" at ")).Select(line => line.Split(' '))
+                .SelectMany(words => new[] { $"SELECT {words[0]}", $"XINFO GROUPS {words[1]}" }),
+        ];
+        Assert.Equal(string.Join('\n', await Contents.RunAsync(port, groups)), string.Join('\n', await valkey.RunAsync(groups)));
+    }
+
+    /// <summary>These keys expire soonest, so no others go.</summary>
+    private static async Task EvictAsync(ThreeNodes nodes)
+    {
+        string value = new('x', 100_000);
+        string[] filling = [.. Enumerable.Range(0, 40).SelectMany(i => new[] { $"HSET @{i} f {value}", $"EXPIRE @{i} 9000" })];
+        await nodes.WriteAsync(7, "evicted", [.. filling, "CONFIG SET maxmemory-policy volatile-ttl maxmemory 3mb"]);
+        await Poll.UntilAsync("keys are evicted", async () =>
+            int.Parse((await Contents.RunAsync(nodes.Port, "SELECT 7", "SET more 1", "DBSIZE"))[2].Text) < 35 ? null : "none yet");
+        await nodes.WriteAsync(7, "evicted", ["CONFIG SET maxmemory 0"]);
+    }
+
+    private sealed class ThreeNodes(string folder) : IDisposable
+    {
+        private readonly int _first = Ports.TakeRange(9);
+        private readonly NodeProcess?[] _processes = new NodeProcess?[3];
+        private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+        private volatile int _current;
+
+        /// <summary>That of a node which was not the last one killed.</summary>
+        public int Port => _first + 3 * _current;
+
+        public static async Task<ThreeNodes> StartAsync(string folder)
+        {
+            var nodes = new ThreeNodes(folder);
+            try
+            {
+                for (int node = 0; node < 3; node++) nodes.Start(node);
+                await nodes.UntilReplicatedAsync();
+                return nodes;
+            }
+            catch
+            {
+                nodes.Dispose();
+                throw;
+            }
+        }
+
+        /// <summary>A round that a kill disturbs leaves its keys as they are, and runs again on others.</summary>
+        public Task WriteAsync(int database, string round, string[] commands)
+        {
+            int attempt = 0;
+            return Poll.UntilAsync($"the round {round} runs", async () =>
+                await EveryWrite.RunAsync(Port, database, $"{round}{database}_{attempt++}", commands) is [var error, ..] ? error : null);
+        }
+
+        public async Task KillLeaderAsync()
+        {
+            var shards = (await _http.GetFromJsonAsync<JsonNode>($"http://127.0.0.1:{Port + 1}/api/topology"))!["shards"]!.AsArray();
+            int leader = shards.Reverse().Select(shard => (string?)shard!["leader"]).OfType<string>().First()[^1] - '0';
+            _current = (leader + 1) % 3;
+            _processes[leader]!.Dispose();
+            Start(leader);
+            await UntilReplicatedAsync();
+        }
+
+        public async Task ReshardAsync(int shards)
+        {
+            string before = (await StatusAsync()).Split(' ')[0];
+            await Poll.UntilAsync("the move begins", async () =>
+                (await Contents.RunAsync(Port, $"CLUSTER RESHARD {shards} FORCE"))[0] is { Kind: ReplyKind.Error } no ? no.Text : null);
+            await Poll.UntilAsync("the move ends", async () => await StatusAsync() is var status
+                && status.Split(' ')[0] != before && status.Contains("state=finished") ? null : status, Poll.Seldom);
+
+            async Task<string> StatusAsync() => (await Contents.RunAsync(Port, "CLUSTER RESHARD STATUS"))[0].Text;
+        }
+
+        public void Dispose()
+        {
+            foreach (var process in _processes) process?.Dispose();
+            _http.Dispose();
+        }
+
+        private Task UntilReplicatedAsync() => Poll.UntilAsync("all replicas are in service", async () =>
+        {
+            for (int node = 0; node < 3; node++) await _http.GetStringAsync($"http://127.0.0.1:{_first + 3 * node + 1}/health/replicated");
+            return null;
+        }, Poll.Seldom);
+
+        private void Start(int node)
+        {
+            var seeds = Enumerable.Range(0, 3).Select(one => $"\"akka.tcp://cluster@127.0.0.1:{_first + 3 * one + 2}\"");
+            _processes[node] = NodeProcess.StartNode(
+                Path.Combine(folder, $"node-{node}"), $"cluster.node-name=node-{node}", $"cluster.resp.port={_first + 3 * node}",
+                $"cluster.http.port={_first + 3 * node + 1}", $"akka.remote.dot-netty.tcp.port={_first + 3 * node + 2}",
+                $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]", "cluster.bootstrap-expect=3", "cluster.shards=1",
+                "cluster.shared-config=on", "cluster.write-timeout=30s", "cluster.election-timeout=3s", Contents.KeepsDates);
+        }
+    }
+}

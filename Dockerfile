@@ -6,7 +6,7 @@ COPY . .
 RUN dotnet publish src/Cluster.Node -c Release -a "$TARGETARCH" --no-self-contained -p:PublishReadyToRun=true -p:RunAnalyzers=false -o out
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
-COPY --from=build /source/out /source/LICENSE /opt/cluster/
+COPY --from=build /source/out /opt/cluster/
 COPY deploy/ready /opt/cluster/
 RUN ln -s /opt/cluster/Cluster.Node /usr/local/bin/cluster && install -d -o "$APP_UID" -g "$APP_UID" /var/lib/cluster
 USER $APP_UID

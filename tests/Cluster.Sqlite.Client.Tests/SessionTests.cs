@@ -61,6 +61,7 @@ public sealed class SessionTests(TestNode node, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Promise", "0.3.0: Settings and temporary tables last for their stream.")]
     public void With_the_compatibility_of_0_3_closing_ends_all_state_and_tables_have_no_keys()
     {
         using var db = new ClusterSqliteConnection(_database + ";Create=true;Compatibility=0.3");

@@ -13,6 +13,7 @@ namespace Akka.Persistence.Replicated.Copy;
 internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, string? snapshotStoreId)
 {
     private const int PageEvents = 1000, NamedMax = 20;
+    private const string OnlyGivenIds = "akka.persistence.replicated-copy.only-given-ids";
 
     /// <summary>Marks the copied events with their source, so that a second run can tell them from an actor's.</summary>
     private const string Writer = "copy";
@@ -32,12 +33,7 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
     {
         ConcurrentDictionary<string, string> unproven = new();
         await _old.StartAsync(snapshotStoreId, cancellation).ConfigureAwait(false);
-        var (listed, unlisted) = await Task.Run(() => SqlPluginIds.Read(system.Settings.Config, journalId, snapshotStoreId), cancellation)
-            .ConfigureAwait(false);
-        if (ids.IsSupersetOf(listed)) ids.UnionWith(unlisted);
-        await foreach (string id in ErasedAsync(ids, cancellation).ConfigureAwait(false))
-            unproven[id] = "the old journal no longer has its events. Add it to the ids, or drop the journal and copy again.";
-        foreach (string id in unlisted.Except(ids)) unproven[id] = "it has no events, so queries do not list it. Add it to the ids.";
+        if (!system.Settings.Config.GetBoolean(OnlyGivenIds)) await FindOmittedAsync(ids, unproven, cancellation).ConfigureAwait(false);
         var limits = new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellation };
         await Parallel.ForEachAsync(ids, limits, async (id, stop) =>
         {
@@ -57,6 +53,18 @@ internal sealed class JournalCopy(ExtendedActorSystem system, string journalId, 
         var refusal = new InvalidOperationException($"Of the ids, {unproven.Count} might recover another state.{string.Concat(lines)}");
         foreach (var (id, reason) in unproven) refusal.Data[id] = reason;
         throw refusal;
+    }
+
+    /// <summary>Finds the ids that no query lists. They are added to a list that is otherwise complete, and else are unproven.</summary>
+    private async Task FindOmittedAsync(HashSet<string> ids, ConcurrentDictionary<string, string> unproven, CancellationToken cancellation)
+    {
+        var (listed, unlisted) = await Task.Run(() => SqlPluginIds.Read(system.Settings.Config, journalId, snapshotStoreId), cancellation)
+            .ConfigureAwait(false);
+        if (ids.IsSupersetOf(listed)) ids.UnionWith(unlisted);
+        await foreach (string id in ErasedAsync(ids, cancellation).ConfigureAwait(false))
+            unproven[id] = "the old journal no longer has its events. Add it to the ids, or drop the journal and copy again.";
+        foreach (string id in unlisted.Except(ids))
+            unproven[id] = $"it has no events, so queries do not list it. Add it to the ids. To copy in chunks, set {OnlyGivenIds} = on.";
     }
 
     private static void Require(bool isMet, string otherwise)

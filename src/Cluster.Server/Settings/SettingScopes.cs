@@ -15,7 +15,7 @@ internal static class SettingScopes
         archive.max-behind-bytes archive.snapshot-interval archive.layered-snapshots archive.keep-for archive.keep-snapshots
         archive.replaces archive.test-restore-interval archive.heartbeat-interval archive.check-interval archive.verify-interval
         buckets.retained-changes buckets.expiry-interval
-        sqlite.databases sqlite.sync-interval sqlite.compaction-interval sqlite.transaction-retention sqlite.retention
+        sqlite.databases sqlite.sync-interval sqlite.compaction-interval sqlite.transaction-retention sqlite.retention sqlite.pad-base64
         sqlite.limits.wait sqlite.limits.statement sqlite.limits.transaction sqlite.limits.idle-transaction sqlite.limits.idle-stream
         sqlite.limits.reply-bytes sqlite.limits.result-bytes sqlite.limits.value-bytes sqlite.limits.databases
         resp.notify-keyspace-events resp.accept-secret resp.steer-clients sentinel.master-name

@@ -14,6 +14,8 @@ public sealed record SqliteClusterSettings(
 {
     internal SqlLimits Limits { get; init; } = SqlLimits.Default;
 
+    internal bool PadsBase64 { get; init; }
+
     internal static SqliteClusterSettings Read(SettingsReader reader)
     {
         const string key = "cluster.sqlite.databases";
@@ -35,6 +37,7 @@ public sealed record SqliteClusterSettings(
             reader.Integer("cluster.sqlite.keep-set-aside", 1, 10_000))
         {
             Limits = SqlLimits.Read(reader),
+            PadsBase64 = reader.Switch("cluster.sqlite.pad-base64"),
         };
     }
 }

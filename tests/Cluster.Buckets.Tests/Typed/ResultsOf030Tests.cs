@@ -5,6 +5,7 @@ namespace Cluster.Buckets.Tests.Typed;
 public class ResultsOf030Tests : BucketTest
 {
     [Fact]
+    [Trait("Promise", "0.3.0: A field that an older document lacks is null, whatever its initializer says")]
     public void The_option_gives_the_results_of_0_3_0_and_the_default_stays_that_of_0_4_0()
     {
         using (var chosen = Open(options: Manual with { ResultsOf030 = true })) AssertResultsOf030(chosen);

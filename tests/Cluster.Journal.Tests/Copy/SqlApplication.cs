@@ -18,7 +18,7 @@ internal sealed class SqlApplication : IAsyncDisposable
     private readonly string _connection;
     private readonly bool _isSqlite;
 
-    public SqlApplication(ClusterNode node, string connection, string settings = "")
+    public SqlApplication(ClusterNode node, string connection, string settings = "", string systemSettings = "")
     {
         (_connection, _isSqlite) = (connection, connection.StartsWith("Data Source", StringComparison.Ordinal));
         string adapters = $$"""
@@ -28,6 +28,7 @@ internal sealed class SqlApplication : IAsyncDisposable
         App = new Application([node.Endpoint], $$"""
             akka.actor.serializers.paid = "{{typeof(PaidSerializer).AssemblyQualifiedName}}"
             akka.actor.serialization-bindings { "{{typeof(Paid).FullName}}, Cluster.Journal.Tests" = paid }
+            {{systemSettings}}
             akka.persistence.journal.replicated {
               {{adapters}}
             }

@@ -112,6 +112,24 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Promise", "0.3.0: Add the ids that have only snapshots to the list.")]
+    public async Task CopyAsync_takes_the_ids_in_chunks_if_it_is_to_copy_only_the_given_ones()
+    {
+        await using var sql = new SqlApplication(
+            shared.Node, $"Data Source={_folder.Path}/old.db;Pooling=False",
+            systemSettings: "akka.persistence.replicated-copy.only-given-ids = on");
+        await (await sql.OldAsync("first")).PersistAsync(new Noted("1"));
+        var later = await sql.OldAsync("later");
+        await later.PersistAsync(new Noted("1"));
+        await later.SaveAsync(new Noted("state"));
+        await later.DeleteAsync(1);
+
+        Assert.Equal(1, await ReplicatedPersistence.CopyAsync(sql.App.System, ["first"], "old.journal", "old.snapshot-store"));
+        Assert.Equal(0, await ReplicatedPersistence.CopyAsync(sql.App.System, ["later"], "old.journal", "old.snapshot-store"));
+        Assert.Equal(1, await sql.AssertSameAsync("first", "later"));
+    }
+
+    [Fact]
     public async Task The_driver_of_SQL_Server_gets_as_far_as_the_network()
     {
         string connection = $"Server=127.0.0.1,{Ports.TakeRange(1)};User Id=a;Connect Timeout=1;ConnectRetryCount=0";

@@ -26,6 +26,9 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
 
     public bool IsPacked => isPacked;
 
+    /// <summary>Base64 has its padding in Hrana 1 and 2 too.</summary>
+    public bool AlwaysPads { get; init; }
+
     /// <exception cref="StatementException">There is no room for it.</exception>
     public void AddRow(sqlite3_stmt row, bool isFirst)
     {
@@ -78,7 +81,7 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
 
         // libSQL's Go driver uses Hrana 2, and reads padded Base64 as NULL. The provider of 0.3.0 uses Hrana 3, and needs the padding.
         Rows.Write(call.IsCursor ? "{\"type\":\"row\",\"row\":"u8 : isFirst ? ""u8 : ","u8);
-        JsonRows.Write(row, Rows, pads: call.Route != SqlCall.Pipeline2);
+        JsonRows.Write(row, Rows, pads: AlwaysPads || call.Route != SqlCall.Pipeline2);
         if (call.IsCursor) Rows.Write("}\n"u8);
     }
 }

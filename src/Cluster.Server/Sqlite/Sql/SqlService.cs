@@ -82,7 +82,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         CancellationToken ended, CancellationToken aborted)
     {
         bool isPacked = pipeline.Session is not null && call.Route == SqlCall.Pipeline;
-        var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory);
+        var results = new ResultBudget(call, isPacked, _limits, database.Folder.Work, memory) { AlwaysPads = database.Settings.PadsBase64 };
         var state = pipeline.Baton is null ? new() : StreamState.Parse(pipeline.Baton);
         Guid? once = null;
         SqlStream? stream = null;

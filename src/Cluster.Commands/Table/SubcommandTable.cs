@@ -123,7 +123,7 @@ public static class SubcommandTable
         Of("module", CommandGroup.Server, new Line("list", 2, Admin, "", "Returns an empty list: there are no modules.")),
         Of("object", CommandGroup.Generic,
             new("encoding", 3, ReadOnly, "key", "Names the encoding of a value."),
-            new("freq", 3, ReadOnly, "key", "Is refused: accesses are not counted."),
+            new("freq", 3, ReadOnly, "key", "Returns how often a key is used."),
             new("idletime", 3, ReadOnly, "key", "Returns the idle time of a key."),
             new("refcount", 3, ReadOnly, "key", "Returns 1 for a key that exists.")),
         Of("pubsub", CommandGroup.PubSub,

@@ -47,6 +47,14 @@ internal static class ClusterProgram
     public static InvocationConfiguration InvocationOf(TextWriter output, TextWriter errors) =>
         new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = errors };
 
+    /// <summary>Every verb with all its subverbs. A run builds only those that it needs.</summary>
+    public static IEnumerable<Command> AllVerbs()
+    {
+        RootCommand root = [StartVerb.Create(), NodeVerb.Create()];
+        AddOtherVerbs(root, [BucketVerb.Name]);
+        return root.Subcommands.Select(verb => verb.Name == SqliteVerb.Name ? SqliteVerb.Create([]) : verb);
+    }
+
     /// <summary>A node starts sooner without them.</summary>
     private static void AddOtherVerbs(RootCommand root, string[] arguments)
     {

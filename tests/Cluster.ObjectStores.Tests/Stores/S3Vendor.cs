@@ -7,7 +7,7 @@ internal enum Conditions
     NotImplemented,
 }
 
-/// <summary>How an <see cref="S3Imitation"/> differs from plain Amazon S3. docs/operations/object-stores.md has the sources.</summary>
+/// <summary>How an <see cref="S3Imitation"/> differs from plain Amazon S3. docs/testing-integrations.md has the sources.</summary>
 internal sealed record S3Vendor
 {
     public static readonly IReadOnlyDictionary<string, S3Vendor> All = new Dictionary<string, S3Vendor>

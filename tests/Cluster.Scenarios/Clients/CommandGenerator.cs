@@ -1,7 +1,7 @@
 namespace Cluster.Scenarios.Clients;
 
 /// <summary>
-/// Random commands on a few keys, valid and invalid. It omits the differences that docs/redis/clients.md lists. Times are either over or
+/// Random commands on a few keys, valid and invalid. It omits the differences that docs/redis/commands.md lists. Times are either over or
 /// days away, so no reply depends on how fast the test runs.
 /// </summary>
 internal sealed class CommandGenerator(Random random)

@@ -13,7 +13,7 @@ internal static class SqliteVerb
     public static Command CreateEmpty() => new(Name, "Replicates and restores SQLite databases. Flags work with one dash or two.");
 
     /// <summary>A replicator gets no other verbs, because the libraries that they load would stay in its memory.</summary>
-    private static Command Create(string[] arguments)
+    public static Command Create(string[] arguments)
     {
         var group = CreateEmpty();
         group.Add(ReplicateVerb.Create());

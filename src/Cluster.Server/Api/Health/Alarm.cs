@@ -2,39 +2,134 @@ using Cluster.Server.Http.Serving;
 
 namespace Cluster.Server.Api.Health;
 
-/// <summary>The names appear in the API and in metrics, so none may change. docs/operations/alarms.md lists them.</summary>
+/// <summary>
+/// The names appear in the API and in metrics, so none may change. Each summary says what the alarm means, and each remark what ends it.
+/// docs/reference/alarms.md is generated from them.
+/// </summary>
 internal enum AlarmKind
 {
+    /// <summary>No other node reaches the named node.</summary>
+    /// <remarks>Start it, or drain and forget it. Add a node first if none can take its replicas.</remarks>
     NodeDown,
+
+    /// <summary>A data shard or the meta shard has no leader.</summary>
+    /// <remarks>Start the missing nodes, or recover. See docs/operations/repair.md.</remarks>
     NoLeader,
+
+    /// <summary>A replica is not in service.</summary>
+    /// <remarks>Start its node, give it room, or wait for it. See docs/operations/monitoring.md.</remarks>
     ReplicaOut,
+
+    /// <summary>A shard has fewer voters than configured.</summary>
+    /// <remarks>Add a node, cancel the drain, rebalance, or lower `CLUSTER REPLICAS`.</remarks>
     FewCopies,
+
+    /// <summary>Two running nodes have no link.</summary>
+    /// <remarks>Fix the network or their certificates. See docs/details/nodes.md.</remarks>
     CutLink,
+
+    /// <summary>A node of an older release has an alarm, or cannot report any.</summary>
+    /// <remarks>Upgrade it.</remarks>
     OlderRelease,
+
+    /// <summary>A node starts, rebuilds its databases, stops or has no cluster.</summary>
+    /// <remarks>Wait. Start its seed nodes, and a majority.</remarks>
     NotReady,
+
+    /// <summary>A node rejects writes.</summary>
+    /// <remarks>Free some space. See docs/operations/disks.md.</remarks>
     DiskFull,
+
+    /// <summary>A test write hangs or fails.</summary>
+    /// <remarks>Check the disk. If it is broken, replace the node. See docs/operations/disks.md.</remarks>
     DiskUnfit,
+
+    /// <summary>Memory is short.</summary>
+    /// <remarks>Delete keys, or add memory. See docs/operations/memory.md.</remarks>
     Memory,
+
+    /// <summary>A wall clock disagrees with the others.</summary>
+    /// <remarks>Set it.</remarks>
     Clock,
+
+    /// <summary>A node's certificate ends within 7 days, or is not valid yet.</summary>
+    /// <remarks>Renew it. See docs/operations/security.md.</remarks>
     CertificateExpires,
+
+    /// <summary>Other nodes will refuse a node's certificate.</summary>
+    /// <remarks>Replace it, or set `SSL_CERT_FILE`.</remarks>
     CertificateUntrusted,
+
+    /// <summary>A replica has stopped after an error.</summary>
+    /// <remarks>Fix the cause in the log, and restart the node. See docs/operations/alarms.md.</remarks>
     ReplicaStopped,
+
+    /// <summary>A replica's log differs from the leader's.</summary>
+    /// <remarks>Move its folder away. See docs/operations/repair.md.</remarks>
     Diverged,
+
+    /// <summary>The shard serves, but its disk fills.</summary>
+    /// <remarks>Fix the cause in the log, and restart the node.</remarks>
     MergeFailed,
+
+    /// <summary>Files wait for their repair.</summary>
+    /// <remarks>Keep the other nodes running, or delete the lost keys. See docs/operations/repair.md.</remarks>
     Damaged,
+
+    /// <summary>A shard cannot elect a leader.</summary>
+    /// <remarks>Take the steps in its text. See docs/operations/repair.md.</remarks>
     RecordsLost,
+
+    /// <summary>Uploads have failed or been behind for 10 s.</summary>
+    /// <remarks>Fix the named cause, then run `archive snapshot`.</remarks>
     Archive,
+
+    /// <summary>A leader has no archive, but keeps its log for one.</summary>
+    /// <remarks>Set `url`, or turn it off. See docs/operations/backup.md.</remarks>
     ArchiveOff,
+
+    /// <summary>The store cannot restore the latest state.</summary>
+    /// <remarks>Fix the cause, and take a snapshot. See docs/operations/backup.md.</remarks>
     Unrestorable,
+
+    /// <summary>The last test restore has failed.</summary>
+    /// <remarks>Put damaged objects back, or take a snapshot.</remarks>
     TestRestore,
+
+    /// <summary>Too much log waits for the archive.</summary>
+    /// <remarks>Fix the named cause, then run `archive snapshot`.</remarks>
     WritesStopped,
+
+    /// <summary>`heartbeat-url` fails. Archiving goes on.</summary>
+    /// <remarks>Fix the monitor.</remarks>
     Heartbeat,
+
+    /// <summary>A slot nears a limit, or fills the disk.</summary>
+    /// <remarks>Start its consumer, or drop it. See docs/operations/slots.md.</remarks>
     SlotAtRisk,
+
+    /// <summary>A slot has passed a limit.</summary>
+    /// <remarks>Drop it.</remarks>
     SlotLost,
+
+    /// <summary>A node cannot update its files of a SQLite database.</summary>
+    /// <remarks>Fix the named cause.</remarks>
     Database,
+
+    /// <summary>A node cannot update its copy of a bucket.</summary>
+    /// <remarks>Fix the named cause.</remarks>
     Bucket,
+
+    /// <summary>A node lacks a protection, or could not start again.</summary>
+    /// <remarks>Follow its remedy. See docs/older-setups.md.</remarks>
     Settings,
+
+    /// <summary>The file of users, secrets or the certificate is missing or invalid.</summary>
+    /// <remarks>Correct it before the node's next start.</remarks>
     File,
+
+    /// <summary>Other work keeps failing, such as the scrub or saving the node's state.</summary>
+    /// <remarks>Fix the named cause. The node tries again.</remarks>
     Failure,
 }
 

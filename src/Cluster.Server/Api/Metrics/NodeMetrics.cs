@@ -58,7 +58,7 @@ internal static class NodeMetrics
         to.Counter("cluster_keys_expired_total", "Keys deleted for their expiry time.").Sample(data.Sum(cell => cell.Traffic.Expired));
         to.Counter("cluster_keys_evicted_total", "Keys deleted by the eviction policy.").Sample(data.Sum(cell => cell.Traffic.Evicted));
         to.Gauge("cluster_dataset_bytes", "Live Redis data of the whole cluster.").Sample(data.LiveBytes);
-        to.Gauge("cluster_maxmemory_bytes", "The bound on that data, or 0.").Sample(resp.DataLimit.Bytes);
+        to.Gauge("cluster_maxmemory_bytes", "The bound on the live data, or 0.").Sample(resp.DataLimit.Bytes);
         var combiners = resp.Backend?.Router.Combiners.Counters;
         to.Counter("cluster_resp_combined_writes_total", "Writes that shared a batch with other clients.").Sample(combiners?.Combined ?? 0);
         to.Counter("cluster_resp_refused_batches_total", "Batches rejected because the shard's queue was full or it was not running.")
@@ -158,8 +158,8 @@ internal static class NodeMetrics
             "The cluster's feature level, which decides the formats and messages in use.").Sample(topology.Level);
         var move = topology.Move is { Children.IsEmpty: false } underWay ? underWay : null;
         to.Gauge("cluster_reshard_move", "Number of the move that is under way, or 0.").Sample(move?.Move ?? 0);
-        to.Gauge("cluster_reshard_copied_bytes", "Live data of that move's new shards.").Sample(move?.CopiedBytes ?? 0);
-        to.Gauge("cluster_reshard_source_bytes", "Live data of that move's old shards.").Sample(move?.TotalBytes ?? 0);
+        to.Gauge("cluster_reshard_copied_bytes", "Live data of the current move's new shards.").Sample(move?.CopiedBytes ?? 0);
+        to.Gauge("cluster_reshard_source_bytes", "Live data of the current move's old shards.").Sample(move?.TotalBytes ?? 0);
         var nodes = to.Gauge("cluster_nodes", "Nodes of the cluster by status.");
         foreach (var status in Enum.GetValues<NodeStatus>())
         {

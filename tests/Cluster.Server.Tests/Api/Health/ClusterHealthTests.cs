@@ -3,7 +3,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
-using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 using static Cluster.Actors.Topology.ReplicaCondition;
@@ -123,10 +122,6 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
         var cost = DrainCost.Of(health, health.Nodes[0]);
         Assert.Equal((copies, lowers, lowers), (cost.Copies, cost.LowersCopies, cost.Warnings.Length > 0));
     }
-
-    [Fact]
-    public void The_manual_lists_every_kind_of_alarm() => Assert.All(Enum.GetValues<AlarmKind>(), kind =>
-        Assert.Contains($"| `{ApiJson.NameOf(kind)}` |", File.ReadAllText(Repository.Path("docs", "operations", "alarms.md"))));
 
     /// <param name="shards">A word per shard from the meta shard on, with each node's condition or a dot. The first node leads.</param>
     internal static ClusterHealth Of(string shards, string name = "n")

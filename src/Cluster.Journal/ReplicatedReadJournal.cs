@@ -48,7 +48,7 @@ public sealed class ReplicatedReadJournal :
     /// Where a projection goes on after `cluster journal migrate`, if it had reached that offset of Akka.Persistence.Sql.
     /// An offset of the replicated journal stays as it is, so every stored one may pass here.
     /// </summary>
-    public static Sequence FromSqlOffset(long offset) => new(offset is > 0 and <= Feed.OrderingMax ? Feed.OffsetAfter(offset) : offset);
+    public static Sequence FromSqlOffset(long offset) => new(offset is > 0 and <= Tail.OrderingMax ? Tail.OffsetAfter(offset) : offset);
 
     /// <summary>Each id that has ever had an event, once, and then the new ones.</summary>
     public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
@@ -83,9 +83,9 @@ public sealed class ReplicatedReadJournal :
         Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
 
     private Source<string, NotUsed> Ids(bool isLive) =>
-        Stream<string>(() => FeedOf(SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
+        Stream<string>(() => TailOf(SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);
 
-    private Feed FeedOf(string series) => new(_store, series, _readsLocally);
+    private Tail TailOf(string series) => new(_store, series, _readsLocally);
 
     private Source<EventEnvelope, NotUsed> Indexed(string series, Offset? offset, bool isLive)
     {
@@ -95,7 +95,7 @@ public sealed class ReplicatedReadJournal :
             Sequence sequence => Math.Max(0, sequence.Value),
             _ => throw new ArgumentException($"The offset must be a Sequence or NoOffset, not a {offset.GetType().Name}.", nameof(offset)),
         };
-        return Stream(() => FeedOf(series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
+        return Stream(() => TailOf(series).ReadAsync(after, isLive), one => Unpack(one.TakeNumber(), one.TakeText(), one));
     }
 
     private Source<EventEnvelope, NotUsed> ById(string id, long first, long last, bool isLive) =>
@@ -123,7 +123,7 @@ public sealed class ReplicatedReadJournal :
         if (StoredEvent.Read(entry) is not { IsGap: false } stored) return [];
         object payload = _codec.Read(stored.Payload);
         object[] events = [.. _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events];
-        long offset = Feed.OffsetOf(stored.Time, Store.NumberOf(id));
+        long offset = Tail.OffsetOf(stored.Time, Store.NumberOf(id));
         return [.. events.Select((one, i) =>
             new EventEnvelope(new Sequence(i == events.Length - 1 ? offset : offset - 1), id, number, one, stored.Timestamp, stored.Tags))];
     }

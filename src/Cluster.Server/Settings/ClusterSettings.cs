@@ -200,7 +200,7 @@ public sealed record ClusterSettings
 
     public required SqliteClusterSettings Sqlite { get; init; }
 
-    internal BucketSettings Buckets { get; init; } = new(4 << 20, TimeSpan.FromMinutes(1));
+    internal BucketSettings Buckets { get; init; } = new(4 << 20, 1 << 10, TimeSpan.FromMinutes(1));
 
     internal TelemetrySettings Telemetry { get; init; } = new();
 

@@ -112,7 +112,7 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
         {
             var partition = Store.Of(sql.App.System).Partitions[0];
             var peek = Request.Of("JOURNAL.PEEK", partition.Key, "a");
-            for (long time = Feed.MigratedTime; time <= Feed.MigratedTime + atOrdering; time += 5000)
+            for (long time = Tail.MigratedTime; time <= Tail.MigratedTime + atOrdering; time += 5000)
                 await Client.EventuallyAsync(async () => Assert.True((await partition.CallAsync(peek)).Number > time));
         }
         finally

@@ -56,7 +56,7 @@ internal sealed class IdComparison(SqlJournal source, MigrationTarget target, st
         await _partition.DeleteAsync(id, surplus, target.Claim);
         if (stored > highest) await _partition.CallAsync(Request.Of("JOURNAL.FORGET", _partition.Key, id).Add(listedAt).Add(target.Claim));
         else if (stored < highest && await MigrationTarget.PeekAsync(_partition, series) < highest)
-            await target.ImportAsync([new SqlRow(id, highest, Feed.MigratedTime, [], [])]);
+            await target.ImportAsync([new SqlRow(id, highest, Tail.MigratedTime, [], [])]);
         return isEqual && surplus == 0 && stored == highest ? count : null;
     }
 

@@ -77,7 +77,7 @@ internal static class JournalVerb
     {
         var old = new Argument<long>("OFFSET") { Description = "What a projection has stored under Akka.Persistence.Sql." };
         var verb = new Command("offset", "Prints the offset at which a projection goes on after `migrate`.") { old };
-        verb.SetAction(parsed => parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(old) is >= 0 and <= Feed.OrderingMax
+        verb.SetAction(parsed => parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(old) is >= 0 and <= Tail.OrderingMax
             ? ReplicatedReadJournal.FromSqlOffset(parsed.GetValue(old)).Value
             : throw new SettingsException($"{parsed.GetValue(old)} is no offset of Akka.Persistence.Sql")));
         return verb;

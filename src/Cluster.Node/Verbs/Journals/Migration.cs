@@ -35,7 +35,7 @@ internal sealed class Migration(SqlJournal source, MigrationTarget target, TextW
         {
             await target.OpenAsync();
             Say($"both sides are equal, and the journal {target.Store.Settings.Name} is open");
-            Say($"a projection at offset {_ordering} goes on at {Feed.OffsetAfter(_ordering)}; `cluster journal offset` converts others");
+            Say($"a projection at offset {_ordering} goes on at {Tail.OffsetAfter(_ordering)}; `cluster journal offset` converts others");
             Say("give the new plugins the event adapters and the `serializer` of the old plugins' sections");
             return true;
         }
@@ -51,7 +51,7 @@ internal sealed class Migration(SqlJournal source, MigrationTarget target, TextW
         {
             await writing;
             writing = target.ImportAsync(page);
-            (_ordering, _copied) = (page[^1].Time - Feed.MigratedTime, _copied + page.Count);
+            (_ordering, _copied) = (page[^1].Time - Tail.MigratedTime, _copied + page.Count);
             Show($"copying: {_copied} rows, ordering {_ordering} of {Math.Max(last, _ordering)}");
             if (_ordering >= last) break;
         }

@@ -54,7 +54,7 @@ internal sealed class MigrationTarget(Store store, string source)
     }
 
     public async Task<long> LastOrderingAsync() =>
-        Math.Max(0, (await Task.WhenAll(store.Partitions.Select(one => PeekAsync(one, SeriesNames.All)))).Max() - Feed.MigratedTime);
+        Math.Max(0, (await Task.WhenAll(store.Partitions.Select(one => PeekAsync(one, SeriesNames.All)))).Max() - Tail.MigratedTime);
 
     /// <summary>Each with its time in the list of ids, or 0 if it has only snapshots.</summary>
     public async Task<Dictionary<string, long>> IdsAsync()

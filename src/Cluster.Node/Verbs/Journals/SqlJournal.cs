@@ -26,7 +26,7 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
 
     /// <summary>A row that commits late may be missed.</summary>
     public IAsyncEnumerable<List<SqlRow>> EventsAfter(long ordering) =>
-        PagesAsync(_journal, $"{_selectEvents} WHERE", _ordering, ordering, null, ReadEvent, row => row.Time - Feed.MigratedTime);
+        PagesAsync(_journal, $"{_selectEvents} WHERE", _ordering, ordering, null, ReadEvent, row => row.Time - Tail.MigratedTime);
 
     public IAsyncEnumerable<List<SqlRow>> EventsOf(string id) => RowsOf(id, _journal, _selectEvents, ReadEvent);
 
@@ -110,8 +110,8 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
 
     private SqlRow ReadEvent(DbDataReader row)
     {
-        if (NumberAt(row, 6) is < 0 or > Feed.OrderingMax) throw Unfit(row, $"has an ordering outside 0 to {Feed.OrderingMax}");
-        var mark = new SqlRow(row.GetString(0), NumberAt(row, 1), Feed.MigratedTime + NumberAt(row, 6), [], []);
+        if (NumberAt(row, 6) is < 0 or > Tail.OrderingMax) throw Unfit(row, $"has an ordering outside 0 to {Tail.OrderingMax}");
+        var mark = new SqlRow(row.GetString(0), NumberAt(row, 1), Tail.MigratedTime + NumberAt(row, 6), [], []);
         if (NumberAt(row, 7) != 0) return mark;
         string[] listed = (row[8] as string)?.Split(UnitSeparator) ?? [];
         if (row[9] is string { Length: > 0 } text && !text.EndsWith(tagSeparator, StringComparison.Ordinal))

@@ -99,7 +99,7 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         {
             for (int at = 0; at < bytes.Length;)
             {
-                var (shard, stage) = Math.DivRem(checked((ushort)Varint.Read(bytes, ref at)), 4);
+                var (shard, stage) = int.DivRem(checked((ushort)Varint.Read(bytes, ref at)), 4);
                 Positions.Add(shard, new FeedPosition((FeedStage)stage, Varint.Read(bytes, ref at), Varint.Read(bytes, ref at)));
             }
         }

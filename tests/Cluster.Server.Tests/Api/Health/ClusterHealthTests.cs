@@ -3,6 +3,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
+using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 using static Cluster.Actors.Topology.ReplicaCondition;

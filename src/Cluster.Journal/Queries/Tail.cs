@@ -6,7 +6,7 @@ namespace Akka.Persistence.Replicated.Queries;
 /// Reads a series of all partitions in the order of offsets. C43: it closes every partition through a time before it reads up to that
 /// time, so no entry can appear behind an offset that it has given out.
 /// </summary>
-internal sealed class Feed(Store store, string series, bool readsLocally = false)
+internal sealed class Tail(Store store, string series, bool readsLocally = false)
 {
     /// <summary>C87: a migrated event has this time, in the year 2001, plus its place in the order of its table.</summary>
     public const long MigratedTime = 1_000_000_000_000_000, OrderingMax = MigratedTime / 2;

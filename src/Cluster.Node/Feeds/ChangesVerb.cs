@@ -67,7 +67,8 @@ internal static class ChangesVerb
         using (var part = new FileStream(file + ".part", FileMode.Create))
         {
             part.Write(Encoding.ASCII.GetBytes(cursor + "\n"));
-            part.Flush(flushToDisk: true);
+            part.Flush();
+            CurrentPlatform.Sync(part.SafeFileHandle, part.Name);
         }
 
         File.Move(file + ".part", file, overwrite: true);

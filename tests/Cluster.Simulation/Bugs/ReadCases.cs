@@ -61,9 +61,11 @@ internal sealed class ReadCases(Script script)
     /// <summary>The worker has read some buckets of a set when its members begin to be replaced.</summary>
     private void SetChangesWhileItIsRead()
     {
-        const int Members = 12, Replaced = 6, LookupsBefore = 6;
+        const int Members = 40, Replaced = 12, LookupsBefore = 6;
         const string SlowRead = "for i = 1, 200000 do end return redis.call('sscan', KEYS[1], 0, 'count', 1000)[2]";
         var set = _world.Clients.NewKey(0, KeyWorkload.Set);
+        while (set.Workload != KeyWorkload.Set) // The pool draws the type of a collection.
+            set = _world.Clients.NewKey(0, KeyWorkload.Set);
         for (int i = 0; i < Members; i++)
             script.Execute(_old, set, OperationKind.Push)();
 

@@ -12,7 +12,7 @@ internal sealed class ClientRoles(RespServices services)
 {
     private const int IdBytes = 16;
 
-    /// <summary>The library ignores a notice while it still asks its servers, so a notice is repeated: at first soon, then seldom.</summary>
+    /// <summary>The library ignores a notice while it still asks its servers, so one is repeated: first soon, then seldom.</summary>
     private const int NoticeTicks = 2, QuickNotices = 3, SlowNoticeEvery = 10;
 
     /// <summary>The search for doubled subscriptions reads all topics.</summary>

@@ -65,6 +65,8 @@ public sealed class Permissions(string user, Selector[] selectors)
         return false;
     }
 
+    internal bool AllowReadOfAll(int database) => selectors.Any(selector => selector.Databases.Allow(database) && selector.ReadsAllKeys);
+
     /// <summary>Whether each rule holds for both databases or for neither.</summary>
     internal bool TreatAlike(int first, int second) =>
         selectors.All(selector => selector.Databases.Allow(first) == selector.Databases.Allow(second));

@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+using System.Net;
 using System.Text;
 using Cluster.Node.Import;
 
@@ -12,6 +14,8 @@ namespace Cluster.Node.Feeds;
 internal sealed class ExportTarget : IDisposable
 {
     public const string StateKey = "cluster:export";
+
+    private const int SlotHostCharsMax = 32;
 
     private readonly RespChannel _channel;
     private readonly string _name, _run = Guid.NewGuid().ToString("N");
@@ -76,7 +80,7 @@ internal sealed class ExportTarget : IDisposable
         _queued.Reset(keptBytesMax: 1 << 20);
         (_commands, _database) = (0, 0);
         var replies = Enumerable.Range(0, queued + 5).Select(_ => _channel.Input.Reply()).ToList();
-        if (replies.Find(static reply => reply.IsError) is { } refusal) throw new ImportException($"{_name} answers: {refusal.Text}");
+        if (replies.Find(static reply => reply.IsError) is { } refusal) throw Refused(refusal.Text);
         _isOwner = replies[^1].Text == _run;
         if ((replies[^4].Items ?? throw Superseded()).Find(static reply => reply.IsError) is not { } failure) return;
         Call("HSET", StateKey, "failure", failure.Text);
@@ -107,8 +111,10 @@ internal sealed class ExportTarget : IDisposable
         while (cursor != "0");
     }
 
-    public IEnumerable<int> DatabasesWithKeys() =>
-        Info().Keys.Where(static name => name is ['d', 'b', >= '0' and <= '9', ..]).Select(static name => int.Parse(name.AsSpan(2)));
+    /// <summary>Redis 8 has further fields whose names begin like these.</summary>
+    public IEnumerable<int> DatabasesWithKeys() => Info().Keys
+        .Where(static name => name is ['d', 'b', _, ..] && name.Skip(2).All(char.IsAsciiDigit))
+        .Select(static name => int.Parse(name.AsSpan(2)));
 
     public void Dispose() => _channel.Dispose();
 
@@ -138,16 +144,29 @@ internal sealed class ExportTarget : IDisposable
     /// <summary>The slot's name is stored before the slot exists, so no kill leaves a slot that nobody knows.</summary>
     private void Begin(bool mustExist)
     {
-        if (mustExist) throw new ImportException($"{_name} has no export to finish: begin one with --follow") { IsFinal = true };
+        if (mustExist) throw new ImportException($"{_name} has no export to finish: it is finished, or has not begun") { IsFinal = true };
         if (DatabasesWithKeys().Any() || Call("FUNCTION", "LIST").Items is not [])
             throw new ImportException($"{_name} has other data: the export needs a server without keys and functions") { IsFinal = true };
-        Call("HSETNX", StateKey, "slot", $"export-{_run[..8]}");
+        Call("HSETNX", StateKey, "slot", SlotName());
     }
 
-    private ImportException Superseded() => new($"another export has taken over {_name}, or a client has changed {StateKey} there")
+    /// <summary>It follows from the address, so a target that has lost its data gets the same slot again, and leaves none behind.</summary>
+    private string SlotName()
     {
-        IsFinal = true,
-    };
+        int colon = _name.LastIndexOf(':');
+        bool isLocal = _name[..colon] == "localhost" || (IPAddress.TryParse(_name[..colon], out var ip) && IPAddress.IsLoopback(ip));
+        string host = (isLocal ? Environment.MachineName : _name[..colon]).ToLowerInvariant();
+        string start = string.Concat(host.Take(SlotHostCharsMax).Select(static c => char.IsAsciiLetterOrDigit(c) ? c : '-'));
+        return $"export-{start}-{_name[(colon + 1)..]}-{Crc32.HashToUInt32(Encoding.UTF8.GetBytes(host)):x8}";
+    }
+
+    private ImportException Refused(string error) =>
+        error.Contains("unknown command") && error.Contains("hpexpireat", StringComparison.OrdinalIgnoreCase)
+            ? new($"the cluster has hash fields that expire, for which {_name} needs Redis 7.4 or Valkey 9. {StartOver}") { IsFinal = true }
+            : new($"{_name} answers: {error}");
+
+    private ImportException Superseded() =>
+        new($"this run ends: --finish or another export has taken over {_name}, or a client has changed {StateKey}") { IsFinal = true };
 
     private ImportException Diverged(string failure) =>
         new($"{_name} differs from the cluster, because a change has failed there: {failure.TrimEnd('.')}. {StartOver}") { IsFinal = true };

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Feed;
 using Cluster.Node.Verbs;
+using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Status;
 
 namespace Cluster.Node.Feeds;
@@ -18,25 +19,16 @@ internal sealed class FeedAccess : HttpMessageHandler
     /// <param name="addresses">The value of --at: one or more, with commas between them.</param>
     private FeedAccess(string addresses) => _nodes = [.. addresses.Split(',', StringSplitOptions.TrimEntries).Select(AdminClient.RootOf)];
 
+    /// <summary>The user's rules hide some keys from the feed.</summary>
+    public bool IsPartial { get; private set; }
+
     /// <summary>Adds the other nodes to a single address, if the user may see them.</summary>
-    /// <exception cref="NodeRefusedException">No node answers at a single address.</exception>
+    /// <exception cref="NodeRefusedException">No node answers.</exception>
     public static async Task<FeedAccess> OpenAsync(string addresses, CancellationToken cancellation)
     {
         var access = new FeedAccess(addresses);
-        if (access._nodes is not [var first]) return access;
-        await AdminClient.AskAsync<object>(first, HttpMethod.Get, "api/session", Patience, cancellation).ConfigureAwait(false);
-        try
-        {
-            var topology = await AdminClient.AskAsync<TopologyDocument>(first, HttpMethod.Get, "api/topology", Patience, cancellation)
-                .ConfigureAwait(false);
-            foreach (var node in topology.Nodes)
-                if (Uri.TryCreate($"{first.Scheme}://{node.Http}/", UriKind.Absolute, out var url) && url != first) access._nodes.Add(url);
-        }
-        catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
-        {
-            // The user lacks http:view. The verb then keeps to the node that it was given.
-        }
-
+        access.IsPartial = (await access.SessionAsync(cancellation).ConfigureAwait(false)).ReadsOnlySomeKeys == true;
+        if (access._nodes is [var only]) await access.AddOthersAsync(only, cancellation).ConfigureAwait(false);
         return access;
     }
 
@@ -50,5 +42,36 @@ internal sealed class FeedAccess : HttpMessageHandler
     {
         foreach (var handler in _handlers.Values) handler.Dispose();
         base.Dispose(disposing);
+    }
+
+    private async Task<SessionDocument> SessionAsync(CancellationToken cancellation)
+    {
+        for (int node = 0; ; node++)
+        {
+            try
+            {
+                return await AdminClient.AskAsync<SessionDocument>(_nodes[node], HttpMethod.Get, "api/session", Patience, cancellation)
+                    .ConfigureAwait(false);
+            }
+            catch (NodeRefusedException) when (node + 1 < _nodes.Count)
+            {
+                // The last node's refusal is reported.
+            }
+        }
+    }
+
+    private async Task AddOthersAsync(Uri first, CancellationToken cancellation)
+    {
+        try
+        {
+            var topology = await AdminClient.AskAsync<TopologyDocument>(first, HttpMethod.Get, "api/topology", Patience, cancellation)
+                .ConfigureAwait(false);
+            foreach (var node in topology.Nodes)
+                if (Uri.TryCreate($"{first.Scheme}://{node.Http}/", UriKind.Absolute, out var url) && url != first) _nodes.Add(url);
+        }
+        catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
+        {
+            // The user lacks http:view. The verb then keeps to the node that it was given.
+        }
     }
 }

@@ -1,16 +1,20 @@
 using System.Globalization;
 using Cluster.Feed;
 using Cluster.Node.Import;
+using Cluster.Node.Verbs;
 
 namespace Cluster.Node.Feeds;
 
-/// <summary>`export --follow` and `--finish`: applies a feed to a running Redis or Valkey (docs/redis/moving.md). Blocks.</summary>
+/// <summary>`export --into`: applies a feed to a running Redis or Valkey (docs/redis/moving.md). Blocks.</summary>
 internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog log, CancellationToken stop)
 {
     private const int ConfirmMillis = 2000;
 
     // Fields of the state.
-    private const string Cursor = "cursor", HasFieldTimes = "field-times", IsFinishing = "finishing";
+    private const string Cursor = "cursor", HasFieldTimes = "field-times", IsCopied = "copied", IsFinishing = "finishing";
+
+    /// <summary>A value of <see cref="IsFinishing"/>: the last writes were not applied.</summary>
+    private const string IsDetached = "detached";
 
     /// <summary>Redis inserts and removes only by value, so the place gets a value that no list has.</summary>
     private const string InsertAt = """
@@ -26,25 +30,50 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
 
     public static void Run(string at, string into, bool finishes, ImportLog log, CancellationToken stop)
     {
-        var address = new SourceAddress(into.Contains("://") ? into : "redis://" + into, isTarget: true);
+        var address = AddressOf(into);
         using var access = FeedAccess.OpenAsync(at, stop).GetAwaiter().GetResult();
+        if (access.IsPartial) throw new NodeRefusedException("an export needs a user who may read all keys (~*) of all databases");
         using var target = new ExportTarget(address, mustExist: finishes);
         using var feed = access.ClientOf(target.Slot);
         var export = new LiveExport(feed, target, log, stop);
         try
         {
+            string? ending = target.State.GetValueOrDefault(IsFinishing);
+            if (ending == IsDetached) throw new ImportException("--detach has begun: repeat it") { IsFinal = true };
             if (finishes) export.Finish();
-            else if (target.State.ContainsKey(IsFinishing)) throw new ImportException("--finish has begun: repeat it") { IsFinal = true };
+            else if (ending is not null) throw new ImportException("--finish has begun: repeat it") { IsFinal = true };
             else export.Follow(FeedRange.All);
         }
         catch (FeedException e) when (e.Error is FeedError.Gap or FeedError.OtherHistory or FeedError.NoSlot)
         {
-            throw new ImportException($"the export cannot continue: {e.Message.Split(": start again")[0]}. {target.StartOver}")
+            string cause = e.Error == FeedError.NoSlot ? $"its slot {target.Slot} is gone" : e.Message.Split(": start again")[0];
+            throw new ImportException($"the export cannot continue: {cause}. --detach keeps what has arrived. {target.StartOver}")
             {
                 IsFinal = true,
             };
         }
+        catch (IOException e)
+        {
+            // The feed's client reports its own connections as FeedException.
+            throw new IOException($"{address.Seed}: {e.Message}", e);
+        }
     }
+
+    /// <summary>Ends an export whose cluster or slot is lost. Returns false if the target has only a part of the copy.</summary>
+    public static bool Detach(string into, ImportLog log, CancellationToken stop)
+    {
+        using var target = new ExportTarget(AddressOf(into), mustExist: true);
+        var (slot, isCopied) = (target.Slot, target.State.ContainsKey(IsCopied));
+        target.State[IsFinishing] = IsDetached;
+        target.Commit();
+        HeldTimes.Release(target, target.State.ContainsKey(HasFieldTimes), stop);
+        target.Commit(isLast: true);
+        log.Say(isCopied ? "expiry is on. The target may lack the cluster's last writes" : "expiry is on, but the copy was not complete");
+        log.Say($"if the cluster runs again, drop its replication slot {slot}");
+        return isCopied;
+    }
+
+    private static SourceAddress AddressOf(string into) => new(into.Contains("://") ? into : "redis://" + into, isTarget: true);
 
     private static long NumberOf(ReadOnlyMemory<byte> text) => long.Parse(text.Span, CultureInfo.InvariantCulture);
 
@@ -58,6 +87,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         {
             foreach (var change in batch.Changes) Queue(change);
             target.State[Cursor] = batch.Cursor;
+            if (!batch.IsCopying) target.State[IsCopied] = "1";
             target.Commit();
             newest = batch.Changes is [.., { Time: { } time }] ? time : newest;
             Show(batch, batch.Behind == 0 ? null : DateTimeOffset.UtcNow - newest);

@@ -24,20 +24,23 @@ internal static class ExportVerb
         reader.AcceptOnlyFromAmong([.. Versions.Keys]);
         var follow = new Option<bool>("--follow") { Description = "Keeps the server of --into equal to the cluster. Resumes if repeated." };
         var finish = new Option<bool>("--finish") { Description = "Ends --follow: applies the last writes, and turns expiry on." };
+        var detach = new Option<bool>("--detach") { Description = "Ends --follow without the cluster: only turns expiry on." };
         var into = new Option<string?>("--into") { Description = "An empty Redis or Valkey, or its URL.", HelpName = "HOST:PORT" };
         var command = new Command("export", "Writes an RDB file that Redis and Valkey load, or keeps one of them up to date.")
         {
-            file, at, reader, databases, replace, follow, finish, into,
+            file, at, reader, databases, replace, follow, finish, detach, into,
         };
         command.SetAction((parsed, cancellation) => ImportAction.RunAsync(parsed, log =>
         {
             using var signals = new StopSignals(cancellation);
-            if (parsed.GetValue(into) is not null || parsed.GetValue(follow) || parsed.GetValue(finish) || parsed.GetValue(file) is null)
+            int modes = new[] { follow, finish, detach }.Count(parsed.GetValue);
+            if (parsed.GetValue(into) is not null || modes > 0 || parsed.GetValue(file) is null)
             {
-                bool isForFile = parsed.GetValue(file) is not null
-                    || Array.Exists<Option>([reader, databases, replace], option => parsed.GetResult(option) is { Implicit: false });
-                if (isForFile || parsed.GetValue(into) is not { } target || parsed.GetValue(follow) == parsed.GetValue(finish))
-                    throw new NodeRefusedException("expected a file with its options, or --into HOST:PORT with --follow or --finish");
+                if (parsed.GetValue(file) is not null || parsed.GetValue(into) is not { } target || modes != 1)
+                    throw new NodeRefusedException("expected a file, or --into HOST:PORT with one of --follow, --finish and --detach");
+                if (Array.Find<Option>([reader, databases, replace], option => parsed.GetResult(option) is { Implicit: false }) is { } odd)
+                    throw new NodeRefusedException($"{odd.Name} is only for an export into a file");
+                if (parsed.GetValue(detach)) return LiveExport.Detach(target, log, signals.Token);
                 LiveExport.Run(parsed.GetValue(at)!, target, parsed.GetValue(finish), log, signals.Token);
                 return true;
             }
@@ -50,7 +53,7 @@ internal static class ExportVerb
             var cluster = new TargetCluster(parsed.GetValue(at)!, "--at", log, signals.Token);
             Export(cluster, path, map, parsed.GetValue(reader) is { } name ? Versions[name] : null);
             return true;
-        }, () => parsed.GetValue(into) is null ? "No file was written" : "Run the same command again to resume"));
+        }, () => parsed.GetValue(into) is null ? "No file was written" : "The same command resumes once the cause is gone"));
         return command;
     }
 

@@ -270,7 +270,9 @@ internal sealed class BatchScheduler(
         if (wanted is null || (need == Need.ValuesOrWorker && held.Attempts >= DataFetchesMax))
         {
             wanted?.Release();
-            Long.Add(held, isWarmWrite: need == Need.WorkerToWrite && held.Attempts == 0);
+            // C20: the stored replies of its earlier writes may not outlast a long command, so those replies leave first.
+            if (held is { MayBeDeferred: true, Next: > 0 }) DeferRest(held);
+            else Long.Add(held, isWarmWrite: need == Need.WorkerToWrite && held.Attempts == 0);
             return;
         }
 

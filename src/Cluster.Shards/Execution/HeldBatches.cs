@@ -159,10 +159,11 @@ internal sealed class HeldBatches
             now - held.Batch.Progress.SubmittedAt >= waitMax && now >= held.SparedUntil && (!toDefer || held.MayBeDeferred);
     }
 
-    public void RestartTimeouts(Lane lane, long now)
+    /// <summary>Lets them count from that moment, unless they count from a later one.</summary>
+    public void RestartTimeouts(Lane lane, long from)
     {
         var line = _lanes[lane];
-        for (int i = 0; i < line.Count; i++) line[i].Batch.Progress.SubmittedAt = now;
+        for (int i = 0; i < line.Count; i++) line[i].Batch.Progress.SubmittedAt = Math.Max(line[i].Batch.Progress.SubmittedAt, from);
     }
 
     /// <summary>Moves all batches to the list and releases their values.</summary>

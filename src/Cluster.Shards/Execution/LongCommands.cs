@@ -45,7 +45,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// <summary>A retry of such a batch would need the stored replies of its earlier commands (C20).</summary>
     public bool HasWritten => _begun.Exists(static held => !held.Batch.Attempt.NewestRecord.IsNone);
 
-    /// <summary>Older nodes cannot be told to wait. The limit then counts from the submission, and stays below their timeout.</summary>
+    /// <summary>Older nodes cannot be told to wait. A command then runs once, alone, within a limit below their timeout.</summary>
     private bool MayOutlastTimeout => context.AllowsLevel8;
 
     private long LimitMicros => MayOutlastTimeout && context.Settings.CommandTimeLimit is { } limit
@@ -56,7 +56,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     public void Add(HeldBatch held, bool isWarmWrite)
     {
         held.IsLong = true;
-        if (isWarmWrite || held.RunsBeside > 0) Alone = held;
+        if (isWarmWrite || held.RunsBeside > 0 || !MayOutlastTimeout) Alone = held;
         else _queued.Enqueue(held);
         Start();
     }
@@ -120,8 +120,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         foreach (var held in _begun)
         {
             if (!held.IsLong) continue;
-            if (now - (MayOutlastTimeout ? held.LongSince : held.Batch.Progress.SubmittedAt) > LimitMicros)
-                held.Run!.Stop("ERR the command was stopped and changed nothing: it takes longer than cluster.command-time-limit allows");
+            if (now - (MayOutlastTimeout ? held.LongSince : held.Batch.Progress.SubmittedAt) > LimitMicros) StopAtLimit(held);
             else if (IsLeaving && now - held.LongSince > context.WriteTimeoutMicros / 5 * 4)
                 held.Run!.Stop("ERR the command was stopped and changed nothing: the shard's leader is shutting down");
             if (Alone is null && held.Run is { Beside.IsWarmWrite: true, IsUndisturbed: true }) Alone = held;
@@ -134,6 +133,13 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         }
 
         if (Any && MayOutlastTimeout && now - _toldAt >= context.WriteTimeoutMicros / 4) TellForwarders(now);
+    }
+
+    /// <summary>Time that other clients' writes have cost it is no reason to fail. It then runs alone, with a new limit.</summary>
+    private static void StopAtLimit(HeldBatch held)
+    {
+        if (held.Run!.Beside is { } beside && (held.RunsBeside > 1 || beside.Reads.HasConflict)) beside.IsGivenUp = true;
+        else held.Run.Stop("ERR the command was stopped and changed nothing: it takes longer than cluster.command-time-limit allows");
     }
 
     /// <summary>It names a script or function too, but no key: not every reader of alarms may see keys.</summary>
@@ -169,12 +175,13 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// <returns>False if another command runs alone. The batch has no run then, and is evaluated again after that one.</returns>
     private bool TryRepeat(HeldBatch held, LongCommand run)
     {
-        bool staysBeside = run.Beside!.HasMetDisk && held.RunsBeside < RunsBesideMax && run.Stager.Staged.Writes.Operations.IsEmpty;
+        bool staysBeside = run.Beside is { HasMetDisk: true, IsGivenUp: false } && held.RunsBeside < RunsBesideMax
+            && run.Stager.Staged.Writes.Operations.IsEmpty;
         Drop(held, run, hasRun: true);
         if (staysBeside) Begin(held, isBeside: true);
         else if (Alone is null) Alone = held;
         else return false;
-        if (MayOutlastTimeout) held.SparedUntil = Math.Max(held.SparedUntil, context.Clock.Now + context.WriteTimeoutMicros);
+        held.SparedUntil = Math.Max(held.SparedUntil, context.Clock.Now + context.WriteTimeoutMicros);
         Start();
         return true;
     }
@@ -199,19 +206,22 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         if (held == Alone) (Alone, context.Cell.HeldBy) = (null, null);
     }
 
-    /// <summary>A write that is appended at the end of its timeout would be unknown, although it commits.</summary>
+    /// <summary>
+    /// A write that is appended at the end of its timeout would be unknown, although it commits. So those that have waited behind a long
+    /// run keep half a timeout. A second such run outlasts that, so nobody is spared twice.
+    /// </summary>
     private void RestartTimeouts(HeldBatch held)
     {
-        long now = context.Clock.Now;
-        if (held == Alone && now - held.LongSince >= context.WriteTimeoutMicros / 4)
+        var (now, half) = (context.Clock.Now, context.WriteTimeoutMicros / 2);
+        batches.RestartTimeouts(held.Lane, now);
+        if (held != Alone || now - held.LongSince < half)
         {
-            foreach (var first in batches.Firsts) batches.RestartTimeouts(first.Lane, now);
-            TellForwarders(now);
+            (held.Batch.Owner as ForwardOrigin)?.ReportPending(held.Batch);
             return;
         }
 
-        batches.RestartTimeouts(held.Lane, now);
-        (held.Batch.Owner as ForwardOrigin)?.ReportPending(held.Batch);
+        foreach (var first in batches.Firsts) batches.RestartTimeouts(first.Lane, now - half);
+        TellForwarders(now);
     }
 
     /// <summary>Each hears of its oldest held batch. It then waits for the reply or for this leader's definite error.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Notes;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Replica;
@@ -6,8 +7,8 @@ using Cluster.Shards.Replica;
 namespace Cluster.Shards.Upkeep;
 
 /// <summary>
-/// Deletes pages that nothing refers to, on the leader and a bounded number per round: those under garbage markers (C18), and old
-/// <see cref="LongReplies"/>. A marker goes last, so a new leader can start over.
+/// Deletes pages that nothing refers to, on the leader and a bounded number per round: those under garbage markers (C18), old
+/// <see cref="LongReplies"/>, and notes without a slot. A marker goes last, so a new leader can start over.
 /// </summary>
 internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
 {
@@ -67,6 +68,7 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
         _lookups = 0;
         CollectReplies();
         CollectGarbage();
+        if (!_store.ReplicationSlots.Newest.WantsElements) CollectNotes(term);
         bool isRefused = _deletes.Count > 0
             && !_store.AppendKeys(term, context.Stamp(), session: default, _keys.Span, CollectionsMarshal.AsSpan(_deletes)).Appended;
         _keys.Reset();
@@ -101,6 +103,15 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
         _cleaned = new Lsn(Math.Max(_cleaned.Value, _stale.Value - LongReplies.Slots));
         while (_cleaned < _stale && HasRoom)
             if (!recent.HasSlotOf(_cleaned = _cleaned.Next)) DeleteIfStored(LongReplies.KeyOf(_cleaned));
+    }
+
+    /// <summary>The last notes outlive their slot. A refused deletion is repeated in a later round.</summary>
+    private void CollectNotes(Term term)
+    {
+        DeleteIfStored(RecordNote.Page);
+        byte[] key = RecordNote.SystemKey;
+        if (_store.Find(key).Found)
+            _store.AppendKeys(term, context.Stamp(), session: default, key, [new(KeyOperationKind.Delete, 0, key.Length, 0, 0)]);
     }
 
     private void CollectGarbage()

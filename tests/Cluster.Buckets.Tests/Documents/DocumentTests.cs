@@ -265,7 +265,7 @@ public class DocumentTests : BucketTest
         bucket.Replace(1, Doc(1, 60_000));
         var copy = bucket.Find().ToDictionary(document => document["_id"]);
         bucket.Replace(1, Doc(1, 70_000));
-        bucket.Delete("{_id: 2}");
+        bucket.Delete("""{"_id": 2}""");
         bucket.Insert(Doc(9, 80_000));
         foreach (var change in bucket.ReadChanges(cursor))
         {

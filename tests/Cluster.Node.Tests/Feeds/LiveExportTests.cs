@@ -68,6 +68,45 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         await ExpectAsync(1, "differs from the cluster", Export("--finish", Port, valkey));
     }
 
+    [Fact, Trait("Tier", "2"), Trait("Needs", "valkey redis redis-releases")]
+    public async Task Redis_8_gets_its_expiry_times_and_Redis_7_is_told_that_it_cannot_hold_those_of_fields()
+    {
+        using var redis8 = await RedisServer.StartAsync("redis-8.8");
+        using var redis7 = await RedisServer.StartAsync("redis-7.0");
+        await RunAsync("SET session v PXAT 4000000000123", "HSET h f v", "HPEXPIREAT h 4000000000456 FIELDS 1 f");
+        using (await FollowAsync(Port, redis8)) await ExpectAsync(0, "clients can switch now", Export("--finish", Port, redis8));
+        Assert.Equal(await ContentsAsync(Port), await ContentsAsync(redis8.Port));
+        await ExpectAsync(1, "needs Redis 7.4 or Valkey 9", Export("--follow", Port, redis7));
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_target_that_was_emptied_gets_the_same_slot_and_one_whose_slot_is_lost_can_be_detached()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        await RunAsync("SET session v PXAT 4000000000123");
+        (await FollowAsync(Port, valkey)).Dispose();
+        string slot = (await valkey.RunAsync("HGET cluster:export slot"))[0].Text;
+        await valkey.RunAsync("FLUSHALL");
+        (await FollowAsync(Port, valkey)).Dispose();
+        Assert.Equal(slot, (await valkey.RunAsync("HGET cluster:export slot"))[0].Text);
+
+        await ExpectAsync(0, "dropped", "slot", "drop", slot, "--at", Address);
+        await ExpectAsync(1, "--detach keeps what has arrived", Export("--finish", Port, valkey));
+        await ExpectAsync(0, "may lack the cluster's last writes", "export", "--detach", "--into", $"127.0.0.1:{valkey.Port}");
+        Assert.Equal(await ContentsAsync(Port), await ContentsAsync(valkey.Port));
+    }
+
+    [Theory, Trait("Tier", "2"), InlineData("~a*"), InlineData("~* db=0")]
+    public async Task A_user_who_may_not_read_all_keys_gets_no_export(string rules)
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        Assert.Equal("OK", await RunAsync($"ACL SETUSER narrow reset on >pw {rules} +@all"));
+        using var export = NodeProcess.Start(Export("--follow", Port, valkey), [("CLUSTER_USER", "narrow"), ("CLUSTER_PASSWORD", "pw")]);
+        Assert.Equal(2, await export.ExitCodeAsync());
+        Assert.Contains("may read all keys", export.Errors);
+        Assert.Empty(await ContentsAsync(valkey.Port));
+    }
+
     [Fact, Trait("Tier", "3")]
     public async Task Valkey_ends_up_equal_after_kills_of_leaders_and_of_the_exporter_and_a_resharding()
     {

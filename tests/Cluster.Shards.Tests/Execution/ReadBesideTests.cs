@@ -97,6 +97,47 @@ public sealed class ReadBesideTests()
     }
 
     [Fact]
+    public void A_read_that_a_write_has_spoilt_runs_alone_at_its_limit_and_does_not_fail()
+    {
+        Run("set", "a", "1");
+        var reader = Send("eval", "local a = redis.call('get', 'a') " + Slowly + "return a", "0");
+        WriteMeanwhile("swapdb", "1", "2");
+        Pass(seconds: 60.1);
+        Assert.Equal(("$1 1", 2), (Await(reader), LongRuns));
+    }
+
+    [Fact]
+    public void A_queue_of_long_writes_keeps_another_client_waiting_for_less_than_two_timeouts()
+    {
+        var scripts = Enumerable.Range(0, 4).Select(_ => Send("eval", "redis.call('incr', 'n') " + Slowly, "0")).ToList();
+        var other = Send("set", "a", "1");
+        for (int run = 0; run < 3; run++)
+        {
+            Pass(seconds: 3);
+            Parts.Scheduler.BeginTurn();
+            RunWorkers();
+            Commit();
+        }
+
+        Assert.Equal("$-1", scripts[0].Reply);
+        Assert.StartsWith("TRYAGAIN", other.Reply);
+    }
+
+    [Fact]
+    public void The_reply_to_a_write_leaves_before_a_long_command_of_its_pipeline_begins()
+    {
+        var client = Send(batch =>
+        {
+            TestClient.AddCall(batch, "rpush", "jobs", "a");
+            TestClient.AddCall(batch, "eval", Slowly, "0");
+            batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
+        });
+        Commit();
+        Assert.Equal(":1", client.Reply);
+        Assert.Empty(Store.ReadSets);
+    }
+
+    [Fact]
     public void A_node_that_stops_answers_a_long_command_within_the_write_timeout()
     {
         var endless = Send("eval", "redis.call('incr', 'n') while true do end", "0");

@@ -50,7 +50,7 @@ internal sealed class HttpGuard
             return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
         bool isBehind = _resp.Access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
-        if (right != Right.Public && (caller is null || (right == Right.Keys && caller.User is null))) return ChallengeAsync(context);
+        if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right)))) return ChallengeAsync(context);
         if (_browsers.Refusal(context.Request, needsCredentials: NeedsCredentials || caller is { IsAnonymous: false }) is { } reason)
             return context.ReplyAsync(Status403Forbidden, reason);
         if (caller is null) return next(context);
@@ -112,6 +112,10 @@ internal sealed class HttpGuard
         lock (_running)
             foreach (var (context, _) in _running.Where(request => !request.Value()).ToList()) context.Abort();
     }
+
+    /// <summary>A feed of elements shows all stored keys, unlike the feed that release 0.2.0 gave to anonymous callers.</summary>
+    private static bool ShowsKeys(HttpContext context, Right right) => right == Right.Keys
+        || (right == Right.Feed && (!AnonymousRoutes.Contain(HttpRoute.Of(context)) || context.Query("kind") == "elements"));
 
     private static Task DenyAsync(HttpContext context, Caller caller, Right right, string name)
     {

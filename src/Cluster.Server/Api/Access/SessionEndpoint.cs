@@ -4,6 +4,7 @@ using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
+using Cluster.Storage.Keys.Spaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -16,7 +17,8 @@ internal sealed record SignInRequest(string Password, string? User = null);
 /// <param name="User">Null for an anonymous caller.</param>
 /// <param name="Rights">Some of `metrics`, `view`, `keys` and `admin`.</param>
 /// <param name="Token">After a sign-in: the bearer token.</param>
-internal sealed record SessionDocument(string? User, string[] Rights, string? Token = null);
+/// <param name="ReadsOnlySomeKeys">Present if its rules hide keys or databases from it, which feeds then leave out.</param>
+internal sealed record SessionDocument(string? User, string[] Rights, string? Token = null, bool? ReadsOnlySomeKeys = null);
 
 /// <summary>/api/session: who the caller is, signing in and signing out.</summary>
 internal static class SessionEndpoint
@@ -56,6 +58,10 @@ internal static class SessionEndpoint
         return context.ReplyJsonAsync(new SessionDocument(null, []));
     }
 
-    private static SessionDocument DocumentOf(Caller caller) =>
-        new(caller.IsAnonymous ? null : caller.Name, [.. Listed.Where(right => caller.Has(right)).Select(right => ApiJson.NameOf(right))]);
+    private static SessionDocument DocumentOf(Caller caller)
+    {
+        string[] rights = [.. Listed.Where(right => caller.Has(right)).Select(right => ApiJson.NameOf(right))];
+        bool readsAll = caller.User?.Restrictions is not { } rules || Enumerable.Range(0, DatabaseTable.Count).All(rules.AllowReadOfAll);
+        return new(caller.IsAnonymous ? null : caller.Name, rights, ReadsOnlySomeKeys: readsAll ? null : true);
+    }
 }

@@ -95,8 +95,7 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
 
     private bool IsShown(NoteCode code, ReadOnlySpan<byte> key, int first)
     {
-        if (code == NoteCode.SwapDb && !caller.IsAnonymous
-            && caller.User!.Restrictions?.TreatAlike(key[0], (int)NumberOf(_arguments[first])) == false)
+        if (code == NoteCode.SwapDb && caller.User!.Restrictions?.TreatAlike(key[0], (int)NumberOf(_arguments[first])) == false)
             throw Unreadable("SWAPDB");
         if (code is NoteCode.Flush or NoteCode.SwapDb) return true;
         if (!MayRead(key)) return false;
@@ -109,8 +108,7 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
     }
 
     /// <summary>No database has a key that a flush has abandoned.</summary>
-    private bool MayRead(ReadOnlySpan<byte> key) =>
-        key[0] != DatabaseTable.None && (caller.IsAnonymous || caller.MayRead(key[0], key[1..]));
+    private bool MayRead(ReadOnlySpan<byte> key) => key[0] != DatabaseTable.None && caller.MayRead(key[0], key[1..]);
 
     /// <param name="Key">The database in a byte, and the name.</param>
     /// <param name="Write">Counts the atomic writes of the piece. 0 in a copy.</param>

@@ -1,4 +1,5 @@
 using Cluster.Actors.Slots;
+using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
@@ -103,12 +104,31 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
             return;
         }
 
-        var replies = only < 0
-            ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
+        var refusal = command.SlotKind == ReplicationSlotKind.Elements ? await GapInAsync(slots).ConfigureAwait(false) : null;
+        var replies = refusal is { } refused ? [refused]
+            : only < 0 ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
             : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
         var rows = Array.ConvertAll(replies, row => SlotOutcome.ShardRow.Of(row.Shard, command, row.Reply));
         await context.ReplyJsonAsync(new SlotOutcome(Name, rows), rows.All(row => row.Error is null) ? Status200OK : Status409Conflict)
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// A cursor in a replaced shard goes on where its children got the slot. If a child got it anew, that would skip its earlier changes.
+    /// </summary>
+    /// <returns>Null if the slot may be created.</returns>
+    private async Task<(int Shard, SlotReply Reply)?> GapInAsync(SlotClient slots)
+    {
+        var map = slots.Map;
+        var rows = await Task.WhenAll(SlotClient.WithFeeds(map).Select(async shard =>
+            (Shard: shard, Reply: await slots.Ask(shard, Name, SlotCommand.Origin).ConfigureAwait(false)))).ConfigureAwait(false);
+        var replaced = Array.FindAll(rows, row => !map.Serving.Contains(row.Shard));
+        if (replaced is [] || rows.Except(replaced).Where(static row => row.Reply.Error is not null).ToList() is not [var lacking, ..])
+            return null;
+        foreach (var row in rows)
+            if (row.Reply.Error is { } error && ChangeFeedException.Of(error).IsTransient) return row;
+        string advice = $"ERR this shard has lost the slot since a resharding: first run `cluster slot drop {Name}`";
+        return Array.Exists(replaced, static row => row.Reply.Error is null) ? (lacking.Shard, new SlotReply(advice, 0)) : null;
     }
 
     private async Task ListAsync()

@@ -117,7 +117,7 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
             }
 
             bool wasRead = page.NamesRead > before;
-            if (wasRead && NameTable.HasRoom) keys.Beside?.NoteDiskRead();
+            if (wasRead && NameTable.HasRoom) keys.Beside?.NoteNameRead();
             keys.Keyspace.Spend((wasRead ? StepsOfRead : 1) + name.Length / 128);
             if (hasExpired) keys.Lookup(name);
             else AddName(name, names);

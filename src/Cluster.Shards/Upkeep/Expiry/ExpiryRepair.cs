@@ -79,6 +79,7 @@ internal sealed class ExpiryRepair(
             ? new PagedStrings(store, isNewest: true)
                 .AppendSet(_term, store.Stamp(clock), session: default, found.Key, found.Text, found.Right, head.PageBits, head)
             : KeyTags.TypeOf(lookup.Tag) != KeyType.String && store.ReplicationSlots.Newest.WantsElements
+                && store.Databases.DatabaseOf(SpaceKeys.SpaceOf(found.Key)) != DatabaseTable.None
                 ? AppendNoted(found, value, lookup.Tag)
             : store.AppendPut(_term, store.Stamp(clock), session: default, found.Key, value, found.Right, lookup.Tag);
         if (!result.Appended) return false;
@@ -93,9 +94,12 @@ internal sealed class ExpiryRepair(
         var keys = new StagedKeys(store, clock);
         keys.Open(KeyView.Newest, shard: 0, clock.Now);
         keys.Writes.IsAccepted = true;
-        keys.Put(found.Key, head, tag, found.Right);
-        if (tag == KeyTags.EndsWithFields) keys.Keyspace.Note.Add(found.Key, new NoteWriter(0));
-        else keys.Keyspace.Note.Begin(NoteCode.PExpireAt, found.Key)!.Add(DumpFormat.MillisOf(keys.Keyspace, found.Right));
+        // The keys of one space have no header, and would count as names in the selected database.
+        keys.Database = keys.Table.DatabaseOf(SpaceKeys.SpaceOf(found.Key))!.Value;
+        var name = SpaceKeys.NameOf(found.Key);
+        keys.Put(name, head, tag, found.Right);
+        if (tag == KeyTags.EndsWithFields) keys.Keyspace.Note.Add(name, new NoteWriter(0));
+        else keys.Keyspace.Note.Begin(NoteCode.PExpireAt, name)!.Add(DumpFormat.MillisOf(keys.Keyspace, found.Right));
         keys.StageNote(isSystem: false);
         var result = store.AppendKeys(_term, store.Stamp(clock), session: default, keys.Writes.Bytes, keys.Writes.Operations);
         keys.Close();

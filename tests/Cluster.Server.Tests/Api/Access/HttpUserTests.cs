@@ -39,6 +39,19 @@ public sealed class HttpUserTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_anonymous_caller_gets_from_a_feed_of_elements_only_what_the_default_user_may_read()
+    {
+        await OkAsync("MSET open 1 secret 1", "ACL SETUSER default resetkeys ~open");
+        Assert.Equal(200, await StatusAsync(null, "POST /api/slots/f?kind=elements"));
+        string copy = await TextAsync(null, "GET /api/feeds/f?until=now");
+        Assert.Equal((true, false), (copy.Contains("\"open\""), copy.Contains("secret")));
+
+        await OkAsync("ACL SETUSER default >hunter2");
+        Assert.Equal(401, await StatusAsync(null, "GET /api/feeds/f?until=now"));
+        Assert.Equal(401, await StatusAsync(null, "POST /api/slots/g?kind=elements"));
+    }
+
+    [Fact]
     public async Task A_feed_shows_only_readable_keys_and_ends_with_its_user()
     {
         await OkAsync("ACL SETUSER cdc on >hunter2 feed:* %R~a* %W~b* db=0");
@@ -71,7 +84,9 @@ public sealed class HttpUserTests : IAsyncLifetime
         {
             string reply = await TextAsync(null, "POST /api/session", """{"user":"ops","password":"hunter2"}""");
             _http.DefaultRequestHeaders.Authorization = new("Bearer", JsonElement.Parse(reply).GetProperty("token").GetString());
-            Assert.Equal("""{"user":"ops","rights":["metrics","view","keys"]}""", await TextAsync(null, "GET /api/session"));
+            Assert.Equal(
+                """{"user":"ops","rights":["metrics","view","keys"],"readsOnlySomeKeys":true}""",
+                await TextAsync(null, "GET /api/session"));
             await (end is null ? TextAsync(null, "DELETE /api/session") : _admin.CallAsync(end));
             await OkAsync(Create);
             Assert.Equal(401, await StatusAsync(null, "GET /api/session"));

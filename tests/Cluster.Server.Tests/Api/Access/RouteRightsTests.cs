@@ -177,7 +177,9 @@ public sealed class RouteRightsTests
             if (pair is not null) context.Request.Headers.Authorization = "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(pair));
             prepare?.Invoke(context.Request);
             await serve(context);
-            if (route.Needs == Unset || context.Response.StatusCode != (rights.Contains(route.Needs) ? Reached : refusal))
+            // An anonymous caller gets a feed of elements only where it gets the keys.
+            var needed = pair is null && route is { Needs: Feed, Pattern: "/api/feeds/{slot}" } ? Keys : route.Needs;
+            if (route.Needs == Unset || context.Response.StatusCode != (rights.Contains(needed) ? Reached : refusal))
                 surprises.Add($"{method} {path} ({route.Needs}): {context.Response.StatusCode}");
         }
 

@@ -132,8 +132,7 @@ public sealed class ReadBesideTests()
             TestClient.AddCall(batch, "eval", Slowly, "0");
             batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
         });
-        Commit();
-        Assert.Equal(":1", client.Reply);
+        Assert.Equal((":1", 0), (Await(client), LongRuns));
         Assert.Empty(Store.ReadSets);
     }
 

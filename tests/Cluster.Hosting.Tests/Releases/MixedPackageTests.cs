@@ -58,11 +58,12 @@ public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageF
             }
             """);
 
-        var (output, succeeded) = await feed.BuildAsync("typed", "-v normal -warnaserror -p:TreatWarningsAsErrors=true");
+        var (output, succeeded) = await feed.BuildAsync("typed", "-v quiet -warnaserror -p:TreatWarningsAsErrors=true -p:ErrorLog=log");
 
+        // The compiler prints no suggestions, but lists them in that file.
         Assert.True(succeeded, output);
-        var notices = Regex.Matches(output, @"Code\.cs\((\d+),.*info CLUSTER002: .*DocumentStore\.Collection<Order>");
-        Assert.Equal(["4", "5"], notices.Select(notice => notice.Groups[1].Value).Distinct().Order());
+        var notices = Regex.Matches(feed.TextOf("typed", "log"), """(?s)"ruleId": "CLUSTER002".*?<Order>.*?"startLine": (\d+)""");
+        Assert.Equal(["4", "5"], notices.Select(notice => notice.Groups[1].Value).Order());
     }
 
     private static string Package(string name, string version) => $"<PackageReference Include='{name}' Version='{version}' />";

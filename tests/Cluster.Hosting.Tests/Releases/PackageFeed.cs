@@ -63,6 +63,8 @@ public sealed class PackageFeed : IAsyncLifetime, IDisposable
 
     public void AddSource(string project, string code) => _folder.File(Path.Combine(project, "Code.cs"), code);
 
+    public string TextOf(string project, string file) => File.ReadAllText(Path.Combine(_folder.Path, project, file));
+
     public async Task<(string Output, bool Succeeded)> BuildAsync(string project, string options = "-v quiet")
     {
         using var terminal = NewTerminal();

@@ -12,7 +12,7 @@ internal static class Publisher
     {
         var options = session.Options;
         var tables = Tables.Of(results, options).ToArray();
-        string origin = $"`{options.Command}`, {DateTime.UtcNow:yyyy-MM-dd}.";
+        string origin = $"`{options.Command}`.";
         string caption = Page.Wrap($"{origin} {Machine(options)} {string.Join(", ", [.. versions, $".NET {Environment.Version}"])}. "
             + (session.Missing.Count > 0 ? $"Missing: {string.Join(", ", session.Missing)}. " : "") + options.Note);
         string report = string.Join("\n\n",

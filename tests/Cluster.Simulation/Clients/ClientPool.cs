@@ -215,6 +215,8 @@ internal sealed class ClientPool
         _staleReadsAt.Add(_world.Loop.Now);
     }
 
+    public bool MayHaveReadStaleSince(long moment) => _staleReadsAt is [.., var last] && last >= moment;
+
     public void CheckHistory()
     {
         // An unsafe recovery may commit records that a later leader had discarded.

@@ -57,10 +57,15 @@ internal sealed class DatabaseClients(SimulatedWorld world, SimulationRandom ran
             command.AddTo(batch);
         (batch.Session, batch.Policy, batch.ReadOnly) = (connection.Session, WritePolicy.Quorum, !batch.HasWrite && random.Chance(0.2));
         var since = batch.ReadOnly ? default : shard.Checker.Committed.Last.Lsn;
+        var (sentAt, hasWrite) = (world.Loop.Now, batch.HasWrite);
         world.Databases.Sent(connection.Session, commands);
         world.Trace(connection.Process.Node, $"client sends {string.Join<DatabaseCommand>("; ", commands)}");
         new ClientBatch(world, connection, shard: 0, batch, replies =>
         {
+            // G16: a lease that has outlasted a frozen clock may have served an earlier state.
+            if (!hasWrite && world.Clients.MayHaveReadStaleSince(sentAt))
+                since = default;
+
             // An unsafe recovery may lose what was committed.
             for (int i = 0; i < commands.Length && replies is not null && shard == world.Shards[0] && !HasMoved; i++)
                 world.Databases.Answered(commands[i], replies, i, since);

@@ -44,6 +44,11 @@ call("advanceSlot", through=1)
 call("setSlotLimits", maxBytes=1 << 30)
 call("listSlots")
 call("listSlots", view="history")
+names["slot"] = "elements"
+call("createSlot", kind="elements")
+call("confirmFeed", cursor=call("streamFeed", until="now", **{"from": "now"})["cursor"])
+call("dropSlot")
+names["slot"] = "s"
 call("checkReplica")
 call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}

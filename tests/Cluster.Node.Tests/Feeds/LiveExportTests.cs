@@ -25,7 +25,7 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         Assert.Empty(writes.Except(run.Select(command => command.Split(' ')[0].ToLowerInvariant())));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_target_with_other_data_is_refused_and_left_alone()
     {
         using var valkey = await RedisServer.StartAsync("valkey-9");

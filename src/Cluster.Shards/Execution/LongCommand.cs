@@ -83,6 +83,8 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         {
             if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.CallArguments(i)) != running) continue;
             Stop("ERR Script killed by user with SCRIPT KILL...");
+            // It ends at its next checkpoint. A client that has the reply to the request must not get BUSY meanwhile.
+            Scripts?.Remove(Stager.Staged.Keyspace);
             return _killing = running;
         }
 

@@ -401,6 +401,7 @@ internal sealed class ShardReplica
                 break; // Unparking is all that it asks for.
             case ShardPlacement placement:
                 _parts.RollCall.Nodes = placement.Roster;
+                if (placement.Roster is { } roster) _context.NameOf = roster.NameOf;
                 _parts.Policies.Changed(placement);
                 _parts.Placement.Changed(placement, now);
                 break;

@@ -50,6 +50,9 @@ internal sealed class ReplicaContext(
 
     public long WriteTimeoutMicros => (long)Settings.WriteTimeout.TotalMicroseconds;
 
+    /// <summary>A node's id, until the topology is known.</summary>
+    public Func<Guid, string> NameOf { get; set; } = static node => node.ToString();
+
     /// <summary>The timestamp for the next record.</summary>
     public long Stamp() => store.Stamp(services.Hybrid);
 

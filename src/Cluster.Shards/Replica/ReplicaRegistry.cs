@@ -89,12 +89,12 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
         foreach (var node in (Guid[])[.. _heard.Keys]) _heard[node] = _heard[node] with { At = now };
     }
 
-    /// <param name="final">Sends the status even if it is unchanged, because the replica is about to park.</param>
-    public void Publish(ShardCell cell, ReplicaCore core, ShardState ownState, long now, bool final = false)
+    /// <param name="always">Sends the status even if it is unchanged, as before the replica parks.</param>
+    public void Publish(ShardCell cell, ReplicaCore core, ShardState ownState, long now, bool always = false)
     {
         PublishedAt = now;
         var own = Own(cell, ownState, now);
-        bool send = final || now - _lastSent.At >= RepeatMicros || own with { At = _lastSent.At } != _lastSent;
+        bool send = always || now - _lastSent.At >= RepeatMicros || own with { At = _lastSent.At } != _lastSent;
         if (send) _lastSent = own;
         Report(cell, core, own, send, now);
     }

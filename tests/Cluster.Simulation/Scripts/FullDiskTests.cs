@@ -1,3 +1,5 @@
+using Cluster.Actors.Peers;
+using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
@@ -54,6 +56,19 @@ public sealed class FullDiskTests
             script.Until(() => !script.Leader.Local.Store.Appender.RefusesData);
             script.Write();
         });
+
+    [Fact]
+    public void Voters_that_have_missed_each_others_status_do_not_pass_a_shard_around() => Script.Run(Guarded, script =>
+    {
+        var (world, term) = (script.World, script.Leader.Core!.Term);
+        world.Network.Drops = static packet => packet.Kind is PeerItemKind.ReplicaStatus or PeerItemKind.TimeoutNow;
+        Array.ForEach(world.Nodes, static node => node.Disk.LeaveFree(SimulatedDisk.Limits.LowBytes / 2));
+        script.Until(() => Array.TrueForAll(world.Nodes, node => node.Process!.CellOf(script.Shard).IsDiskFull));
+        world.Network.Drops = null;
+        script.Order(CommandKind.Transfer, script.Followers[0].Node);
+        script.Pass(5_000_000);
+        Assert.InRange(script.Leader.Core!.Term.Value - term.Value, 0, world.Nodes.Length);
+    });
 
     internal static void FillDuringMove(Script script)
     {

@@ -54,7 +54,7 @@ internal sealed class WriteThrottle(ReplicaContext context, WriteCredit credit, 
         if (credit.IsQuorumSlow && !quorumWasSlow)
             context.Logger.Warning("writes are throttled to {Rate:F2} MB/s of log: records wait {LagSeconds:F1} s for a majority "
                 + "(cluster.commit-lag-max). Commits wait for {Node}; check its disk and its network",
-                credit.BytesPerSecond / 1e6, credit.LagMicros / 1e6, ReplicaRegistry.CommitHolder(context.Core));
+                credit.BytesPerSecond / 1e6, credit.LagMicros / 1e6, SlowVoter());
         if (credit.IsResyncSlow && !resyncWasSlow)
             context.Logger.Warning("writes are throttled to {Rate:F1} MB/s of log: the log grows by {GrowthRate:F1} MB/s, "
                 + "but a replica resyncs at {ResyncRate:F1} MB/s. "
@@ -62,6 +62,8 @@ internal sealed class WriteThrottle(ReplicaContext context, WriteCredit credit, 
                 credit.BytesPerSecond / 1e6, credit.Rates.Log / 1e6, credit.Rates.Copy / 1e6, keepBytes);
         return Lifted(quorumWasSlow && !credit.IsQuorumSlow, "a slow quorum") | Lifted(resyncWasSlow && !credit.IsResyncSlow, "a resync");
     }
+
+    private string SlowVoter() => ReplicaRegistry.CommitHolder(context.Core) is { } node ? context.NameOf(node) : "a voter";
 
     private bool Lifted(bool isLifted, string cause)
     {

@@ -102,7 +102,9 @@ internal sealed class PlacementDriver(
 
     public void TransferFailed(long now)
     {
-        if (_holdsThrottle) DueAt = now + (IsUnfit ? UnfitRetryMicros : BalanceRetryMicros);
+        // Only balancing can wait long. The placement may have changed during the transfer.
+        bool isUrgent = IsUnfit || NextStep().Kind != PlacementStepKind.None;
+        if (_holdsThrottle) DueAt = now + (isUrgent ? UnfitRetryMicros : BalanceRetryMicros);
         EndTransfer();
     }
 
@@ -196,6 +198,8 @@ internal sealed class PlacementDriver(
         string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written"
             : transfer.Leaving.Contains(context.Self) ? "this node is leaving"
             : "not every node can connect to this one";
+        // A target that has missed the status would hand the shard straight back if its own disk is full too.
+        if (context.Cell.IsDiskFull) registry.Publish(context.Cell, _core, context.Cell.State, now, always: true);
         if (!TryTransfer(target, now))
         {
             DueAt = now + QuickRetryMicros;

@@ -127,7 +127,10 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
     [InlineData(2)]
     public async Task A_read_whose_value_was_merged_meanwhile_never_shows_a_later_write_of_its_connection(int nodes)
     {
-        using var shards = new TestShards(Sys, nodes, bufferBytes: 64 << 10, local: options => options with
+        // A new leader or a repeated write would need the worker that the test keeps, so a busy machine must cause neither.
+        static ShardSettings Patient(ShardSettings usual) =>
+            usual with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = Patience };
+        using var shards = new TestShards(Sys, nodes, Patient, bufferBytes: 64 << 10, local: options => options with
         {
             SegmentBytes = 64 << 10,
             WalKeepBytes = 64 << 10,

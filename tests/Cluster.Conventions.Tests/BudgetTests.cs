@@ -37,6 +37,18 @@ public class BudgetTests
     }
 
     [Fact]
+    public void Batches_have_each_test_once_and_names_of_their_own_and_none_is_longer_than_a_turn()
+    {
+        AddRandom(300);
+        var budget = new Budget(_tests, [], _durations);
+        var batches = budget.BatchesOf(_tests);
+        Assert.Contains(batches, batch => batch.Piece > 0);
+        Assert.Equal(NamesOf(_tests).Order(), NamesOf(batches.SelectMany(batch => batch.Tests)).Order());
+        Assert.Distinct(batches.Select(batch => batch.Name));
+        Assert.All(batches, batch => Assert.InRange(budget.CostOf(batch.Tests), 0, Budget.TurnSeconds));
+    }
+
+    [Fact]
     public void A_turn_pays_once_for_each_tool_that_the_core_lacks()
     {
         _durations.Set(Durations.Tools, "shared", 1000);

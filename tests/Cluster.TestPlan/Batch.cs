@@ -6,7 +6,10 @@ namespace Cluster.TestPlan;
 /// <param name="Needs">Separated by spaces.</param>
 internal sealed record Batch(string Project, string Needs, IReadOnlyList<TestMethod> Tests)
 {
-    public string Name => Needs == "" ? Project : $"{Project}+{Needs.Replace(' ', '+')}";
+    /// <summary>Counts the pieces of a batch that was too long, from 0.</summary>
+    public int Piece { get; init; }
+
+    public string Name => $"{Project} {Needs}".TrimEnd().Replace(' ', '+') + (Piece == 0 ? "" : $"-{Piece + 1}");
 
     /// <summary>For <c>dotnet test --settings</c>, because the filter can be longer than a command line.</summary>
     public XElement Settings => new("RunSettings", new XElement("RunConfiguration",

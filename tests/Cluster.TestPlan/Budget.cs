@@ -60,6 +60,12 @@ internal sealed class Budget
     public double CostOf(IReadOnlyList<TestMethod> turn) =>
         turn.SelectMany(test => test.Needs).Except(_coreTools).Sum(CostOfTool) + CostOfTests(turn);
 
+    /// <summary>None is longer than a turn, so batches that run side by side end at about the same time.</summary>
+    public List<Batch> BatchesOf(IEnumerable<TestMethod> tests) =>
+    [
+        .. Batch.Of(tests).SelectMany(batch => CutIntoTurns(batch.Tests).Select((piece, i) => batch with { Tests = piece, Piece = i })),
+    ];
+
     /// <summary>Says what exceeds the budget. Nothing is measured, so the answer is the same on every machine.</summary>
     public IEnumerable<string> Violations()
     {

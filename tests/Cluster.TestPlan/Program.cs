@@ -84,7 +84,7 @@ internal static class Program
         string data = Environment.GetEnvironmentVariable("CLUSTER_TEST_DATA") ?? "";
         var tests = selected.Where(test => test.Data.All(set => Directory.Exists(Path.Combine(data, set)))).ToList();
         if (tests.Count == 0) throw new PlanException("no test is selected");
-        Run.WritePlan(tests);
+        Run.WritePlan(ReadBudget().BatchesOf(tests));
         Console.WriteLine($"{tests.Count} facts and theories will run with full loops.");
         return 0;
     }

@@ -15,9 +15,9 @@ internal sealed class RunFolder(string path)
     /// <summary>Of the steps, and of the tools that had to be installed.</summary>
     public Durations Times => Durations.Parse(File.ReadAllText(Path.Combine(path, "times")));
 
-    public void WritePlan(IReadOnlyList<TestMethod> tests)
+    public void WritePlan(IReadOnlyList<Batch> batches)
     {
-        var batches = Batch.Of(tests).ToList();
+        var tests = batches.SelectMany(batch => batch.Tests).ToList();
         foreach (var batch in batches) batch.Settings.Save(Path.Combine(path, batch.Name + ".runsettings"));
         File.WriteAllLines(Path.Combine(path, "batches"), batches.Select(batch => $"{batch.Name} {batch.Project} {batch.Needs}"));
         File.WriteAllLines(Path.Combine(path, "tools"), tests.SelectMany(test => test.Needs).Distinct().Order());

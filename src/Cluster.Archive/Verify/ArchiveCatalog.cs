@@ -175,7 +175,7 @@ public sealed class ArchiveCatalog
         if (Info is null)
             findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
                 "no object records the number of shards, so a missing shard cannot be detected"));
-        if (Heads.Count == 0 && Objects.Count > 0)
+        if (Heads.Count == 0 && Objects.Count > 0 && !HasJustBegun())
             findings.Add(new(ArchiveFindingKind.Unconfirmed, Root.Path,
                 "no lease records how far the shards were archived, so a loss of the newest objects cannot be detected"));
         if (UnknownMove is { } move)
@@ -185,6 +185,13 @@ public sealed class ArchiveCatalog
             ShardFindings.Add(findings, chains, Heads);
         findings.AddRange(ShardFindings.Unused(shards));
         return findings;
+    }
+
+    /// <summary>A lease is taken before the first upload, and gets its heads only when it is renewed.</summary>
+    private bool HasJustBegun()
+    {
+        long headsDue = Objects.Min(static value => value.CreatedAt) + (long)ArchiveLease.Duration.TotalMicroseconds;
+        return Leases.Any() && Leases.All(lease => lease.RenewedAt < headsDue);
     }
 
     private static async Task<object> ReadOneAsync(

@@ -29,10 +29,14 @@ public class ReadmeTests(ITestOutputHelper log)
         using var folder = new TemporaryFolder();
         File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
         var patience = Clone is null ? Client.Patience : TimeSpan.FromMinutes(30);
-        using var terminal = new Terminal(Clone ?? Installed ?? folder.Path, ownNetwork: Clone is null && !UsesWine, patience);
+        string workingFolder = Clone ?? Installed ?? folder.Path;
+        using var terminal = new Terminal(workingFolder, ownNetwork: Clone is null && !UsesWine, patience);
         if (UsesWine) await terminal.UseWindowsAsync(Repository.Path("tests", "windows", "run"));
         var commands = new ShownCommands(terminal, log) { SkipsDotnet = Clone is null };
         await commands.RunAsync(Readme);
+
+        // A reader may begin with the tour.
+        Directory.Delete(Path.Combine(workingFolder, "data"), recursive: true);
         await commands.RunAsync(Tour);
     }
 

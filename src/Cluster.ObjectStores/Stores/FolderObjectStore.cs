@@ -55,7 +55,7 @@ public sealed class FolderObjectStore : IObjectStore
         {
             if (!files.FolderExists(Path.GetDirectoryName(root) ?? root))
                 throw new ObjectStoreException(ObjectStoreProblem.NotFound, "open", root,
-                    "the parent folder does not exist; is it mounted?");
+                    "the parent folder does not exist; create or mount it");
             files.CreateChildFolder(root);
             var temporary = Path.Combine(root, TemporaryFolder);
             if (!files.FolderExists(temporary))

@@ -19,6 +19,7 @@ public class CacheScenarios
             $"cluster.replicas={replicas}", "cluster.shared-config=on", "cluster.maxmemory=2kB", "cluster.maxmemory-policy=allkeys-lfu");
         await cluster.StartAsync();
         using (var admin = cluster.All[1].Connect()) Assert.True((await admin.AnswerAsync("CONFIG", "SET", "maxmemory", $"{Bound}")).IsOk);
+        foreach (var node in cluster.All) await Poll.UntilAsync("each node has the new bound", () => OtherBoundAsync(node));
         for (int round = 0; round < 2; round++)
         {
             using var client = cluster.All[0].Connect();
@@ -65,6 +66,13 @@ public class CacheScenarios
         Assert.All(queried, name => Assert.Matches($"\n{name}[ {{]", metrics));
         Assert.Contains("\nredis_keyspace_hits_total 500\n", metrics);
         Assert.Contains("\nredis_keyspace_misses_total 1\n", metrics);
+    }
+
+    private static async Task<string?> OtherBoundAsync(Member node)
+    {
+        using var client = node.Connect();
+        string bound = Regex.Match((await client.AnswerAsync("INFO", "memory")).Text, @"\bmaxmemory:(\d+)").Groups[1].Value;
+        return bound == $"{Bound}" ? null : $"{node.Name} has {bound}";
     }
 
     private static async Task<string?> MisfitAsync(Member node)

@@ -198,8 +198,6 @@ internal sealed class PlacementDriver(
         string cause = context.Cell.IsDiskFull ? "the disk here is full or cannot be written"
             : transfer.Leaving.Contains(context.Self) ? "this node is leaving"
             : "not every node can connect to this one";
-        // A target that has missed the status would hand the shard straight back if its own disk is full too.
-        if (context.Cell.IsDiskFull) registry.Publish(context.Cell, _core, context.Cell.State, now, always: true);
         if (!TryTransfer(target, now))
         {
             DueAt = now + QuickRetryMicros;
@@ -243,6 +241,8 @@ internal sealed class PlacementDriver(
     {
         if (!throttle.Wait(0)) return false;
         _holdsThrottle = true;
+        // A target that has missed the status would hand the shard straight back if its own disk is full too.
+        if (context.Cell.IsDiskFull) registry.Publish(context.Cell, _core, context.Cell.State, now, always: true);
         if (transfer.Begin(target, TransferReason.Requested, now) != TransferVerdict.Started) EndTransfer();
         return true;
     }

@@ -20,6 +20,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     private readonly long _awayMicros = (long)settings.DownAfter.TotalMicroseconds;
     private readonly long _replaceMicros = (long)settings.ReplaceAfter.TotalMicroseconds;
     private readonly Dictionary<Guid, long> _knownSince = [];
+    private readonly Dictionary<Guid, long> _givenUpSince = [];
     private long? _ledSince;
 
     /// <summary>The last input that needed no relocations. It is not planned again.</summary>
@@ -33,6 +34,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
     {
         _ledSince = null;
         _knownSince.Clear();
+        _givenUpSince.Clear();
         _done = default;
     }
 
@@ -60,8 +62,15 @@ internal sealed class PlacementSweep(MembershipSettings settings)
 
     private NodeMark MarkOf(NodeMark mark, ShardMembersMap members, long now, long time)
     {
+        if (mark.Duty == NodeDuty.GivenUp) _givenUpSince.TryAdd(mark.Node, now);
+        else _givenUpSince.Remove(mark.Node);
         if (members.IsHere(mark.Node, now))
-            return mark with { AwaySince = 0, Duty = mark.Duty == NodeDuty.GivenUp ? NodeDuty.Serving : mark.Duty };
+        {
+            // A node can be given up while its last report is still recent. Only a later one shows that it is back.
+            bool isBack = _givenUpSince.TryGetValue(mark.Node, out long givenUpAt) && members.HeardAt(mark.Node) > givenUpAt;
+            return mark with { AwaySince = 0, Duty = isBack ? NodeDuty.Serving : mark.Duty };
+        }
+
         if (!_knownSince.TryGetValue(mark.Node, out long knownSince)) _knownSince[mark.Node] = knownSince = now;
         long unreachableSince = Math.Max(members.HeardAt(mark.Node) ?? 0, knownSince);
         // A mark from the future was made by a wrong clock, and would never grow old.

@@ -82,6 +82,16 @@ public sealed class PlacementSweepTests
     }
 
     [Fact]
+    public void A_node_that_is_given_up_just_after_its_last_report_is_replaced_and_serves_again_only_once_it_reports()
+    {
+        After(20, []);
+        _content = _content.WithMark(new NodeMark(_ids[3], NodeDuty.GivenUp, 0))!;
+        Assert.DoesNotContain(After(10, [3]).Placements, placement => placement.Contains(_ids[3]));
+        Assert.Equal(NodeDuty.GivenUp, _content.MarkOf(_ids[3]).Duty);
+        Assert.Equal(NodeDuty.Serving, After(1, []).MarkOf(_ids[3]).Duty);
+    }
+
+    [Fact]
     public void A_newly_elected_leader_marks_no_node_unreachable()
     {
         _sweep.Rest();

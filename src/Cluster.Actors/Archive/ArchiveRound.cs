@@ -45,6 +45,7 @@ internal sealed class ArchiveRound(
     {
         IsRunning = true;
         _begunAt = now;
+        DueAt = long.MaxValue;
         return Task.Run(() => run(cancellation), cancellation);
     }
 
@@ -53,7 +54,7 @@ internal sealed class ArchiveRound(
         IsRunning = false;
         Failure = null;
         _pause = FirstPause;
-        DueAt = more ? now : Math.Max(now, _begunAt + (long)next(TimeSpan.FromMicroseconds(now - _begunAt)).TotalMicroseconds);
+        Hurry(more ? now : Math.Max(now, _begunAt + (long)next(TimeSpan.FromMicroseconds(now - _begunAt)).TotalMicroseconds));
     }
 
     /// <summary>Returns the wait before the next attempt.</summary>
@@ -67,6 +68,6 @@ internal sealed class ArchiveRound(
         return pause;
     }
 
-    /// <summary>Brings the next run forward to that time.</summary>
+    /// <summary>Brings the next run forward to that time. A run that is under way does not count: it may have missed the cause.</summary>
     public void Hurry(long at) => DueAt = Math.Min(DueAt, at);
 }

@@ -105,7 +105,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
                 () => MayUpload() && _led.Sources.Count > 0, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
             _contents = new("verifying archived contents", Second, VerifyAsync, () => MayUpload() && _watch.Verdict is not null
                 && archive.Contents.Due(archive.Report.Shards, _archiver.Now).Count > 0),
-            _info = new("writing the cluster info", archive.Settings.CheckInterval, UploadInfoAsync, SpeaksForAll),
+            _info = new("writing the cluster info", archive.Settings.CheckInterval, Quietly(_archiver.UploadClusterInfoAsync),
+                SpeaksForAll),
             new("reading the cluster info", Second / 4, Quietly(_archiver.ReadClusterInfoAsync),
                 () => MayUpload() && _directory.Map is { IsMoving: true } map && map.Moves > _archiver.DescribedMove),
             new("applying retention", ClearingInterval, Quietly(_archiver.ApplyRetentionAsync), SpeaksForAll,
@@ -151,14 +152,6 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         await run(token).ConfigureAwait(false);
         return false;
     };
-
-    /// <summary>Returns true if the map has changed meanwhile.</summary>
-    private async Task<bool> UploadInfoAsync(CancellationToken cancellation)
-    {
-        var history = _archiver.History;
-        await _archiver.UploadClusterInfoAsync(cancellation).ConfigureAwait(false);
-        return _archiver.History != history;
-    }
 
     /// <summary>Returns true after damage, because a restore would now read other objects.</summary>
     private async Task<bool> VerifyAsync(CancellationToken cancellation)

@@ -32,9 +32,20 @@ public sealed class ArchiverRulesTests
         }
 
         Assert.Equal([0.5, 1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300, 300, 300], pauses);
+        round.Begin(now, CancellationToken.None);
         round.Succeeded(more: false, now);
         Assert.Equal((null, now + 1_000_000), (round.Failure, round.DueAt));
         Assert.Equal(0.5, round.Failed("down again", now).TotalSeconds);
+    }
+
+    [Fact]
+    public void A_task_that_is_hurried_while_it_runs_is_due_again_when_it_ends()
+    {
+        var round = new ArchiveRound("test", TimeSpan.FromMinutes(10), static _ => Task.FromResult(false));
+        round.Begin(now: 0, CancellationToken.None);
+        round.Hurry(at: 5);
+        round.Succeeded(more: false, now: 10);
+        Assert.Equal(5, round.DueAt);
     }
 
     [Fact]

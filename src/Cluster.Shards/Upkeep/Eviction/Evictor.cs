@@ -14,7 +14,7 @@ namespace Cluster.Shards.Upkeep.Eviction;
 
 /// <summary>
 /// Keeps a shard within its share (docs/design/eviction.md). The leader appends a delete for each victim, a bounded number per turn.
-/// It posts itself to get that turn. Nothing of its state outlives a leadership.
+/// It posts itself to get that turn. Only its past grades outlive a leadership.
 /// </summary>
 internal sealed class Evictor(
     ReplicaContext context, ShardDirectory directory, WatchedKeys watched, ShardEvents events, WriteThrottle throttle, HybridClock clock)
@@ -75,7 +75,6 @@ internal sealed class Evictor(
     public void Begin()
     {
         _pool.Clear();
-        _settled.Clear();
         (_lastEviction, _advances, _lowestOvershoot, _samplesAt) = (Lsn.None, false, long.MaxValue, 0);
         (_limit, _reading, _nextAt, _lowestExcess, throttle.AwaitsEviction) = (_shares.Limit, null, 0, long.MaxValue, false);
     }

@@ -4,7 +4,7 @@ namespace Cluster.Shards.Upkeep.Eviction;
 
 /// <summary>
 /// A shard's grades as far as the other leaders have heard and answered them (C61). Grades that fall count at once, and grades that rise
-/// count after one to two round trips of the nodes' reports.
+/// count after one to two round trips of the nodes' reports. Those of an earlier term or policy can only delay an eviction.
 /// </summary>
 internal sealed class SettledColdness
 {
@@ -12,8 +12,6 @@ internal sealed class SettledColdness
 
     private Coldness _older, _newer;
     private long _agesAt;
-
-    public void Clear() => (_older, _newer) = (default, default);
 
     public Coldness Of(Coldness present, long now)
     {

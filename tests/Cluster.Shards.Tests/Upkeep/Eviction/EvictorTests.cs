@@ -144,14 +144,14 @@ public sealed class EvictorTests : PartTestKit
         Assert.InRange(Store.CountWithPending(), 45, 55);
     }
 
-    [Fact]
-    public void A_shard_that_has_just_grown_colder_waits_for_the_reports_before_it_evicts_for_others()
+    [Theory, InlineData(1_000_000), InlineData(2_000_000)]
+    public void A_shard_that_has_just_grown_colder_waits_for_the_reports_before_it_evicts_for_others(long earlierBound)
     {
         const long Bound = 1_000_000;
         Fill(100);
         var other = Node.Services.Directory[1];
         other.Coldness = Graded(1);
-        Evict(Bound, "allkeys-lru");
+        Evict(earlierBound, "allkeys-lru");
 
         Pass(seconds: 2);
         other.ReportedSize = new ShardSize(Bound - Shares.LiveBytes + 3300, 0, 300, 15_000);

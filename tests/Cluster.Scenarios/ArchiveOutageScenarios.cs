@@ -124,7 +124,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
                 if (reply.IsOk) written[key] = $"{writes++}{value}";
                 return reply.Text.StartsWith("MISCONF", StringComparison.Ordinal) ? null : $"{writes} writes";
             });
-            await ArchiveCommand.StatusTellsAsync(node, "is it mounted?");
+            await ArchiveCommand.StatusTellsAsync(node, "create or mount it");
             Directory.CreateDirectory(mount);
 
             // Otherwise the back-off could delay the next attempt for too long.

@@ -95,9 +95,7 @@ public sealed class ShardCell(int shard)
     internal KeyTraffic Traffic { get; } = new();
 
     /// <summary>A replica that catches up may have data that was deleted long ago.</summary>
-    internal ShardSize Size => HasLocalSize ? LocalSize : ReportedSize;
-
-    internal bool HasLocalSize => HasLocalReplica && State is ShardState.Replicating or ShardState.Leading;
+    internal ShardSize Size => HasLocalReplica && State is ShardState.Replicating or ShardState.Leading ? LocalSize : ReportedSize;
 
     internal ShardSize LocalSize { get; set; }
 

@@ -35,17 +35,6 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <summary>What `maxmemory` bounds.</summary>
     public long LiveBytes => PinnedBytes(EvictionPolicy.None);
 
-    /// <summary>Otherwise this node learns of some shard's evictions only from a report.</summary>
-    public bool SeesAllSizes
-    {
-        get
-        {
-            foreach (int shard in directory.Map.Serving)
-                if (!directory[shard].HasLocalSize) return false;
-            return true;
-        }
-    }
-
     /// <summary>No eviction can bring the data within the bound.</summary>
     public bool IsFull => Limit is { Bytes: > 0 } limit && PinnedBytes(limit.Policy) > limit.Bytes;
 
@@ -78,7 +67,7 @@ internal sealed class ShardShares(ShardDirectory directory)
 
     /// <summary>The bytes that this shard must evict.</summary>
     /// <param name="slack">How far the data may exceed the bound while colder shards are to evict.</param>
-    public long ExcessBytes(int own, Coldness ownGrades, DataLimit limit, long slack)
+    public long ExcessBytes(int own, DataLimit limit, long slack)
     {
         if (limit.Bytes == 0) return 0;
         var map = directory.Map;
@@ -92,11 +81,11 @@ internal sealed class ShardShares(ShardDirectory directory)
             room -= EmptyShardBytes + size.Bytes - evictable[shard];
         }
 
-        return ExcessOf(own, ownGrades, evictable, room, slack);
+        return ExcessOf(own, evictable, room, slack);
     }
 
     /// <summary>The directory entries that this shard must evict for that node.</summary>
-    public long ExcessEntries(int own, Coldness ownGrades, EvictionPolicy policy, KeyMemory node)
+    public long ExcessEntries(int own, EvictionPolicy policy, KeyMemory node)
     {
         if (!node.Holds(own)) return 0;
         var map = directory.Map;
@@ -110,7 +99,7 @@ internal sealed class ShardShares(ShardDirectory directory)
             room -= size.KeyBytes / DataSize.EntryBytes - evictable[shard];
         }
 
-        return ExcessOf(own, ownGrades, evictable, room, slack: node.BytesMax / 100 * SlackPercent / DataSize.EntryBytes);
+        return ExcessOf(own, evictable, room, slack: node.BytesMax / 100 * SlackPercent / DataSize.EntryBytes);
     }
 
     /// <summary>
@@ -135,34 +124,29 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// The warmest grades that fit stay. In the grade that fits only partly, the largest shards are cut to one level.
     /// Grades can be old or unknown, and a colder shard can be slow. So beyond the slack, size alone decides.
     /// </summary>
-    private long ExcessOf(int own, Coldness ownGrades, ReadOnlySpan<long> sizes, long room, long slack)
+    private long ExcessOf(int own, ReadOnlySpan<long> sizes, long room, long slack)
     {
         long level = LevelOf(sizes, room);
         if (level == long.MaxValue) return 0;
-        Span<Coldness> grades = stackalloc Coldness[sizes.Length];
         for (int shard = 0; shard < sizes.Length; shard++)
-        {
-            if (sizes[shard] == 0) continue;
-            grades[shard] = shard == own ? ownGrades : directory[shard].Coldness;
-            if (!grades[shard].IsKnown) return Math.Max(0, sizes[own] - level);
-        }
+            if (sizes[shard] > 0 && !directory[shard].Coldness.IsKnown) return Math.Max(0, sizes[own] - level);
 
         Span<long> staying = stackalloc long[sizes.Length], contending = stackalloc long[sizes.Length];
         int fitting = 0;
         for (int step = 128; step > 0; step /= 2)
-            if (MeasureUpTo(fitting + step, grades, sizes, staying) <= room) fitting += step;
-        MeasureUpTo(fitting, grades, sizes, staying);
-        MeasureUpTo(fitting + 1, grades, sizes, contending);
+            if (MeasureUpTo(fitting + step, sizes, staying) <= room) fitting += step;
+        MeasureUpTo(fitting, sizes, staying);
+        MeasureUpTo(fitting + 1, sizes, contending);
         long kept = Math.Min(contending[own], Math.Max(staying[own], LevelOf(contending, room, staying)));
         return sizes[own] - Math.Min(kept, LevelOf(sizes, room + slack));
     }
 
     /// <summary>Returns the sum.</summary>
-    private static long MeasureUpTo(int grade, ReadOnlySpan<Coldness> grades, ReadOnlySpan<long> sizes, Span<long> to)
+    private long MeasureUpTo(int grade, ReadOnlySpan<long> sizes, Span<long> to)
     {
         long sum = 0;
         for (int shard = 0; shard < sizes.Length; shard++)
-            sum += to[shard] = sizes[shard] == 0 ? 0 : grades[shard].UpTo(grade, sizes[shard]);
+            sum += to[shard] = sizes[shard] == 0 ? 0 : directory[shard].Coldness.UpTo(grade, sizes[shard]);
         return sum;
     }
 }

@@ -14,7 +14,7 @@ namespace Cluster.Shards.Upkeep.Eviction;
 
 /// <summary>
 /// Keeps a shard within its share (docs/design/eviction.md). The leader appends a delete for each victim, a bounded number per turn.
-/// It posts itself to get that turn. Only its past grades outlive a leadership.
+/// It posts itself to get that turn. Nothing of its state outlives a leadership.
 /// </summary>
 internal sealed class Evictor(
     ReplicaContext context, ShardDirectory directory, WatchedKeys watched, ShardEvents events, WriteThrottle throttle, HybridClock clock)
@@ -38,7 +38,6 @@ internal sealed class Evictor(
     private readonly ShardShares _shares = directory.Shares;
     private readonly KeyMemory _ownNode = new(context.Store.Memory.Plan.KeyBytesMax, shard => directory[shard].HasLocalReplica);
     private readonly VictimPool _pool = new(context.Store, context.Cell, clock);
-    private readonly SettledColdness _settled = new();
     private readonly Dictionary<ValueLocation, SampledKey> _cold = [];
     private readonly byte[] _key = new byte[1024];
     private readonly byte[] _head = new byte[PageRange.HeadBytes];
@@ -152,11 +151,10 @@ internal sealed class Evictor(
         long slack = Math.Max(_limit.Bytes / LeadDivisor / 2, LeadBytesMin);
         if (overshoot > -slack && overshoot != _overshoot) _alertUntil = context.Clock.Now + SampleMicros;
         (_overshoot, _lowestOvershoot) = (overshoot, Math.Clamp(overshoot, 0, _lowestOvershoot));
-        var grades = _shares.SeesAllSizes ? context.Cell.Coldness : _settled.Of(context.Cell.Coldness, context.Clock.Now);
-        _excessBytes = _shares.ExcessBytes(context.Shard, grades, _limit, _lowestOvershoot + slack);
-        _excessEntries = _shares.ExcessEntries(context.Shard, grades, _limit.Policy, _ownNode);
+        _excessBytes = _shares.ExcessBytes(context.Shard, _limit, _lowestOvershoot + slack);
+        _excessEntries = _shares.ExcessEntries(context.Shard, _limit.Policy, _ownNode);
         foreach (var node in _shares.Nodes)
-            _excessEntries = Math.Max(_excessEntries, _shares.ExcessEntries(context.Shard, grades, _limit.Policy, node));
+            _excessEntries = Math.Max(_excessEntries, _shares.ExcessEntries(context.Shard, _limit.Policy, node));
     }
 
     /// <summary>C63. Writes never wait for an eviction that finds no victims.</summary>

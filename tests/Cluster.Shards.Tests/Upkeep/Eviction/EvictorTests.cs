@@ -144,29 +144,6 @@ public sealed class EvictorTests : PartTestKit
         Assert.InRange(Store.CountWithPending(), 45, 55);
     }
 
-    [Theory, InlineData(1_000_000), InlineData(2_000_000)]
-    public void A_shard_that_has_just_grown_colder_waits_for_the_reports_before_it_evicts_for_others(long earlierBound)
-    {
-        const long Bound = 1_000_000;
-        Fill(100);
-        var other = Node.Services.Directory[1];
-        other.Coldness = Graded(1);
-        Evict(earlierBound, "allkeys-lru");
-
-        Pass(seconds: 2);
-        other.ReportedSize = new ShardSize(Bound - Shares.LiveBytes + 3300, 0, 300, 15_000);
-        Evict(Bound, "allkeys-lru");
-        Assert.Equal(100, Store.CountWithPending());
-
-        for (int second = 0; second < 8; second++)
-        {
-            Pass(seconds: 1);
-            Evict(Bound, "allkeys-lru");
-        }
-
-        Assert.InRange(Store.CountWithPending(), 45, 55);
-    }
-
     [Fact]
     public void Under_lfu_new_keys_stay_while_another_shard_has_old_ones_of_the_same_frequency()
     {
@@ -209,8 +186,7 @@ public sealed class EvictorTests : PartTestKit
         directory.Adopt(isFinished ? moving.Finished : moving);
         int serving = directory.Map.Serving[0];
         directory[0].ReportedSize = directory[serving].ReportedSize = new ShardSize(60_000, 0, 600, 600 * 52);
-        var node = new KeyMemory(52_000, _ => true);
-        Assert.Equal(300, directory.Shares.ExcessEntries(serving, ownGrades: default, EvictionPolicy.Named("allkeys-lru"), node));
+        Assert.Equal(300, directory.Shares.ExcessEntries(serving, EvictionPolicy.Named("allkeys-lru"), new KeyMemory(52_000, _ => true)));
     }
 
     [Theory, InlineData(9, 5), InlineData(7, 3), InlineData(3, 1), InlineData(-1, 0), InlineData(12, long.MaxValue)]

@@ -95,7 +95,9 @@ public sealed class ShardCell(int shard)
     internal KeyTraffic Traffic { get; } = new();
 
     /// <summary>A replica that catches up may have data that was deleted long ago.</summary>
-    internal ShardSize Size => HasLocalReplica && State is ShardState.Replicating or ShardState.Leading ? LocalSize : ReportedSize;
+    internal bool IsSizeLocal => HasLocalReplica && State is ShardState.Replicating or ShardState.Leading;
+
+    internal ShardSize Size => IsSizeLocal ? LocalSize : ReportedSize;
 
     internal ShardSize LocalSize { get; set; }
 

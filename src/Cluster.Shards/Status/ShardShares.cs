@@ -67,9 +67,9 @@ internal sealed class ShardShares(ShardDirectory directory)
 
     /// <summary>The bytes that this shard must evict.</summary>
     /// <param name="slack">How far the data may exceed the bound while colder shards are to evict.</param>
-    public long ExcessBytes(int own, DataLimit limit, long slack)
+    public Excess ExcessBytes(int own, DataLimit limit, long slack)
     {
-        if (limit.Bytes == 0) return 0;
+        if (limit.Bytes == 0) return default;
         var map = directory.Map;
         Span<long> evictable = stackalloc long[map.Shards.Length];
         evictable.Clear();
@@ -85,9 +85,9 @@ internal sealed class ShardShares(ShardDirectory directory)
     }
 
     /// <summary>The directory entries that this shard must evict for that node.</summary>
-    public long ExcessEntries(int own, EvictionPolicy policy, KeyMemory node)
+    public Excess ExcessEntries(int own, EvictionPolicy policy, KeyMemory node)
     {
-        if (!node.Holds(own)) return 0;
+        if (!node.Holds(own)) return default;
         var map = directory.Map;
         Span<long> evictable = stackalloc long[map.Shards.Length];
         evictable.Clear();
@@ -123,13 +123,20 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <summary>
     /// The warmest grades that fit stay. In the grade that fits only partly, the largest shards are cut to one level.
     /// Grades can be old or unknown, and a colder shard can be slow. So beyond the slack, size alone decides.
+    /// A reported size does not show what its leader has just evicted. Then only the part above the level of all sizes is sure.
     /// </summary>
-    private long ExcessOf(int own, ReadOnlySpan<long> sizes, long room, long slack)
+    private Excess ExcessOf(int own, ReadOnlySpan<long> sizes, long room, long slack)
     {
         long level = LevelOf(sizes, room);
-        if (level == long.MaxValue) return 0;
+        if (level == long.MaxValue) return default;
+        long aboveLevel = Math.Max(0, sizes[own] - level);
+        bool areLocal = true;
         for (int shard = 0; shard < sizes.Length; shard++)
-            if (sizes[shard] > 0 && !directory[shard].Coldness.IsKnown) return Math.Max(0, sizes[own] - level);
+        {
+            if (sizes[shard] == 0) continue;
+            if (!directory[shard].Coldness.IsKnown) return new Excess(aboveLevel, aboveLevel);
+            areLocal &= directory[shard].IsSizeLocal;
+        }
 
         Span<long> staying = stackalloc long[sizes.Length], contending = stackalloc long[sizes.Length];
         int fitting = 0;
@@ -138,7 +145,8 @@ internal sealed class ShardShares(ShardDirectory directory)
         MeasureUpTo(fitting, sizes, staying);
         MeasureUpTo(fitting + 1, sizes, contending);
         long kept = Math.Min(contending[own], Math.Max(staying[own], LevelOf(contending, room, staying)));
-        return sizes[own] - Math.Min(kept, LevelOf(sizes, room + slack));
+        long whole = sizes[own] - Math.Min(kept, LevelOf(sizes, room + slack));
+        return new Excess(whole, areLocal ? whole : Math.Min(whole, aboveLevel));
     }
 
     /// <summary>Returns the sum.</summary>

@@ -38,6 +38,7 @@ internal sealed class Evictor(
     private readonly ShardShares _shares = directory.Shares;
     private readonly KeyMemory _ownNode = new(context.Store.Memory.Plan.KeyBytesMax, shard => directory[shard].HasLocalReplica);
     private readonly VictimPool _pool = new(context.Store, context.Cell, clock);
+    private readonly GradeTrust _trust = new();
     private readonly Dictionary<ValueLocation, SampledKey> _cold = [];
     private readonly byte[] _key = new byte[1024];
     private readonly byte[] _head = new byte[PageRange.HeadBytes];
@@ -74,6 +75,7 @@ internal sealed class Evictor(
     public void Begin()
     {
         _pool.Clear();
+        _trust.Clear();
         (_lastEviction, _advances, _lowestOvershoot, _samplesAt) = (Lsn.None, false, long.MaxValue, 0);
         (_limit, _reading, _nextAt, _lowestExcess, throttle.AwaitsEviction) = (_shares.Limit, null, 0, long.MaxValue, false);
     }
@@ -151,10 +153,11 @@ internal sealed class Evictor(
         long slack = Math.Max(_limit.Bytes / LeadDivisor / 2, LeadBytesMin);
         if (overshoot > -slack && overshoot != _overshoot) _alertUntil = context.Clock.Now + SampleMicros;
         (_overshoot, _lowestOvershoot) = (overshoot, Math.Clamp(overshoot, 0, _lowestOvershoot));
-        _excessBytes = _shares.ExcessBytes(context.Shard, _limit, _lowestOvershoot + slack);
-        _excessEntries = _shares.ExcessEntries(context.Shard, _limit.Policy, _ownNode);
-        foreach (var node in _shares.Nodes)
-            _excessEntries = Math.Max(_excessEntries, _shares.ExcessEntries(context.Shard, _limit.Policy, node));
+        var bytes = _shares.ExcessBytes(context.Shard, _limit, _lowestOvershoot + slack);
+        var entries = _shares.ExcessEntries(context.Shard, _limit.Policy, _ownNode);
+        foreach (var node in _shares.Nodes) entries = Excess.Max(entries, _shares.ExcessEntries(context.Shard, _limit.Policy, node));
+        bool isTrusted = _trust.Review(looksColder: !bytes.IsSure || !entries.IsSure, context.Clock.Now);
+        (_excessBytes, _excessEntries) = isTrusted ? (bytes.Whole, entries.Whole) : (bytes.Sure, entries.Sure);
     }
 
     /// <summary>C63. Writes never wait for an eviction that finds no victims.</summary>

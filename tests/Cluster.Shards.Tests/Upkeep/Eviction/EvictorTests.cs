@@ -140,8 +140,39 @@ public sealed class EvictorTests : PartTestKit
         Pass(seconds: 60);
         var other = Node.Services.Directory[1];
         (other.ReportedSize, other.Coldness) = (new ShardSize(900_000, 0, 300, 15_000), Graded(1));
-        Evict(Shares.LiveBytes - 3300, "allkeys-lru");
+        long bound = Shares.LiveBytes - 3300;
+        Evict(bound, "allkeys-lru");
+        Assert.Equal(100, Store.CountWithPending());
+
+        Pass(seconds: 5);
+        Evict(bound, "allkeys-lru");
         Assert.InRange(Store.CountWithPending(), 45, 55);
+
+        // It is known to be colder now, and does not wait again.
+        Commit();
+        Pass(seconds: 1);
+        other.ReportedSize = other.ReportedSize with { Bytes = 901_650 };
+        Evict(bound, "allkeys-lru");
+        Assert.InRange(Store.CountWithPending(), 20, 30);
+    }
+
+    [Fact]
+    public void A_shard_that_is_the_coldest_only_beside_an_old_report_evicts_only_its_own_part()
+    {
+        Fill(2000);
+        Pass(seconds: 2);
+        var other = Node.Services.Directory[1];
+        (other.ReportedSize, other.Coldness) = (Node.Cell.Size, Graded(1));
+        long bound = Shares.LiveBytes - Node.Cell.Size.Bytes / 2;
+        for (int second = 0; second < 4; second++)
+        {
+            Evict(bound, "allkeys-lru");
+            FinishRead();
+            Commit();
+            Pass(seconds: 1);
+        }
+
+        Assert.InRange(Store.Count, 1480, 1510);
     }
 
     [Fact]
@@ -186,7 +217,8 @@ public sealed class EvictorTests : PartTestKit
         directory.Adopt(isFinished ? moving.Finished : moving);
         int serving = directory.Map.Serving[0];
         directory[0].ReportedSize = directory[serving].ReportedSize = new ShardSize(60_000, 0, 600, 600 * 52);
-        Assert.Equal(300, directory.Shares.ExcessEntries(serving, EvictionPolicy.Named("allkeys-lru"), new KeyMemory(52_000, _ => true)));
+        var excess = directory.Shares.ExcessEntries(serving, EvictionPolicy.Named("allkeys-lru"), new KeyMemory(52_000, _ => true));
+        Assert.Equal(new Excess(300, 300), excess);
     }
 
     [Theory, InlineData(9, 5), InlineData(7, 3), InlineData(3, 1), InlineData(-1, 0), InlineData(12, long.MaxValue)]

@@ -194,6 +194,14 @@ public sealed class FolderObjectStore : IObjectStore
             throw new ObjectStoreException(ObjectStoreProblem.Denied, operation, name, "the store was opened read-only");
     }
 
+    /// <summary>A writer has made the temporary folder, which an empty mount point lacks. A reader cannot rely on it.</summary>
+    private void CheckMounted(string operation, string name)
+    {
+        if (!_onlyReads && !_files.FolderExists(Path.Combine(_root, TemporaryFolder)))
+            throw new ObjectStoreException(
+                ObjectStoreProblem.NotFound, operation, name, $"{_root} is gone or was replaced; is it mounted?");
+    }
+
     private string PathOf(string name) => Path.Combine(_root, name);
 
     private StoredObject? Find(string name)
@@ -217,8 +225,7 @@ public sealed class FolderObjectStore : IObjectStore
     private PutResult PutGuarded(string name, ObjectContent content, PutCondition condition, CancellationToken cancellation) =>
         Guard("put", name, () =>
     {
-        if (!_files.FolderExists(Path.Combine(_root, TemporaryFolder)))
-            throw new ObjectStoreException(ObjectStoreProblem.NotFound, "put", name, $"{_root} is gone or was replaced; is it mounted?");
+        CheckMounted("put", name);
         var temporary = Path.Combine(_root, TemporaryFolder, Guid.NewGuid().ToString("N"));
         try
         {
@@ -346,8 +353,12 @@ public sealed class FolderObjectStore : IObjectStore
         var found = new List<StoredObject>();
         var slash = prefix.LastIndexOf('/');
         var start = Path.Combine(_root, slash < 0 ? "" : prefix[..slash]);
+
+        // A folder that leaves or returns meanwhile must not look empty, or the archiver would abandon its chains as lost.
+        CheckMounted("list", prefix);
         if (_files.FolderExists(start))
             Walk(start, slash < 0 ? "" : prefix[..(slash + 1)]);
+        CheckMounted("list", prefix);
         return found;
 
         void Walk(string folder, string name)

@@ -113,6 +113,27 @@ public sealed class FolderStoreTests : ObjectStoreConformance, IDisposable
         Assert.False(Directory.Exists(mount));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_listing_fails_while_the_folder_is_unmounted_and_is_whole_afterwards(bool leavesMountPoint)
+    {
+        var folder = Path.Combine(Directory.CreateDirectory(_root).FullName, "archive");
+        var store = FolderObjectStore.Open(folder);
+        await store.PutAsync("tails/a", ObjectContent.FromBytes([1]), PutCondition.None);
+        Directory.Move(folder, folder + "-gone");
+        if (leavesMountPoint)
+            Directory.CreateDirectory(folder);
+
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.ListAsync("tails/").ToListAsync().AsTask());
+        Assert.Contains("is it mounted?", error.Message, StringComparison.Ordinal);
+
+        if (leavesMountPoint)
+            Directory.Delete(folder);
+        Directory.Move(folder + "-gone", folder);
+        Assert.Equal("tails/a", Assert.Single(await store.ListAsync("tails/").ToListAsync()).Name);
+    }
+
     [Fact]
     public void A_missing_parent_folder_is_reported_as_not_found() =>
         Assert.Equal(

@@ -7,7 +7,7 @@ namespace Cluster.Scenarios.Releases;
 internal sealed record PastRelease(string Version, int Level)
 {
     /// <summary>Those that this build replaces node by node.</summary>
-    private static readonly PastRelease[] All = [new("0.2.0", 6), new("0.3.0", 7), new("0.4.0", 8)];
+    private static readonly PastRelease[] All = [new("0.2.0", 6), new("0.3.0", 7), new("0.4.0", 8), new("0.5.0", 9)];
 
     /// <summary>All releases, or only the newest with CLUSTER_COMPARE=latest.</summary>
     public static PastRelease[] Compared => Environment.GetEnvironmentVariable("CLUSTER_COMPARE") == "latest" ? All[^1..] : All;

@@ -58,15 +58,20 @@ internal static class SharedOptions
         Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS; or set CLUSTER_AT. "
             + $"Credentials are read from {AdminClient.UserVariable} and {AdminClient.PasswordVariable}.",
         HelpName = "HOST:PORT",
-        DefaultValueFactory = result => Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address
-            ? address
-            : LocalAddress(result, loopback, isClientPort),
+        DefaultValueFactory = result => DefaultAddress(result, loopback, isClientPort),
     };
 
+    /// <summary>A verb such as `level` and the one below it each have the option, and the parser asks for the default of both.</summary>
     /// <param name="result">It has no parent when the help asks for the default.</param>
-    private static string LocalAddress(ArgumentResult result, string loopback, bool isClientPort)
+    private static string DefaultAddress(ArgumentResult result, string loopback, bool isClientPort)
     {
-        if (result.Parent is null) return loopback;
+        var verb = result.Parent?.Parent as CommandResult;
+        var givenAbove = (verb?.Parent as CommandResult)?.Children.OfType<OptionResult>()
+            .FirstOrDefault(option => option is { Option.Name: "--at", Tokens.Count: > 0 });
+        if (givenAbove is not null) return givenAbove.Tokens[^1].Value;
+        if (Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address) return address;
+        if (verb is null || verb.Children.OfType<CommandResult>().Any()) return loopback;
+
         string[] addresses = LocalAccess.DefaultAddresses(loopback, isClientPort);
         if (addresses.Length > 1) result.AddError($"several clusters run on this machine: add --at {string.Join(" or --at ", addresses)}");
         return addresses[0];

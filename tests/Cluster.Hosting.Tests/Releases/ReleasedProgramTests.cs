@@ -40,6 +40,8 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
             "bank" => BanksAsync(program),
             "debian-packages" => LoadsAsync(program),
             "embedded" => CountsVisitsAsync(program),
+            "failover-tests" => PassesItsTestsAsync(program),
+            "feed" => MirrorsAsync(program),
             "identity" => TakesAnOrderAsync(program),
             "manual" => PassesAsync(program),
             _ => throw new NotSupportedException($"Add the results of the example {example} here."),
@@ -53,6 +55,22 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
     }
 
     private async Task PassesAsync(string program) => Assert.Equal("passed\n", await _terminal.OutputAsync(program));
+
+    private async Task PassesItsTestsAsync(string program) =>
+        Assert.Matches(@"Failed: +0, Passed: +3,", await _terminal.OutputAsync($"dotnet test {program["dotnet ".Length..]}"));
+
+    private async Task MirrorsAsync(string program)
+    {
+        await using var node = await ClusterNode.StartAsync();
+        await node.CallAsync("HSET job state new");
+        await _terminal.OutputAsync($"{program} mirror.db {node.HttpAddress} >&2 & true");
+        await HasRowsAsync("0|job|state|new\n");
+        await node.CallAsync("HSET job state done");
+        await HasRowsAsync("0|job|state|done\n");
+
+        Task HasRowsAsync(string rows) => Client.EventuallyAsync(
+            async () => Assert.Equal(rows, await _terminal.OutputAsync("sqlite3 mirror.db 'SELECT * FROM fields' 2>&1")));
+    }
 
     private async Task CountsOnAsync(string program, string released) =>
         Assert.Equal("visits: 1\nvisits: 2\n", await _terminal.OutputAsync($"dotnet '{released}' && {program}"));

@@ -15,13 +15,17 @@ namespace Cluster.Server.Resources;
 /// </summary>
 internal sealed class CertificateIssuer : IDisposable
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
+    /// <summary>A node that has started with a wrong clock is out of reach from the correction until the next check.</summary>
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);
 
     private readonly ClusterSettings _settings;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
-    private DateTimeOffset? _issuedAt;
+    private readonly Lock _renewing = new();
+    private DateTimeOffset? _triedAt;
     private string? _failure;
 
     /// <exception cref="SettingsException">There is no certificate, and none can be issued.</exception>
@@ -51,16 +55,34 @@ internal sealed class CertificateIssuer : IDisposable
             .Concat(["localhost", "127.0.0.1", "::1"]);
     }
 
-    /// <summary>A clock that is set back would leave a certificate that is not valid yet.</summary>
+    /// <summary>A renewal that waits for the disk makes later checks return at once.</summary>
     private void RenewIfDue()
     {
-        var now = _time.GetUtcNow();
-        if (_issuedAt is { } last && now > last - CheckEvery && now < last + (NodeAuthority.NodeLifetime / 3)) return;
+        if (!_renewing.TryEnter()) return;
+        try
+        {
+            var now = _time.GetUtcNow();
+            if (IsDue(now)) Renew(now);
+        }
+        finally
+        {
+            _renewing.Exit();
+        }
+    }
+
+    /// <summary>A clock that is set back would leave a certificate that is not valid yet.</summary>
+    private bool IsDue(DateTimeOffset now) =>
+        _triedAt is not { } last || now <= last - RetryAfter
+        || now >= last + (_failure is null ? NodeAuthority.NodeLifetime / 3 : RetryAfter);
+
+    private void Renew(DateTimeOffset now)
+    {
+        _triedAt = now;
         try
         {
             string issued = Read(_settings.Authority!).Issue(_settings.NodeName, Hosts(), now);
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
-            (_issuedAt, _failure) = (now, null);
+            Volatile.Write(ref _failure, null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException
             or StorageException)

@@ -58,6 +58,24 @@ public sealed class CertificateIssuerTests : IDisposable
         Assert.Null(issuer.Failure);
     }
 
+    [Theory]
+    [InlineData(-365)]
+    [InlineData(365)]
+    [InlineData(365 * 100)]
+    public void A_node_that_started_with_a_wrong_clock_has_a_valid_certificate_a_second_after_the_correction(int days)
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority);
+        new CertificateIssuer(settings, NullLogger.Instance, _time).Dispose();
+        _time.Now += TimeSpan.FromDays(days);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+
+        _time.Pass(TimeSpan.FromDays(-days));
+        Assert.Equal(TimeSpan.FromSeconds(1), _time.Period);
+        Assert.Null(issuer.Failure);
+        Trusted(settings, authority).Dispose();
+    }
+
     [Fact]
     public void An_intermediate_RSA_authority_of_the_user_issues_certificates_that_its_root_vouches_for()
     {
@@ -109,13 +127,16 @@ public sealed class CertificateIssuerTests : IDisposable
     {
         private TimerCallback? _tick;
 
-        public DateTimeOffset Now { get; private set; } = DateTimeOffset.UtcNow;
+        public DateTimeOffset Now { get; set; } = DateTimeOffset.UtcNow;
+
+        public TimeSpan Period { get; private set; }
 
         public override DateTimeOffset GetUtcNow() => Now;
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             _tick = callback;
+            Period = period;
             return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 

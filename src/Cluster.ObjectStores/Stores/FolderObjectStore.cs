@@ -199,7 +199,8 @@ public sealed class FolderObjectStore : IObjectStore
     {
         if (!_onlyReads && !_files.FolderExists(Path.Combine(_root, TemporaryFolder)))
             throw new ObjectStoreException(
-                ObjectStoreProblem.NotFound, operation, name, $"{_root} is gone or was replaced; is it mounted?");
+                ObjectStoreProblem.NotFound, operation, name,
+                $"{_root} is gone or was replaced; is it mounted? If its contents are lost, restart this process to begin anew there");
     }
 
     private string PathOf(string name) => Path.Combine(_root, name);

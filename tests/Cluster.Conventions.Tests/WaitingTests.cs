@@ -11,7 +11,10 @@ public class WaitingTests
     private static readonly string[] Durations =
     [
         "Hold.cs", // the means
-        "Fault.cs", "Nemesis.cs", "FailoverScenarios.cs", "FarReaderScenarios.cs", // how long a fault lasts
+        "FailoverScenarios.cs", "FarReaderScenarios.cs", "LifeRun.cs", "World.cs", // when a fault begins, and how long it lasts
+        "ApplicationFaults.cs", "ClockFaults.cs", "DiskFaults.cs", "NetworkFaults.cs", "ProcessFaults.cs", // the same
+        "ArchiveSteps.cs", // the moment of a restore is further from two writes than the clocks may differ
+        "RedisShop.cs", // the window in which no key event may come again
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured
         "WriteLockTests.cs", // a transaction outlasts the writer's idle limit
         "ClockPromises.cs", // the wall clock passes the moment of a restore

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Sockets;
 using System.Text;
 using Cluster.Scenarios.Harness;
 using Xunit;
@@ -29,7 +28,7 @@ public class ClientScenarios(PatientCluster shared, ITestOutputHelper output)
             {
                 await client.SendRawAsync(bytes);
             }
-            catch (SocketException)
+            catch (IOException)
             {
                 // The node rejected the request before it was fully sent.
             }

@@ -4,27 +4,12 @@ using Cluster.Scenarios.Workloads;
 
 namespace Cluster.Scenarios.Faults;
 
-/// <summary>Records the <see cref="ClusterHistory"/> of a run. It records only facts that hold however slow the machine is.</summary>
+/// <summary>Records the outages of a <see cref="ClusterHistory"/>. It records only what holds on any machine.</summary>
 internal sealed class ClusterObserver(FaultyCluster cluster)
 {
     private readonly List<(Member Node, NodeProcess Process, long Since)> _out = [];
 
     public ClusterHistory History { get; } = new();
-
-    /// <summary>Records terms and voters once no replica is moving. Call it between faults.</summary>
-    public Task SampleAsync() => Poll.UntilAsync("every node knows the shards, and no replica moves", async () =>
-    {
-        long begin = Stopwatch.GetTimestamp();
-        var views = await Task.WhenAll(cluster.All.Select(node => node.TopologyAsync()));
-        if (views.Any(view => view.Shards.Length == 0)) return "a node knows no shards";
-        if (views[0].Placement is { Moving: > 0 } placement) return $"{placement.Moving} shards move";
-        if (views[0].NotLedBy([.. cluster.All.Select(node => node.Name)]) is { } leaderless) return leaderless;
-        if (views[0].Shards.Any(shard => VotersOf(views[0], shard).Length < 3)) return "a shard lacks a voter";
-        var shards = views[0].Shards.Select((shard, i) =>
-            new ShardSample(views.Min(view => view.Shards[i].Term), views.Max(view => view.Shards[i].Term), VotersOf(views[0], shard)));
-        History.Samples.Add(new ClusterSample(begin, Stopwatch.GetTimestamp(), [.. shards]));
-        return null;
-    }, Poll.Seldom);
 
     /// <summary>Call after a fault has begun.</summary>
     public void BeginOutages()
@@ -45,12 +30,6 @@ internal sealed class ClusterObserver(FaultyCluster cluster)
             if (node.Process == process) History.Outages.Add(new Outage(node.Name, since, Stopwatch.GetTimestamp()));
         _out.Clear();
     }
-
-    private static Voter[] VotersOf(TopologyDocument view, ShardRow shard) =>
-    [
-        .. view.Nodes.Where(node => shard.Replicas.Any(replica => replica.Node == node.Name && replica.Role != "learner"))
-            .OrderBy(node => node.Name, StringComparer.Ordinal).Select(node => new Voter(node.Name, node.Region)),
-    ];
 
     /// <summary>SIGSTOP takes effect some time after it is sent.</summary>
     private static bool StandsStill(NodeProcess process) =>

@@ -29,7 +29,7 @@ internal static class Keys
         return value.ToString();
     }
 
-    private static int HashSlotOf(string key)
+    public static int HashSlotOf(string key)
     {
         int open = key.IndexOf('{'), close = open < 0 ? -1 : key.IndexOf('}', open + 1);
         if (close > open + 1) key = key[(open + 1)..close];

@@ -136,6 +136,12 @@ internal sealed partial class NodeProcess : IDisposable
             return Task.FromResult<string?>("still waiting");
         });
 
+    /// <summary>Writes a line to its stdin.</summary>
+    public void Type(string line)
+    {
+        lock (_process) _process.StandardInput.WriteLine(line);
+    }
+
     public void Send(Signal signal)
     {
         _log.Note($"{signal} to process {Id}");

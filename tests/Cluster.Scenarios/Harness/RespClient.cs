@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 
 namespace Cluster.Scenarios.Harness;
@@ -41,23 +43,69 @@ internal sealed class RespClient : IDisposable
     /// <summary>Exceeds all node timeouts, so a later reply is a fault of the node.</summary>
     public static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Socket _socket;
+    private readonly Stream _output;
     private readonly BufferedStream _stream;
 
-    private RespClient(IPAddress address, int port)
+    private RespClient(Socket socket, Stream connection)
     {
-        _socket.Connect(address, port);
-        _stream = new BufferedStream(new NetworkStream(_socket), 64 * 1024);
+        _socket = socket;
+        _output = connection;
+        _stream = new BufferedStream(connection, 64 * 1024);
     }
 
     /// <summary>How long this client waits for a reply.</summary>
     public TimeSpan Limit { get; init; } = ReplyTimeout;
 
-    public static RespClient Connect(int port) => new(IPAddress.Loopback, port);
+    public static RespClient Connect(int port) => Connect("127.0.0.1", port);
 
-    public static RespClient Connect(string address, int port) => new(IPAddress.Parse(address), port);
+    public static RespClient Connect(string address, int port) => Connect(address, port, ReplyTimeout);
 
-    public static RespClient Connect(string address, int port, TimeSpan limit) => new(IPAddress.Parse(address), port) { Limit = limit };
+    public static RespClient Connect(string address, int port, TimeSpan limit)
+    {
+        var socket = NewSocket();
+        socket.Connect(IPAddress.Parse(address), port);
+        return new RespClient(socket, new NetworkStream(socket)) { Limit = limit };
+    }
+
+    /// <exception cref="IOException">There is no connection, or the certificate is not trusted.</exception>
+    public static async Task<RespClient> ConnectAsync(IPEndPoint endpoint, SslClientAuthenticationOptions tls, TimeSpan limit)
+    {
+        var socket = NewSocket();
+        using var timeout = new CancellationTokenSource(ConnectTimeout);
+        try
+        {
+            await socket.ConnectAsync(endpoint, timeout.Token);
+            var stream = new SslStream(new NetworkStream(socket));
+            await stream.AuthenticateAsClientAsync(tls, timeout.Token);
+            return new RespClient(socket, stream) { Limit = limit };
+        }
+        catch (Exception failure) when (failure is IOException or SocketException or AuthenticationException or OperationCanceledException)
+        {
+            socket.Dispose();
+            throw new IOException($"no connection to {endpoint}: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>Returns this connection, or closes it and throws.</summary>
+    /// <exception cref="IOException">The node cannot sign anybody in now.</exception>
+    /// <exception cref="UnauthorizedAccessException">It has refused this user.</exception>
+    public async Task<RespClient> SignInAsync(string user, string password)
+    {
+        try
+        {
+            var reply = await CallAsync("AUTH", user, password);
+            if (reply.IsOk) return this;
+            throw reply.IsDefiniteRefusal ? new IOException($"AUTH: {reply}") : new UnauthorizedAccessException($"AUTH: {reply}");
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
 
     public async Task<Reply> CallAsync(params string[] command)
     {
@@ -102,7 +150,7 @@ internal sealed class RespClient : IDisposable
     public async Task SendRawAsync(ReadOnlyMemory<byte> bytes)
     {
         using var limit = new CancellationTokenSource(Limit);
-        for (int sent = 0; sent < bytes.Length;) sent += await _socket.SendAsync(bytes[sent..], limit.Token);
+        await _output.WriteAsync(bytes, limit.Token);
     }
 
     /// <exception cref="IOException">The connection has ended.</exception>
@@ -127,7 +175,13 @@ internal sealed class RespClient : IDisposable
         return replies;
     }
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _socket.Dispose();
+        _output.Dispose();
+    }
+
+    private static Socket NewSocket() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
 
     private async ValueTask<Reply> ReadAsync(CancellationToken cancel)
     {

@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using System.Text.RegularExpressions;
 
 namespace Cluster.Scenarios.Harness;
 
@@ -57,7 +58,18 @@ internal sealed record TopologyDocument(
 
 internal sealed record NodeRow(Guid Id, string Name, string Remote, string Resp, string Http, string Region, string Status);
 
-internal sealed record ShardRow(int Shard, long Term, string? Leader, long CommitLsn, ReplicaRow[] Replicas);
+internal sealed record ShardRow(
+    int Shard, long Term, string? Leader, long CommitLsn, ReplicaRow[] Replicas, string? Life = null, string? Keys = null)
+{
+    public IEnumerable<string> Voters =>
+        Replicas.Where(replica => replica.Role is not ("learner" or "reader")).Select(replica => replica.Node);
+
+    /// <summary>Its first hash slot of database 0, or null if it serves none. A single shard that was never moved names no keys.</summary>
+    public int? FirstSlot =>
+        Life is not (null or "serving") ? null
+        : Keys is null || Regex.IsMatch(Keys, @"^databases? 0\b") ? 0
+        : Regex.Match(Keys, @"^slots (\d+)-\d+ of databases? 0\b") is { Success: true } slots ? int.Parse(slots.Groups[1].Value) : null;
+}
 
 internal sealed record ReplicaRow(string Node, string Role, string State, long AppliedLsn, long DurableLsn);
 

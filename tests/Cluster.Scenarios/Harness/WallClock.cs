@@ -17,22 +17,28 @@ internal sealed class WallClock
         .FirstOrDefault(File.Exists);
 
     private readonly string _file;
+    private readonly NodeLog _log;
 
     /// <param name="folder">For the file that holds the offset.</param>
     public WallClock(Member node, string folder)
+        : this(node.Variables, node.Log, Path.Combine(folder, node.Name + ".clock"))
     {
-        Node = node;
-        _file = Path.Combine(folder, node.Name + ".clock");
-        node.Variables["LD_PRELOAD"] = Library ?? throw new InvalidOperationException("libfaketime is not installed (package faketime)");
-        node.Variables["FAKETIME_TIMESTAMP_FILE"] = _file;
-        node.Variables["FAKETIME_CACHE_DURATION"] = "1";
-        node.Variables["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
-        node.Variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"; // leaves timed waits unchanged
-        node.Variables["NO_FAKE_STAT"] = "1";
-        Set(0);
     }
 
-    public Member Node { get; }
+    /// <param name="variables">The environment of the node's processes.</param>
+    /// <param name="file">Holds the offset.</param>
+    public WallClock(Dictionary<string, string?> variables, NodeLog log, string file)
+    {
+        _file = file;
+        _log = log;
+        variables["LD_PRELOAD"] = Library ?? throw new InvalidOperationException("libfaketime is not installed (package faketime)");
+        variables["FAKETIME_TIMESTAMP_FILE"] = _file;
+        variables["FAKETIME_CACHE_DURATION"] = "1";
+        variables["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
+        variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"; // leaves timed waits unchanged
+        variables["NO_FAKE_STAT"] = "1";
+        Set(0);
+    }
 
     public bool IsWrong { get; private set; }
 
@@ -43,14 +49,14 @@ internal sealed class WallClock
         File.WriteAllText(_file + ".new", offset + "\n");
         File.Move(_file + ".new", _file, overwrite: true);
         IsWrong = seconds != 0;
-        Node.Log.Note($"wall clock {offset} s");
+        _log.Note($"wall clock {offset} s");
     }
 
     /// <summary>Sets the clock and waits until the node's time of day has followed, which needs the same leap at a majority.</summary>
     public Task LeapAsync(int seconds)
     {
-        int from = Node.Log.Count;
+        int from = _log.Count;
         Set(seconds);
-        return Poll.UntilAsync($"{Node.Name} follows the leap", () => Node.Log.Find(from, "the time of day jumped").Length > 0);
+        return Poll.UntilAsync("the node follows the leap", () => _log.Find(from, "the time of day jumped").Length > 0);
     }
 }

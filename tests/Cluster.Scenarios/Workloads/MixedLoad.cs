@@ -21,7 +21,7 @@ internal sealed class MixedLoad : IAsyncDisposable
 
     private readonly TimeSpan _pace;
     private readonly Workload[] _workloads;
-    private readonly Member[] _nodes;
+    private readonly Dial _dial;
     private readonly string _prefix;
     private readonly KeyPool _registers, _names, _counters, _lists;
     private readonly List<Write> _set = [];
@@ -31,10 +31,10 @@ internal sealed class MixedLoad : IAsyncDisposable
     private readonly Task[] _clients;
     private int _lastClient;
 
-    private MixedLoad(Member[] nodes, string prefix, Bank[] banks, int seed, TimeSpan pace, ClusterHistory history)
+    private MixedLoad(Dial dial, string prefix, Bank[] banks, int seed, TimeSpan pace, ClusterHistory history)
     {
         _pace = pace;
-        _nodes = nodes;
+        _dial = dial;
         _prefix = prefix;
         _banks = banks;
         _registers = new KeyPool($"{prefix}:register", 8, 400);
@@ -52,7 +52,7 @@ internal sealed class MixedLoad : IAsyncDisposable
             .. Enumerable.Range(0, Clients).Select(_ => new Random(seeds.Next())).Select(random => Task.Run(() => WorkAsync(random))),
 
             // The other workloads send several commands per step.
-            .. _workloads.Select(load => Task.Run(() => load.RunAsync(nodes, load is ExpiryWorkload ? pace : 4 * pace, _stop.Token))),
+            .. _workloads.Select(load => Task.Run(() => load.RunAsync(dial, load is ExpiryWorkload ? pace : 4 * pace, _stop.Token))),
         ];
     }
 
@@ -61,10 +61,23 @@ internal sealed class MixedLoad : IAsyncDisposable
     /// <summary>Requires a healthy cluster.</summary>
     public static async Task<MixedLoad> StartAsync(NodeGroup cluster, string prefix, int seed, TimeSpan pace, ClusterHistory history)
     {
-        Bank[] banks = [new($"{{{prefix}:bank0}}"), new($"{{{prefix}:bank1}}")];
         using var client = cluster.All[0].Connect();
+        return await StartAsync(client, DialAsync, prefix, seed, pace, history);
+
+        Task<RespClient> DialAsync(Random random)
+        {
+            var node = cluster.All[random.Next(cluster.All.Length)];
+            return Task.FromResult(RespClient.Connect(node.Host.Address, node.RespPort, ReplyLimit));
+        }
+    }
+
+    /// <param name="client">Prepares the data.</param>
+    public static async Task<MixedLoad> StartAsync(
+        RespClient client, Dial dial, string prefix, int seed, TimeSpan pace, ClusterHistory history)
+    {
+        Bank[] banks = [new($"{{{prefix}:bank0}}"), new($"{{{prefix}:bank1}}")];
         foreach (var bank in banks) await OpenAsync(bank, client);
-        return new MixedLoad(cluster.All, prefix, banks, seed, pace, history);
+        return new MixedLoad(dial, prefix, banks, seed, pace, history);
     }
 
     /// <summary>Waits for this many further replies.</summary>
@@ -88,6 +101,12 @@ internal sealed class MixedLoad : IAsyncDisposable
     public async Task JudgeAsync(Member reader, Tally tally)
     {
         using var client = reader.Connect();
+        await JudgeAsync(client, tally);
+    }
+
+    /// <inheritdoc cref="JudgeAsync(Member, Tally)"/>
+    public async Task JudgeAsync(RespClient client, Tally tally)
+    {
         foreach (var workload in _workloads) _violations.AddRange((await workload.JudgeAsync(client, tally)).Take(3));
         int undecided = 0;
         foreach (var history in _registers.All().Concat(_names.All()))
@@ -145,10 +164,9 @@ internal sealed class MixedLoad : IAsyncDisposable
         using var timer = new PeriodicTimer(_pace);
         while (!_stop.IsCancellationRequested)
         {
-            var node = _nodes[random.Next(_nodes.Length)];
             try
             {
-                using var connection = RespClient.Connect(node.Host.Address, node.RespPort, ReplyLimit);
+                using var connection = await _dial(random);
                 // Each connection counts as a new client. Its writes keep their order even if their outcome is unknown, but those of an
                 // earlier connection may arrive later.
                 int client = Interlocked.Increment(ref _lastClient);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Workloads;
 
@@ -17,26 +16,26 @@ internal sealed class PolicyChecker(string policy, ClusterHistory history)
     public string? Check(WrittenKey key)
     {
         if (key.Contradiction() is { } contradiction) return contradiction;
-        int shard = Keys.ShardOf(key.Name, history.Samples[0].Shards.Length);
         var write = key.Write;
-        var before = history.Samples.Last(sample => sample.End <= write.Begin).Shards[shard];
+        var before = history.Samples.Last(sample => sample.End <= write.Begin).ShardOf(key.Name);
         if (write.IsAcknowledged)
         {
             string[] absent = [.. history.Outages.Where(o => o.Begin <= write.Begin && write.End <= o.End).Select(o => o.Node)];
 
             // If the voters have changed, it is unknown which of them counted.
-            if (before.Voters.SequenceEqual(After(write.End, shard).Voters) && !CanBeMet(before.Voters, absent))
+            if (before.Voters.SequenceEqual(After(write.End, key).Voters) && !CanBeMet(before.Voters, absent))
                 return $"{key.Name} was acknowledged under '{policy}' without {string.Join(", ", absent)}";
         }
 
         if (key.FirstMiss is not { } miss) return null;
         if (key.Reads.Any(read => read.Found)) return $"{key.Name} was read and is lost";
         if (SurvivesFailover(before.Voters.Length)) return $"{key.Name} was acknowledged under '{policy}' and is lost";
-        return After(miss.End, shard).HighestTerm > before.LowestTerm ? null : $"{key.Name} is lost without a failover";
+        var after = After(miss.End, key);
+        return after.Number != before.Number || after.HighestTerm > before.LowestTerm ? null : $"{key.Name} is lost without a failover";
     }
 
-    private ShardSample After(long moment, int shard) =>
-        (history.Samples.Find(sample => sample.Begin >= moment) ?? history.Samples[^1]).Shards[shard];
+    private ShardSample After(long moment, WrittenKey key) =>
+        (history.Samples.Find(sample => sample.Begin >= moment) ?? history.Samples[^1]).ShardOf(key.Name);
 
     private bool SurvivesFailover(int voters) => _kind is not ("local" or "ack-n") || _number + 1 >= voters - (voters / 2);
 

@@ -4,6 +4,9 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Workloads;
 
+/// <summary>Connects to any node, with <see cref="MixedLoad.ReplyLimit"/>.</summary>
+internal delegate Task<RespClient> Dial(Random random);
+
 /// <summary>A client with its own keys and one command in flight. It changes nodes occasionally and when its connection breaks.</summary>
 internal abstract class Workload(int seed)
 {
@@ -11,15 +14,14 @@ internal abstract class Workload(int seed)
 
     protected Random Random { get; } = new(seed);
 
-    public async Task RunAsync(Member[] nodes, TimeSpan pace, CancellationToken stop)
+    public async Task RunAsync(Dial dial, TimeSpan pace, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(pace);
         while (!stop.IsCancellationRequested)
         {
-            var node = nodes[Random.Next(nodes.Length)];
             try
             {
-                using var connection = RespClient.Connect(node.Host.Address, node.RespPort, MixedLoad.ReplyLimit);
+                using var connection = await dial(Random);
                 for (int i = 0; i < StepsPerConnection && !stop.IsCancellationRequested; i++)
                 {
                     await StepAsync(connection);

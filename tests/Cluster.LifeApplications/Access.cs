@@ -1,0 +1,12 @@
+namespace Cluster.LifeApplications;
+
+/// <summary>What the operator has given an application.</summary>
+/// <param name="Authority">The path of authority.pem.</param>
+internal sealed record Access(string[] Hosts, string User, string Password, string Authority)
+{
+    public const int RespPort = 7379;
+
+    public string RespAddresses => string.Join(',', Hosts.Select(host => $"{host}:{RespPort}"));
+
+    public string HttpAddresses => string.Join(',', Hosts.Select(host => $"https://{host}:8379"));
+}

@@ -1,0 +1,111 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using Cluster.Scenarios.Harness;
+using StackExchange.Redis;
+
+namespace Cluster.LifeApplications;
+
+/// <summary>StackExchange.Redis with the connection of docs/operations/production.md, and a subscription to key events.</summary>
+internal sealed class RedisShop(Access access) : IShop
+{
+    private const string Orders = "shop:orders";
+    private const int Markers = 5;
+
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(20);
+
+    /// <summary>The time in which an event, and any repetition of it, must arrive.</summary>
+    private static readonly TimeSpan EventWindow = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lazy<Task<ConnectionMultiplexer>> _redis = new(() => ConnectAsync(access));
+    private readonly string _markerPrefix = $"marker:{Guid.NewGuid():N}:";
+    private readonly ConcurrentQueue<string> _events = [];
+    private long _reportedAt = Stopwatch.GetTimestamp();
+    private int _lastMarker;
+    private volatile bool _hasReconnected;
+
+    public async Task OpenAsync()
+    {
+        var redis = await _redis.Value;
+        await redis.GetDatabase().PingAsync();
+        await SubscribeAsync(redis);
+        redis.ConnectionRestored += (_, _) => _hasReconnected = true;
+    }
+
+    public async Task OrderAsync(int lane, string order)
+    {
+        var db = (await _redis.Value).GetDatabase();
+        await db.ListRightPushAsync(Orders, order);
+        if (lane == 0 && Stopwatch.GetElapsedTime(_reportedAt) > ReportInterval) await ReportAsync(db, order);
+    }
+
+    public Outcome OutcomeOf(Exception failure) => failure switch
+    {
+        ReportException { InnerException: { } cause } => OutcomeOf(cause) == Outcome.Wrong ? Outcome.Wrong : Outcome.Unknown,
+        RedisServerException => PlainShop.OutcomeOf(new Reply(ReplyKind.Error, failure.Message)),
+        RedisConnectionException or RedisTimeoutException or RedisCommandException => Outcome.Unknown,
+        _ => Outcome.Wrong,
+    };
+
+    public async Task<IEnumerable<string>> AnswerAsync(string request)
+    {
+        var redis = await _redis.Value;
+        return request switch
+        {
+            "events" => await CountEventsAsync(redis),
+            "primaries" => redis.GetServers().Where(server => server is { IsConnected: true, IsReplica: false })
+                .Select(server => ((DnsEndPoint)server.EndPoint).Host),
+            _ => (await redis.GetDatabase().ListRangeAsync(Orders)).Select(order => order.ToString()),
+        };
+    }
+
+    private static Task<ConnectionMultiplexer> ConnectAsync(Access access)
+    {
+        var options = ConfigurationOptions.Parse($"{access.RespAddresses},ssl=true,user={access.User},password={access.Password},"
+            + "abortConnect=false,connectTimeout=2000,syncTimeout=2000,keepAlive=2");
+        options.TrustIssuer(access.Authority);
+        return ConnectionMultiplexer.ConnectAsync(options);
+    }
+
+    /// <summary>A job that runs now and then. Like most programs for one Redis, it combines keys that have no hash tag.</summary>
+    private async Task ReportAsync(IDatabase db, string order)
+    {
+        _reportedAt = Stopwatch.GetTimestamp();
+        try
+        {
+            var parts = Enumerable.Range(0, 4).Select(part => KeyValuePair.Create<RedisKey, RedisValue>($"report:{part}", order));
+            await db.StringSetAsync([.. parts]);
+        }
+        catch (Exception failure)
+        {
+            throw new ReportException(failure);
+        }
+    }
+
+    private async Task SubscribeAsync(ConnectionMultiplexer redis)
+    {
+        var channel = RedisChannel.KeyEvent(KeyNotificationType.Set);
+        _hasReconnected = false;
+        await redis.GetSubscriber().UnsubscribeAsync(channel);
+        await redis.GetSubscriber().SubscribeAsync(channel, (_, key) =>
+        {
+            if (key.StartsWith(_markerPrefix)) _events.Enqueue(key!);
+        });
+    }
+
+    /// <summary>Sets some new keys, and returns the number of events for each.</summary>
+    private async Task<IEnumerable<string>> CountEventsAsync(ConnectionMultiplexer redis)
+    {
+        string[] keys = [.. Enumerable.Range(0, Markers).Select(_ => _markerPrefix + Interlocked.Increment(ref _lastMarker))];
+        foreach (string key in keys) await redis.GetDatabase().StringSetAsync(key, 1, TimeSpan.FromMinutes(1));
+        await Task.Delay(EventWindow);
+        int[] counts = [.. keys.Select(key => _events.Count(seen => seen == key))];
+
+        // After some seconds without any server, the library forgets this kind of subscription. It does so with Valkey too.
+        if (_hasReconnected && counts.Sum() == 0) await SubscribeAsync(redis);
+        return counts.Select(count => $"{count}");
+    }
+
+    /// <summary>The order before the report is stored, so this is never a refusal.</summary>
+    private sealed class ReportException(Exception cause) : Exception("the report has failed", cause);
+}

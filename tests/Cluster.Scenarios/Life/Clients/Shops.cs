@@ -1,0 +1,72 @@
+using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Machines;
+
+namespace Cluster.Scenarios.Life.Clients;
+
+/// <summary>The applications that write to the cluster, and the haproxy through which two of them reach it.</summary>
+internal sealed class Shops : IDisposable
+{
+    private const string Balanced = "-balanced";
+
+    private readonly Site _site;
+    private readonly Fleet _fleet;
+    private NodeProcess? _balancer;
+
+    public Shops(Site site, Fleet fleet)
+    {
+        _site = site;
+        _fleet = fleet;
+        (string Name, string Kind, int Lanes)[] all =
+        [
+            ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), ("plain" + Balanced, "plain", 6), ("sql-1", "sql", 4),
+            ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
+        ];
+        var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());
+        All = [.. all.Select(one => new Application(one.Name, one.Kind, one.Lanes, ledgers[one.Kind], site.Applications))];
+    }
+
+    public Application[] All { get; }
+
+    public Application this[string name] => All.Single(application => application.Name == name);
+
+    public async Task StartAsync()
+    {
+        StartBalancer();
+        foreach (var application in All.Where(IsBalanced)) application.Start([Site.BalancerName], _site.Authority);
+        await DeployAsync();
+        await Task.WhenAll(All.Select(application => application.WorksAsync()));
+    }
+
+    /// <summary>Gives all addresses to each application that names a node which is gone. The others keep running.</summary>
+    public async Task DeployAsync()
+    {
+        string[] members = [.. _fleet.Members.Select(member => member.Name)];
+        Application[] outdated = [.. All.Where(one => !IsBalanced(one) && (one.Hosts is [] || one.Hosts.Except(members).Any()))];
+        foreach (var application in outdated) application.Start(members, _site.Authority);
+        await Task.WhenAll(outdated.Select(application => application.WorksAsync()));
+    }
+
+    public void Dispose()
+    {
+        foreach (var application in All) application.Dispose();
+        _balancer?.Dispose();
+        _balancer = null;
+    }
+
+    private static bool IsBalanced(Application application) => application.Name.EndsWith(Balanced, StringComparison.Ordinal);
+
+    /// <summary>It passes TLS through, and routes by the probe that docs/operations/monitoring.md names for that.</summary>
+    private void StartBalancer()
+    {
+        File.WriteAllLines(Path.Combine(_site.Balancer.Home, "haproxy.cfg"),
+        [
+            "global", "  maxconn 500", "  nbthread 1",
+            "listen clients", "  mode tcp", $"  bind {_site.Balancer.Address}:{Administrator.RespPort}", "  balance leastconn",
+            "  timeout connect 2s", "  timeout client 1h", "  timeout server 1h", "  option redispatch",
+            "  option httpchk GET /health/serving",
+            .. _site.Servers.Select(server => $"  server {server.Name} {server.Machine.Address}:{Administrator.RespPort} "
+                + $"check port {Administrator.HttpPort} check-ssl ca-file {_site.Authority}"),
+        ]);
+        _balancer = _site.Balancer.Start(["haproxy", "-db", "-f", "haproxy.cfg"]);
+    }
+}

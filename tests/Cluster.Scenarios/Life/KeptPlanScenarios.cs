@@ -1,0 +1,52 @@
+using Cluster.Scenarios.Life.Plans;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Scenarios.Life;
+
+/// <summary>Plans that prove a guarantee, that seeds seldom meet, or that have found a fault.</summary>
+[Trait("Tier", "3"), Trait("Needs", Lives.Tools)]
+public class KeptPlanScenarios(ITestOutputHelper output)
+{
+    [Fact]
+    [Trait("Guarantee", "G26"), Trait("Guarantee", "G27")]
+    public Task Growing_to_five_nodes_restarting_in_turn_and_shrinking_leave_no_outcome_unknown() => LiveAsync("""
+        found 1 with-regions
+        join
+        join
+        reshard 4
+        restart
+        retire oldest
+        retire leader
+        """);
+
+    [Fact]
+    public Task A_shard_goes_on_among_two_of_five_nodes_that_have_its_majority() => LiveAsync("""
+        found 3
+        join
+        join
+        cut-off-a-quorum silently 0.3s
+        """);
+
+    [Fact]
+    public Task A_leader_that_slept_for_a_minute_and_a_transfer_without_one_voter_keep_every_policy() => LiveAsync("""
+        found 5 with-regions
+        pause leader 60s
+        transfer-without follower 8s
+        """);
+
+    [Fact]
+    public Task A_node_that_started_with_a_wrong_clock_returns_once_that_is_corrected() => LiveAsync("""
+        found 7
+        boot-with-wrong-clock follower -31536000 2s
+        boot-with-wrong-clock leader 31536000 2s
+        """);
+
+    [Fact]
+    public Task The_alarm_about_an_emptied_archive_folder_ends_by_its_remedy() => LiveAsync("""
+        found 9
+        lose-archive
+        """);
+
+    private Task LiveAsync(string plan) => output.LiveAsync(Plan.Parse(plan));
+}

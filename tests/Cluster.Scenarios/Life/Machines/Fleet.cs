@@ -1,0 +1,164 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Plans;
+
+namespace Cluster.Scenarios.Life.Machines;
+
+/// <summary>The cluster as its operator knows it: which servers are members, and how to found it, add one and type a verb.</summary>
+internal sealed class Fleet(Site site, Administrator administrator, Outages outages, Founding founding, string program)
+{
+    public const string ShopPassword = "change-me", FeedPassword = "change-me-too";
+
+    private readonly Queue<NodeMachine> _free = new(site.Servers);
+    private readonly ConcurrentQueue<string> _printed = [];
+    private ImmutableList<NodeMachine> _members = [];
+    private int _turn;
+
+    /// <summary>What new nodes and the operator's laptop run.</summary>
+    public string Program { get; set; } = program;
+
+    /// <summary>The oldest first.</summary>
+    public ImmutableList<NodeMachine> Members => _members;
+
+    /// <summary>The secret in the folder of each node that has been forgotten, as a disk that leaves the house would have it.</summary>
+    public ConcurrentQueue<(string Node, string Secret)> RetiredSecrets { get; } = [];
+
+    public string ArchiveKey => Path.Combine(site.Keep, "archive.key");
+
+    /// <summary>Follows docs/operations/production.md.</summary>
+    public async Task FoundAsync()
+    {
+        var first = _free.Dequeue();
+        first.Install(Program, ["--archive", site.Archive, .. OptionsOf(first)]);
+        await first.StartAsync();
+        _members = [first];
+        Directory.CreateDirectory(site.Keep);
+        if (!founding.LeavesKeys) TakeKeys(first);
+        else
+            foreach (string file in (string[])["authority.pem", "admin.password"])
+                File.Copy(Path.Combine(first.Data, "keep", file), Path.Combine(site.Keep, file));
+
+        string[] limited = ["~*", "&*", "+@all", "-@admin"];
+        await OrderAsync(["ACL", "SETUSER", "shop", "on", $">{ShopPassword}", .. limited, "sqlite:shop", "bucket:shop"]);
+        await OrderAsync(["ACL", "SETUSER", "feed", "on", $">{FeedPassword}", .. limited, "feed:*"]);
+        await OrderAsync("CONFIG", "SET", "notify-keyspace-events", "E$");
+        await Task.WhenAll(JoinAsync(), JoinAsync());
+    }
+
+    /// <summary>Moves the folder `keep` off that node.</summary>
+    public void TakeKeys(NodeMachine node)
+    {
+        string folder = Path.Combine(node.Data, "keep");
+        foreach (string file in Directory.GetFiles(folder))
+            File.Copy(file, Path.Combine(site.Keep, Path.GetFileName(file)), overwrite: true);
+        Directory.Delete(folder, recursive: true);
+    }
+
+    /// <param name="server">One with an empty disk. Null takes the machine that has been unused for longest.</param>
+    public async Task<NodeMachine> JoinAsync(NodeMachine? server = null)
+    {
+        lock (_free) server ??= _free.Dequeue();
+        await Poll.UntilAsync($"{server.Name} joins", async () =>
+        {
+            string token = (await RunAsync("token")).Output.Trim();
+            server.Install(Program, ["--join", token, .. OptionsOf(server)]);
+            return await server.TryStartAsync();
+        }, Poll.ByProcess);
+        ImmutableInterlocked.Update(ref _members, members => members.Add(server));
+        return server;
+    }
+
+    /// <summary>Its node has ended for good. The caller holds its claim.</summary>
+    public void Remove(NodeMachine server)
+    {
+        ImmutableInterlocked.Update(ref _members, members => members.Remove(server));
+        server.LoseData();
+    }
+
+    /// <summary>The cluster has forgotten its node, so the machine can be used again.</summary>
+    public void Free(NodeMachine server)
+    {
+        lock (_free) _free.Enqueue(server);
+    }
+
+    /// <summary>A member that runs, and if possible one without a fault. Each call takes the next.</summary>
+    /// <exception cref="IOException">None runs.</exception>
+    public NodeMachine Any()
+    {
+        var running = _members.FindAll(server => server.Runs);
+        if (running.IsEmpty) throw new IOException("no node runs");
+        var sound = running.FindAll(server => !outages.IsImpaired(server));
+        var choices = sound.IsEmpty ? running : sound;
+        return choices[Interlocked.Increment(ref _turn) % choices.Count];
+    }
+
+    public Task<Status> StatusAsync() => AskAsync(administrator.StatusAsync);
+
+    public Task<TopologyDocument> TopologyAsync() => AskAsync(administrator.TopologyAsync);
+
+    /// <summary>Types a verb on a member's machine.</summary>
+    public async Task<Printed> TryAsync(params string[] verb) => Read(await Any().TypeAsync(verb));
+
+    /// <summary>Repeats the verb until it succeeds, as the manual allows.</summary>
+    public Task<Printed> RunAsync(params string[] verb) => RepeatAsync(verb, () => TryAsync(verb));
+
+    /// <summary>Types a verb on the laptop, as the administrator.</summary>
+    public async Task<Printed> TryRemotelyAsync(params string[] verb)
+    {
+        string node = Any().Name;
+        var words = verb.Select(word => word.Replace("NODE:", $"{node}:", StringComparison.Ordinal));
+        return Read(await site.Laptop.RunAsync(
+            [Program, .. words], [("CLUSTER_AT", $"tls://{node}:{Administrator.RespPort}"), .. SignIn("admin", administrator.Password)]));
+    }
+
+    /// <summary>Like <see cref="RunAsync"/>, on the laptop. <c>NODE:</c> in an argument becomes the name of a member.</summary>
+    public Task<Printed> RunRemotelyAsync(params string[] verb) => RepeatAsync(verb, () => TryRemotelyAsync(verb));
+
+    public (string, string?)[] SignIn(string user, string password) =>
+        [("CLUSTER_USER", user), ("CLUSTER_PASSWORD", password), ("SSL_CERT_FILE", site.Authority)];
+
+    /// <summary>Repeats a command until it gets no error.</summary>
+    public Task<Reply> OrderAsync(params string[] command) => AskAsync(async node =>
+    {
+        var reply = await administrator.CallAsync(node, command);
+        return reply.Kind == ReplyKind.Error ? throw new IOException($"{string.Join(' ', command)}: {reply}") : reply;
+    });
+
+    /// <summary>True if a verb has printed that word to the operator.</summary>
+    public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    private static async Task<Printed> RepeatAsync(string[] verb, Func<Task<Printed>> attempt)
+    {
+        Printed? printed = null;
+        await Poll.UntilAsync($"`cluster {string.Join(' ', verb)}` succeeds", async () =>
+        {
+            printed = await attempt();
+            return printed.Code == 0 ? null : $"code {printed.Code}: {printed.Text}";
+        }, Poll.ByProcess);
+        return printed!;
+    }
+
+    private Printed Read(Printed printed)
+    {
+        _printed.Enqueue(printed.Text);
+        return printed;
+    }
+
+    private async Task<T> AskAsync<T>(Func<NodeMachine, Task<T>> ask)
+    {
+        T answer = default!;
+        await Poll.UntilAsync("a node answers", async () =>
+        {
+            answer = await ask(Any());
+            return null;
+        }, Poll.Seldom);
+        return answer;
+    }
+
+    private string[] OptionsOf(NodeMachine server) =>
+    [
+        "-D", $"cluster.sentinel.port={Administrator.SentinelPort}",
+        .. founding.HasRegions ? ["-D", $"cluster.region=r{server.Place % 3}"] : Array.Empty<string>(),
+    ];
+}

@@ -1,0 +1,79 @@
+using System.Net.NetworkInformation;
+using Cluster.Scenarios.Harness;
+
+namespace Cluster.Scenarios.Life.Machines;
+
+/// <summary>The machines of one life, their network, and the folder that they all have mounted as the archive.</summary>
+internal sealed class Site : IDisposable
+{
+    /// <summary>Every node's certificate has this name, so clients reach the balancer by it.</summary>
+    public const string BalancerName = "cluster.internal";
+
+    private const int ServerCount = 7;
+
+    private readonly Folder _folder;
+    private readonly Machine[] _all;
+
+    public Site(bool fakesClocks)
+    {
+        RequireOwnNetwork();
+        string[] names = [.. Enumerable.Range(1, ServerCount).Select(number => $"db{number}"), "apps", BalancerName, "laptop", "spare"];
+        Network = new Network(names.Length);
+        _folder = new Folder();
+        Directory.CreateDirectory(Archive);
+        File.WriteAllLines(In("hosts"), ["127.0.0.1 localhost", .. names.Select((name, place) => $"{Network[place].Address} {name}")]);
+
+        // A restore is tried as if all servers were lost: the spare machine has their names, and reaches none of them.
+        File.WriteAllLines(In("spare-hosts"), ["127.0.0.1 localhost", $"{Network[names.Length - 1].Address} {string.Join(' ', names)}"]);
+        _all = [.. names.Select((name, place) =>
+            new Machine(name, place, Network[place], In("machines"), In(name == "spare" ? "spare-hosts" : "hosts")))];
+        Servers = [.. _all[..ServerCount].Select(machine => new NodeMachine(machine, fakesClocks))];
+    }
+
+    public Network Network { get; }
+
+    public NodeMachine[] Servers { get; }
+
+    public Machine Applications => _all[^4];
+
+    public Machine Balancer => _all[^3];
+
+    public Machine Laptop => _all[^2];
+
+    public Machine Spare => _all[^1];
+
+    public string Archive => In("archive");
+
+    /// <summary>What the operator has taken from the first node.</summary>
+    public string Keep => In("keep");
+
+    public string Authority => Path.Combine(Keep, "authority.pem");
+
+    /// <summary>Keeps the logs, the archive and the data folders after the run. Returns where they are.</summary>
+    public string KeepFiles()
+    {
+        _folder.Keep = true;
+        return _folder.Path;
+    }
+
+    public void Dispose()
+    {
+        foreach (var server in Servers) server.Dispose(keepsData: _folder.Keep);
+        if (_folder.Keep)
+            foreach (var machine in _all) machine.Log.WriteTo(In($"{machine.Name}.log"));
+        Network.Dispose();
+        _folder.Dispose();
+    }
+
+    /// <summary>The machines have addresses outside loopback, which must not meet a real network.</summary>
+    private static void RequireOwnNetwork()
+    {
+        var foreign = NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(link =>
+            link.Name != "lo" && !link.Name.StartsWith("scen", StringComparison.Ordinal)
+            && link.GetIPProperties().UnicastAddresses.Count > 0);
+        if (foreign is not null)
+            throw new InvalidOperationException($"this network has the link {foreign.Name}: run the life in a namespace, by .ci/life");
+    }
+
+    private string In(string name) => Path.Combine(_folder.Path, name);
+}

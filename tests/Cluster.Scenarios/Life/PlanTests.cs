@@ -1,0 +1,89 @@
+using System.Text.RegularExpressions;
+using Cluster.Scenarios.Life.Plans;
+using Cluster.Scenarios.Life.Steps;
+using Cluster.TestSupport;
+using Xunit;
+
+namespace Cluster.Scenarios.Life;
+
+public class PlanTests
+{
+    private static readonly TimeSpan Length = TimeSpan.FromMinutes(5);
+
+    /// <summary>They read a cluster, an archive or files.</summary>
+    private static readonly string[] ReadingVerbs =
+    [
+        "status", "nodes", "config", "config get", "top", "diagnose", "verify", "wal", "wal dump", "wal verify", "archive", "archive list",
+        "archive verify", "archive find", "archive status", "slot", "slot list", "slot history", "journal", "journal list", "journal ids",
+        "journal events", "journal offset", "sqlite", "sqlite query", "sqlite ltx", "sqlite validate", "sqlite export", "sqlite version",
+        "bucket", "bucket export", "bucket find", "bucket count", "bucket explain", "bucket distinct", "bucket status", "bucket verify",
+        "placement", "level", "version",
+    ];
+
+    /// <summary>They back up or restore a SQLite file, and change no cluster.</summary>
+    private static readonly string[] FileVerbs =
+    [
+        "sqlite replicate", "sqlite restore", "sqlite databases", "sqlite status", "sqlite reset", "sqlite sync", "sqlite start",
+        "sqlite stop", "sqlite register", "sqlite unregister", "sqlite list", "sqlite info",
+    ];
+
+    /// <summary>They start or change a cluster without the defaults of <c>cluster start</c>.</summary>
+    private static readonly string[] OlderVerbs = ["node", "local", "config adopt"];
+
+    /// <summary>They run throughout every life.</summary>
+    private static readonly string[] LastingVerbs = ["export", "changes"];
+
+    [Fact]
+    public void Each_verb_that_changes_a_cluster_has_a_step()
+    {
+        var verbs = Regex.Matches(Repository.Text("docs", "reference", "verbs.md"), "^#+ cluster (.+)$", RegexOptions.Multiline)
+            .Select(heading => heading.Groups[1].Value);
+        string[] accounted =
+            [.. StepKinds.All.SelectMany(kind => kind.Verbs), .. LastingVerbs, .. ReadingVerbs, .. FileVerbs, .. OlderVerbs];
+        Assert.Equal(verbs.Order(), accounted.Order());
+    }
+
+    [Fact]
+    public void A_seed_has_one_plan_which_is_read_back_from_its_text()
+    {
+        foreach (int seed in Enumerable.Range(0, 100))
+        {
+            string text = Planner.Of(seed, Length).ToString();
+            Assert.Equal(text, Planner.Of(seed, Length).ToString());
+            Assert.Equal(text, Plan.Parse(text.Replace("\n", "\r\n  ")).ToString());
+        }
+    }
+
+    [Fact]
+    public void A_hundred_seeds_have_every_step_and_half_of_them_are_upgraded_from_the_last_release()
+    {
+        Plan[] plans = [.. Enumerable.Range(0, 100).Select(seed => Planner.Of(seed, Length))];
+        Assert.Empty(StepKinds.All.Except(plans.SelectMany(plan => plan.Steps).Select(step => step.Kind)));
+        Assert.Equal(50, plans.Count(plan => plan.Founding.IsOnLastRelease));
+        Assert.All(plans, plan => Assert.Equal(plan.Founding.IsOnLastRelease, plan.Steps.Any(step => step.Kind.Name == "upgrade")));
+    }
+
+    [Theory]
+    [InlineData("join", "a plan begins with 'found SEED")]
+    [InlineData("found 1 quickly", "a plan begins with 'found SEED")]
+    [InlineData("found 1\nexplode", "there is no step 'explode'")]
+    [InlineData("found 1\njoin + kill leader", "'kill leader' needs arguments such as: leader 0.3s")]
+    public void A_mistake_in_a_plan_is_named(string text, string cause) =>
+        Assert.Contains(cause, Assert.Throws<FormatException>(() => Plan.Parse(text)).Message);
+
+    [Fact]
+    public async Task A_failing_plan_is_shortened_to_the_steps_that_the_failure_needs()
+    {
+        var plan = Plan.Parse("""
+            found 1
+            restart + pause leader 2s
+            join + ring 5s
+            snapshot
+            kill all 2s
+            reshard 3 + kill leader 2s
+            """);
+        static Task<bool> FailsAsync(Plan plan) => Task.FromResult(plan.Steps.Count(step => step.Kind.Name is "join" or "reshard") == 2);
+        Assert.Equal("found 1\njoin\nreshard 3", (await Shortener.ShortenAsync(plan, runs: 40, FailsAsync)).ToString());
+        Assert.Same(plan, await Shortener.ShortenAsync(plan, runs: 0, FailsAsync));
+    }
+}

@@ -1,0 +1,51 @@
+using System.Globalization;
+using Cluster.Scenarios.Life.Steps;
+
+namespace Cluster.Scenarios.Life.Plans;
+
+/// <summary>How the cluster is founded.</summary>
+/// <param name="Seed">Decides what the steps leave open, such as which follower is killed.</param>
+/// <param name="IsOnLastRelease">The nodes begin with the program of the newest release.</param>
+/// <param name="HasRegions">Each node names a region.</param>
+/// <param name="LeavesKeys">The operator puts off taking the archive's key from the first node, until the cluster advises it.</param>
+internal sealed record Founding(int Seed, bool IsOnLastRelease, bool HasRegions, bool LeavesKeys)
+{
+    private const string OnLastRelease = "on-last-release", WithRegions = "with-regions", LeavingKeys = "leaving-keys";
+
+    public static Founding Parse(string line)
+    {
+        if (line.Split(' ') is not ["found", var seed, .. var words] || words.Except([OnLastRelease, WithRegions, LeavingKeys]).Any())
+            throw new FormatException($"a plan begins with 'found SEED [{OnLastRelease}] [{WithRegions}] [{LeavingKeys}]', not '{line}'");
+        return new Founding(
+            int.Parse(seed, CultureInfo.InvariantCulture), words.Contains(OnLastRelease), words.Contains(WithRegions),
+            words.Contains(LeavingKeys));
+    }
+
+    public override string ToString() =>
+        $"found {Seed}" + (IsOnLastRelease ? $" {OnLastRelease}" : "") + (HasRegions ? $" {WithRegions}" : "")
+        + (LeavesKeys ? $" {LeavingKeys}" : "");
+}
+
+/// <summary>Steps that overlap. After them the cluster settles, and all checks run.</summary>
+internal sealed record Round(Step[] Steps)
+{
+    /// <summary>Only what an operator does on purpose, without any failure.</summary>
+    public bool IsPlanned => Steps.All(step => step.Kind.IsPlanned);
+
+    public override string ToString() => string.Join(" + ", Steps.AsEnumerable());
+}
+
+/// <summary>A cluster's life. Its text has a line for the founding and for each round. Any step can be left out.</summary>
+internal sealed record Plan(Founding Founding, Round[] Rounds)
+{
+    public IEnumerable<Step> Steps => Rounds.SelectMany(round => round.Steps);
+
+    public static Plan Parse(string text)
+    {
+        string[] lines = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var rounds = lines.Skip(1).Select(line => new Round([.. line.Split('+', StringSplitOptions.TrimEntries).Select(Step.Parse)]));
+        return new Plan(Founding.Parse(lines.FirstOrDefault("")), [.. rounds]);
+    }
+
+    public override string ToString() => string.Join('\n', Rounds.Select(round => round.ToString()).Prepend(Founding.ToString()));
+}

@@ -1,0 +1,62 @@
+using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Checks;
+using Cluster.Scenarios.Life.Machines;
+
+namespace Cluster.Scenarios.Life.Steps;
+
+internal static class ArchiveSteps
+{
+    /// <summary>Deletes a key by mistake, and brings it back into the running cluster.</summary>
+    public static async Task UndoAsync(World world, Step step)
+    {
+        if (!RestoreStep.HasKey(world, await world.Fleet.StatusAsync())) return;
+        string key = $"mistake:{world.Random.Next()}";
+        await world.Fleet.OrderAsync("SET", key, "precious");
+        await Hold.ForAsync(RestoreStep.Skew);
+        var before = DateTime.UtcNow;
+        await Hold.ForAsync(RestoreStep.Skew);
+        await world.Fleet.OrderAsync("DEL", key);
+        await world.Fleet.RunRemotelyAsync(
+            "archive", "restore", "--from", world.Site.Archive, "--identity", world.Fleet.ArchiveKey, "--time", RestoreStep.TextOf(before),
+            "--keys", key, "--only-missing", "--into", $"tls://NODE:{Administrator.RespPort}");
+        if (await world.Fleet.OrderAsync("GET", key) is { Text: not "precious" } value)
+            world.Report.Found("restore", $"a key that was restored into the cluster is {value}");
+    }
+
+    public static async Task SnapshotAsync(World world, Step step)
+    {
+        await world.Fleet.RunAsync("archive", "snapshot");
+        await world.Fleet.RunAsync("archive", "retention", "--from", world.Site.Archive, "--keep-for", "1");
+        await world.Fleet.RunAsync("archive", "verify", "--from", world.Site.Archive);
+    }
+
+    /// <summary>Everything in the archive is deleted. The operator does what the alarm says.</summary>
+    public static async Task LoseAsync(World world, Step step)
+    {
+        string bin = $"{world.Site.Archive}.deleted-{world.Random.Next()}";
+        Directory.CreateDirectory(bin);
+        foreach (var entry in new DirectoryInfo(world.Site.Archive).GetFileSystemInfos())
+            Directory.Move(entry.FullName, Path.Combine(bin, entry.Name));
+        var lost = DateTime.UtcNow;
+        world.Restorable.From = lost;
+        Status.Alarm? alarm = null;
+        await Poll.UntilAsync("status has an alarm about the archive, with a command", async () =>
+        {
+            var status = await world.Fleet.StatusAsync();
+            alarm = Array.Find(status.Verdict.Alarms, one => one.Kind is "archive" or "unrestorable" && Remedies.Of(one) is not []);
+            return alarm is null ? status.Warnings : null;
+        }, Poll.Seldom);
+        world.Report.Say($"following {alarm}");
+        bool asksForRestart = alarm!.Remedy.Contains("restart", StringComparison.OrdinalIgnoreCase);
+        string? failure = asksForRestart ? null : await Limited.WaitAsync(Limited.Pause, async () =>
+            await world.Fleet.TryAsync("archive", "snapshot") is { Code: not 0 } refused ? refused.Errors : null);
+        if (failure is not null) world.Report.Found("remedy", $"the archive's alarm does not end by its remedy: {failure}");
+        if (asksForRestart || failure is not null) await RestartSteps.RestartAsync(world, step);
+        await world.Fleet.RunAsync("archive", "snapshot");
+        await Poll.UntilAsync("a moment after the loss is restorable", async () =>
+        {
+            var status = await world.Fleet.StatusAsync();
+            return status.Backup?.RestorableTo > lost ? null : $"{status.Backup} {status.Warnings}";
+        }, Poll.Seldom);
+    }
+}

@@ -18,7 +18,8 @@ internal sealed class BenchCluster : NodeGroup
             string.Join(", ", Enumerable.Range(0, 3).Select(place => $"\"akka.tcp://cluster@{Network[place].Address}:{RemotingPort}\""));
         All = [.. Enumerable.Range(0, 3).Select(place => new Member(
             Network[place], $"node-{place + 1}", Path.Combine(_folder.Path, $"node-{place + 1}"), RemotingPort,
-            [$"akka.cluster.seed-nodes=[{seeds}]", "cluster.bootstrap-expect=3", "cluster.shards=1", .. definitions], RespPort, HttpPort))];
+            [$"akka.cluster.seed-nodes=[{seeds}]", "cluster.bootstrap-expect=3", "cluster.shards=1", Member.OlderDefaults, .. definitions],
+            RespPort, HttpPort))];
     }
 
     public Network Network { get; }

@@ -64,12 +64,8 @@ public sealed class AddressScenarios(ITestOutputHelper output) : IDisposable
         }
 
         using var client = nodes[2].Connect();
-        for (int shard = 0; shard < 3; shard++)
-        {
-            string key = Keys.TagOf(shard, 3);
-            if (counter > 1) Assert.Equal($"{counter - 1}", (await client.AnswerAsync("GET", key)).Text);
-            Assert.True((await client.AnswerAsync("SET", key, $"{counter}")).IsOk);
-        }
+        if (counter > 1) Assert.Equal($"{counter - 1}", (await client.AnswerAsync("GET", "counter")).Text);
+        Assert.True((await client.AnswerAsync("SET", "counter", $"{counter}")).IsOk);
 
         await Task.WhenAll(nodes.Select(node => node.KillAsync()));
         Assert.All(nodes, node => Assert.Empty(node.Log.Find(0, "non-local recipient")));

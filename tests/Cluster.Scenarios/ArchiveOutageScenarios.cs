@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 using Xunit.Abstractions;
@@ -22,13 +23,14 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         using var proxy = new S3Proxy(server.Endpoint, conditions: true);
         string url = Url(server.Endpoint);
         var written = new Dictionary<string, string>();
-        await LiveAsync(url, "stranger", async node =>
+        await LiveAsync("stranger", async node =>
         {
             await WriteAsync(node, written, 50);
             await ArchiveCommand.StatusTellsAsync(node, "InvalidAccessKeyId");
+            await node.ConfigureAsync("cluster.archive.url", Url(proxy.Endpoint));
         });
 
-        await LiveAsync(Url(proxy.Endpoint), S3Server.Key, async node =>
+        await LiveAsync(S3Server.Key, async node =>
         {
             await ArchiveCommand.HasCaughtUpAsync(node);
             foreach (var (fault, problem) in new[] { (S3Fault.WrongClock, "RequestTimeTooSkewed"), (S3Fault.Full, "XMinioStorageFull") })
@@ -39,9 +41,11 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
                 proxy.Fault = static (_, _) => S3Fault.None;
                 await CatchesUpAsync(node, problem);
             }
+
+            await node.ConfigureAsync("cluster.archive.url", url);
         });
 
-        await LiveAsync(url, S3Server.Key, async node =>
+        await LiveAsync(S3Server.Key, async node =>
         {
             await ArchiveCommand.HasCaughtUpAsync(node);
             server.GoAway();
@@ -57,9 +61,9 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
         static string Url(Uri endpoint) => $"s3://{S3Server.Bucket}/backup?endpoint={endpoint.GetLeftPart(UriPartial.Authority)}";
 
-        async Task LiveAsync(string address, string key, Func<Member, Task> story)
+        async Task LiveAsync(string key, Func<Member, Task> story)
         {
-            using var node = Node(address, $"cluster.archive.access-key={key}", $"cluster.archive.secret-key={key}");
+            using var node = Node(url, $"cluster.archive.access-key={key}", $"cluster.archive.secret-key={key}");
             await RunAsync(node, async () =>
             {
                 await node.StartAsync();
@@ -195,7 +199,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         string url = Path.Combine(_folder.Path, "archive");
         var written = new Dictionary<string, string>();
         using var cluster = new FaultyCluster(
-            3, $"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.archive.compress=off", "cluster.shards=1",
+            3, $"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms", "cluster.archive.compress=off",
             "cluster.write-timeout=2s");
         try
         {
@@ -266,7 +270,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     /// <summary>Every start uses the same data folder.</summary>
     private Member Node(string url, params string[] definitions) =>
         new("archiving", Path.Combine(_folder.Path, "node"), 0, [$"cluster.archive.url={url}", "cluster.archive.rpo-target=200ms",
-            "cluster.segment-bytes=64KiB", "cluster.shards=1", .. definitions]);
+            "cluster.segment-bytes=64KiB", .. definitions]);
 
     private async Task RunAsync(Member node, Func<Task> story)
     {

@@ -36,7 +36,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
             await client.AnswerAsync("DEL", "user:7");
             Assert.True((await client.AnswerAsync("FLUSHALL")).IsOk);
             Assert.True((await client.AnswerAsync("SET", "user:1", "somebody else by now")).IsOk);
-            await ArchiveCommand.HasCaughtUpAsync(node);
+            await ArchiveCommand.ReachesNowAsync(_log, Url);
 
             string into = $"127.0.0.1:{node.RespPort}",
                 before = BeforeLast(await SaysAsync("find", "--from", Url, "--command", "FLUSHALL"));

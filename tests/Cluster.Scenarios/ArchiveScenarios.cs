@@ -59,7 +59,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         string late = Path.Combine(_store.Path, "not-mounted", "archive");
         using var node = new Member(
             "archived", Path.Combine(_store.Path, "node"), 0, $"cluster.archive.url={late}", "cluster.archive.max-behind-bytes=1MiB",
-            "cluster.segment-bytes=64KiB", "cluster.shards=1");
+            "cluster.segment-bytes=64KiB");
         try
         {
             await node.StartAsync();

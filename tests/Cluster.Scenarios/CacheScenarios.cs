@@ -16,7 +16,8 @@ public class CacheScenarios
     public async Task Three_nodes_keep_the_stored_bound_and_a_used_key_also_after_a_crash(int replicas)
     {
         using var cluster = new ThreeNodes(
-            $"cluster.replicas={replicas}", "cluster.shared-config=on", "cluster.maxmemory=2kB", "cluster.maxmemory-policy=allkeys-lfu");
+            Member.OlderDefaults, $"cluster.replicas={replicas}", "cluster.shared-config=on", "cluster.maxmemory=2kB",
+            "cluster.maxmemory-policy=allkeys-lfu");
         await cluster.StartAsync();
         using (var admin = cluster.All[1].Connect()) Assert.True((await admin.AnswerAsync("CONFIG", "SET", "maxmemory", $"{Bound}")).IsOk);
         foreach (var node in cluster.All) await Poll.UntilAsync("each node has the new bound", () => OtherBoundAsync(node));
@@ -43,7 +44,7 @@ public class CacheScenarios
     {
         string package = Environment.GetEnvironmentVariable("CLUSTER_REDIS_EXPORTER") + "/usr";
         using var folder = new Folder();
-        using var node = new Member("node-1", folder.Path, 0);
+        using var node = new Member("node-1", folder.Path, 0, Member.OlderDefaults);
         await node.StartAsync();
         using var client = node.Connect();
         foreach (string key in new[] { "cold", "hot", "mild" }) await client.AnswerAsync("SET", key, "v");

@@ -148,8 +148,7 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
     public async Task Restored_fields_and_keys_of_an_unfinished_import_get_the_time_that_they_had_left()
     {
         using var node = new Member(
-            "node", Path.Combine(_folder.Path, "node"), 0, $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms",
-            "cluster.shards=1");
+            "node", Path.Combine(_folder.Path, "node"), 0, $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms");
         await node.StartAsync();
         using var client = node.Connect();
         await SayAsync("DBSIZE");

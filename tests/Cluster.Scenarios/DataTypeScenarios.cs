@@ -31,7 +31,7 @@ public class DataTypeScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Random_commands_on_all_types_get_the_replies_of_Valkey()
     {
-        using var cluster = ThreeNodes.Patient("cluster.shards=1");
+        using var cluster = ThreeNodes.Patient();
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         int port = Ports.Take();

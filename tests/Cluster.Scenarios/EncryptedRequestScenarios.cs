@@ -18,7 +18,7 @@ public class EncryptedRequestScenarios
         int[] ports = [Ports.Take(), Ports.Take()];
         string[] settings =
         [
-            Certificates.SeedNodes(ports), "cluster.bootstrap-expect=2", "cluster.shards=1", "cluster.replicas=1",
+            Certificates.SeedNodes(ports), "cluster.bootstrap-expect=2", "cluster.replicas=1",
             $"cluster.secret-file={at}/secret", $"cluster.tls.certificate={at}/node.pem", "cluster.write-timeout=20s",
         ];
         using Member first = new("a", $"{at}/a", ports[0], settings), second = new("b", $"{at}/b", ports[1], settings);

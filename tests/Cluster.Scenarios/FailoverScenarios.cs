@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -62,56 +63,42 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
     });
 
     [Fact, Trait("Tier", "2")]
-    public Task Without_a_majority_each_error_says_what_is_known_and_service_returns_by_itself() => shared.RunAsync(output, async cluster =>
+    public Task Without_a_majority_a_node_sends_its_clients_away_refuses_later_ones_and_returns_by_itself() =>
+        shared.RunAsync(output, async cluster =>
     {
         var survivor = await cluster.LeaderOfMostAsync();
-        var topology = await survivor.TopologyAsync();
-        int shards = topology.Shards.Length;
-        using var client = survivor.Connect();
-        string[] tags = [.. Enumerable.Range(0, shards).Select(shard => Keys.TagOf(shard, shards))];
-        foreach (string tag in tags) Assert.Equal("OK", (await client.AnswerAsync("SET", $"{tag}:before", "1")).Text);
+        using var early = survivor.Connect();
+        Assert.Equal("OK", (await early.AnswerAsync("SET", "before", "1")).Text);
 
         var dead = cluster.Except(survivor);
-        foreach (var node in dead) node.Process!.Send(Signal.Kill);
-        foreach (var node in dead) await node.Process!.ExitCodeAsync();
+        await Task.WhenAll(dead.Select(node => node.KillAsync()));
+        await Assert.ThrowsAnyAsync<IOException>(early.ReceiveAsync);
 
-        // One connection per command, so that no reply waits for another command's timeout.
         var clock = Stopwatch.StartNew();
-        var clients = tags.Concat(tags).Select(_ => survivor.Connect()).ToArray();
-        for (int i = 0; i < shards; i++)
+        using (var late = survivor.Connect())
         {
-            await clients[i].SendAsync("SET", $"{tags[i]}:during", "2");
-            await clients[shards + i].SendAsync("GET", $"{tags[i]}:before");
+            await late.SendAsync([["PING"], ["SET", "during", "2"], ["GET", "before"]]);
+            var replies = await late.ReceiveAsync(3);
+            Assert.StartsWith("LOADING this node reaches no leader", replies[0].Text);
+            Assert.All(replies[1..], reply => Assert.True(reply.IsDefiniteRefusal, reply.ToString()));
         }
 
-        var writes = new Reply[shards];
-        for (int i = 0; i < shards; i++)
-        {
-            writes[i] = await clients[i].ReceiveAsync();
-            Assert.True(writes[i].IsDefiniteRefusal || writes[i].IsUnknownOutcome, $"SET in shard {i}: {writes[i]}");
-            if (writes[i].IsUnknownOutcome)
-                Assert.Matches($"^UNKNOWN outcome unknown, shard={i} term=[0-9]+ lsn=([0-9]+|[?])$", writes[i].Text);
-            var read = await clients[shards + i].ReceiveAsync();
-            Assert.True(read.IsDefiniteRefusal, $"GET in shard {i}: {read}");
-        }
-
-        output.WriteLine(
-            $"answered after {clock.Elapsed.TotalMilliseconds:F0} ms: {string.Join("; ", writes.Select(reply => reply.Text).Distinct())}");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, 3 * ThreeNodes.WriteTimeout);
-        foreach (var each in clients) each.Dispose();
-        Assert.Equal("PONG", (await client.CallAsync("PING")).Text);
-
         await dead[0].StartAsync();
-        await cluster.IsLedByTheLivingAsync();
-        for (int i = 0; i < shards; i++)
-        {
-            Assert.Equal("1", (await client.AnswerAsync("GET", $"{tags[i]}:before")).Text);
-            var during = await client.AnswerAsync("GET", $"{tags[i]}:during");
-            Assert.False(during.Kind == ReplyKind.Error, during.ToString());
-            if (writes[i].IsDefiniteRefusal) Assert.True(during.Kind == ReplyKind.Nil, $"shard {i} has what it refused with {writes[i]}");
-            Assert.Equal("OK", (await client.AnswerAsync("SET", $"{tags[i]}:after", "3")).Text);
-        }
+        await Poll.UntilAsync("it takes clients again", async () => await survivor.SendAsync("PING") is not "PONG" and var no ? no : null);
+        using var client = survivor.Connect();
+        Assert.Equal("1", (await client.AnswerAsync("GET", "before")).Text);
+        Assert.Equal(ReplyKind.Nil, (await client.AnswerAsync("GET", "during")).Kind);
+        Assert.Equal("OK", (await client.AnswerAsync("SET", "after", "3")).Text);
     });
+
+    /// <summary>Without the set of defaults, a node keeps its clients.</summary>
+    [Fact, Trait("Tier", "2")]
+    public async Task Without_a_majority_each_error_says_what_is_known_and_service_returns_by_itself()
+    {
+        using var own = new OlderCluster();
+        await own.RunAsync(output, AnswersWithoutMajorityAsync);
+    }
 
     /// <summary>
     /// Commands queue up in the paused leader's sockets. On resuming, it reads them before it learns of the new leaders. It must not reply
@@ -185,4 +172,60 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         Assert.True((await atSleeper.CallAsync("READONLY")).IsOk);
         await WriteLoad.VerifyAsync(atSleeper, writes);
     });
+
+    private async Task AnswersWithoutMajorityAsync(ThreeNodes cluster)
+    {
+        var survivor = await cluster.LeaderOfMostAsync();
+        var topology = await survivor.TopologyAsync();
+        int shards = topology.Shards.Length;
+        using var client = survivor.Connect();
+        string[] tags = [.. Enumerable.Range(0, shards).Select(shard => Keys.TagOf(shard, shards))];
+        foreach (string tag in tags) Assert.Equal("OK", (await client.AnswerAsync("SET", $"{tag}:before", "1")).Text);
+
+        var dead = cluster.Except(survivor);
+        foreach (var node in dead) node.Process!.Send(Signal.Kill);
+        foreach (var node in dead) await node.Process!.ExitCodeAsync();
+
+        // One connection per command, so that no reply waits for another command's timeout.
+        var clock = Stopwatch.StartNew();
+        var clients = tags.Concat(tags).Select(_ => survivor.Connect()).ToArray();
+        for (int i = 0; i < shards; i++)
+        {
+            await clients[i].SendAsync("SET", $"{tags[i]}:during", "2");
+            await clients[shards + i].SendAsync("GET", $"{tags[i]}:before");
+        }
+
+        var writes = new Reply[shards];
+        for (int i = 0; i < shards; i++)
+        {
+            writes[i] = await clients[i].ReceiveAsync();
+            Assert.True(writes[i].IsDefiniteRefusal || writes[i].IsUnknownOutcome, $"SET in shard {i}: {writes[i]}");
+            if (writes[i].IsUnknownOutcome)
+                Assert.Matches($"^UNKNOWN outcome unknown, shard={i} term=[0-9]+ lsn=([0-9]+|[?])$", writes[i].Text);
+            var read = await clients[shards + i].ReceiveAsync();
+            Assert.True(read.IsDefiniteRefusal, $"GET in shard {i}: {read}");
+        }
+
+        output.WriteLine(
+            $"answered after {clock.Elapsed.TotalMilliseconds:F0} ms: {string.Join("; ", writes.Select(reply => reply.Text).Distinct())}");
+        Assert.InRange(clock.Elapsed, TimeSpan.Zero, 3 * ThreeNodes.WriteTimeout);
+        foreach (var each in clients) each.Dispose();
+        Assert.Equal("PONG", (await client.CallAsync("PING")).Text);
+
+        await dead[0].StartAsync();
+        await cluster.IsLedByTheLivingAsync();
+        for (int i = 0; i < shards; i++)
+        {
+            Assert.Equal("1", (await client.AnswerAsync("GET", $"{tags[i]}:before")).Text);
+            var during = await client.AnswerAsync("GET", $"{tags[i]}:during");
+            Assert.False(during.Kind == ReplyKind.Error, during.ToString());
+            if (writes[i].IsDefiniteRefusal) Assert.True(during.Kind == ReplyKind.Nil, $"shard {i} has what it refused with {writes[i]}");
+            Assert.Equal("OK", (await client.AnswerAsync("SET", $"{tags[i]}:after", "3")).Text);
+        }
+    }
+
+    private sealed class OlderCluster : SharedCluster
+    {
+        private protected override ThreeNodes NewNodes() => new(Member.OlderDefaults);
+    }
 }

@@ -25,7 +25,8 @@ public sealed class FutureTimesScenarios
             await TarFile.ExtractToDirectoryAsync(golden, data, overwriteFiles: true);
         int offset = (int)(WrittenAt + secondsLater - DateTimeOffset.UtcNow.ToUnixTimeSeconds());
 
-        using var node = new Member("node-1", data, 0, $"cluster.archive.url={archive}", "cluster.archive.rpo-target=200ms");
+        using var node = new Member(
+            "node-1", data, 0, Member.OlderDefaults, $"cluster.archive.url={archive}", "cluster.archive.rpo-target=200ms");
         new WallClock(node, folder.Path).Set(offset);
         await node.StartAsync();
         await Poll.UntilAsync("all shards have healed", () => node.Log.Find(0, "the log held times from the future").Length == 3);
@@ -37,7 +38,7 @@ public sealed class FutureTimesScenarios
         string now = DateTime.UtcNow.AddSeconds(offset).ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'");
         string copy = Path.Combine(folder.Path, "restored");
         await ArchiveCommand.SucceedsAsync($"a restore to {now}", node.Log, "restore", "--from", archive, "--to", copy, "--time", now);
-        using var restored = new Member("restored", copy, 0);
+        using var restored = new Member("restored", copy, 0, Member.OlderDefaults);
         new WallClock(restored, folder.Path).Set(offset);
         await restored.StartAsync();
         await CheckAsync(restored, secondsLater);

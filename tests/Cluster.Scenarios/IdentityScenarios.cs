@@ -14,7 +14,7 @@ public class IdentityScenarios(SharedCluster shared, ITestOutputHelper output)
     public Task A_node_with_the_folder_of_another_cluster_refuses() => shared.RunAsync(output, async cluster =>
     {
         using var folder = new Folder();
-        using (var elsewhere = new Member("node-4", folder.Path, 0, "cluster.shards=1"))
+        using (var elsewhere = new Member("node-4", folder.Path, 0))
         {
             await elsewhere.StartAsync();
             elsewhere.Process!.Send(Signal.Terminate);

@@ -19,7 +19,7 @@ public sealed class MonitoringScenarios : IDisposable
         var (survivor, second, third) = (cluster.All[0], cluster.All[1], cluster.All[2]);
         await UntilProbeAsync(survivor, HttpStatusCode.OK, "ready");
         await Task.WhenAll(second.KillAsync(), third.KillAsync());
-        await UntilProbeAsync(survivor, HttpStatusCode.ServiceUnavailable, "no leader is reachable (shards 0, 1, 2)");
+        await UntilProbeAsync(survivor, HttpStatusCode.ServiceUnavailable, "no leader is reachable (shard 0)");
         Assert.Contains("\ncluster_ready 0\n", await MetricsAsync(survivor));
 
         second.Start();

@@ -13,7 +13,7 @@ public sealed class PublishSubscribeScenarios
         using var cluster = new ThreeNodes();
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
-        await using var redis = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{cluster.All[0].RespPort},$CLUSTER=");
+        await using var redis = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{cluster.All[0].RespPort}");
         var news = await redis.GetSubscriber().SubscribeAsync(RedisChannel.Literal("news"));
         var events = await redis.GetSubscriber().SubscribeAsync(RedisChannel.Pattern("__keyevent@0__:*"));
         using (var first = cluster.All[1].Connect())
@@ -23,6 +23,8 @@ public sealed class PublishSubscribeScenarios
         await cluster.MakeWholeAsync();
         using var patience = new CancellationTokenSource(Poll.Patience);
         using var publisher = cluster.All[1].Connect();
+        // Notifications come from the leader.
+        Assert.True((await publisher.AnswerAsync("CLUSTER", "TRANSFER", "0", cluster.All[1].Name)).IsOk);
         for (int i = 0; i < 30; i++)
         {
             await publisher.AnswerAsync("PUBLISH", "news", $"{i}");

@@ -21,7 +21,7 @@ public sealed class ReadCostScenarios(ITestOutputHelper output)
     [InlineData("lease", 0.2)]
     public async Task A_read_takes_one_round_trip_at_any_voter_and_none_at_a_leader_with_a_lease(string reads, double leadersBudget)
     {
-        using var cluster = ThreeNodes.Patient("cluster.shards=1", $"cluster.reads={reads}");
+        using var cluster = ThreeNodes.Patient($"cluster.reads={reads}");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         var leader = await cluster.LeaderOfMostAsync();

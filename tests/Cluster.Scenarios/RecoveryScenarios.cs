@@ -80,7 +80,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Two_survivors_recover_together_and_keep_the_shards_of_both()
     {
-        using var cluster = new ThreeNodes("cluster.replicas=1");
+        using var cluster = new ThreeNodes("cluster.shards=3", "cluster.replicas=1");
         var gone = cluster.All[2];
         Member[] left = [cluster.All[0], cluster.All[1]];
         try
@@ -123,7 +123,7 @@ public class RecoveryScenarios(ITestOutputHelper output)
     [Fact]
     public async Task A_survivor_that_starts_too_early_can_still_run_its_recovery()
     {
-        using var cluster = new ThreeNodes("cluster.replicas=1");
+        using var cluster = new ThreeNodes("cluster.shards=3", "cluster.replicas=1");
         var (first, late, gone) = (cluster.All[0], cluster.All[1], cluster.All[2]);
         try
         {

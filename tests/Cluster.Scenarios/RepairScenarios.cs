@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 [Trait("Tier", "3")]
 public sealed class RepairScenarios : IDisposable
 {
-    private readonly GrowingCluster _cluster = new(nodes: 3, "cluster.shards=1");
+    private readonly GrowingCluster _cluster = new(nodes: 3);
     private string _damaged = "";
 
     private Member Founder => _cluster.All[0];

@@ -8,10 +8,12 @@ namespace Cluster.Scenarios;
 public class ReplicaReadScenarios
 {
     /// <summary>DemandReplica sends what the default sends while the library has no connection to the leader.</summary>
-    [Fact]
-    public async Task StackExchange_Redis_reads_its_last_write_through_a_node_that_it_takes_for_a_replica()
+    [Theory]
+    [InlineData("standalone")]
+    [InlineData("cluster")]
+    public async Task StackExchange_Redis_reads_its_last_write_through_a_node_that_it_takes_for_a_replica(string identity)
     {
-        using var cluster = ThreeNodes.Patient("cluster.shards=1", "cluster.balance-leaders-after=0");
+        using var cluster = ThreeNodes.Patient($"cluster.identity={identity}", "cluster.balance-leaders-after=0");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         string nodes = string.Join(',', cluster.All.Select(node => $"127.0.0.1:{node.RespPort}"));

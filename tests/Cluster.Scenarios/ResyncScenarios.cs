@@ -15,7 +15,7 @@ public class ResyncScenarios(ITestOutputHelper output)
     public async Task A_replica_away_for_longer_than_the_log_is_kept_comes_back_by_a_snapshot_and_serves_all_keys()
     {
         using var cluster = new ThreeNodes(
-            "cluster.shards=1", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
+            "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
             "cluster.merge.min-bytes=0", "cluster.merge.garbage-percent=1", "cluster.merge.bytes-per-second=1GiB");
         try
         {

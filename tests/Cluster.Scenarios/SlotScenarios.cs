@@ -14,7 +14,7 @@ public class SlotScenarios(ITestOutputHelper output)
 
     private static readonly string[] ShortLog =
     [
-        "cluster.shards=1", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
+        "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
         "cluster.merge.min-bytes=0", "cluster.merge.garbage-percent=1", "cluster.merge.bytes-per-second=1GiB",
     ];
 

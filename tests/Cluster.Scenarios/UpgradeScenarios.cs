@@ -23,23 +23,14 @@ public class UpgradeScenarios(ITestOutputHelper output)
 
     [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
     [Trait("Needs", "releases")]
-    public async Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind(string version)
-    {
-        var release = PastRelease.Of(version);
-        using var cluster = new ThreeNodes(SqliteApi.Setting);
-        foreach (var node in cluster.All) node.Program = release.Program;
-        try
-        {
-            await cluster.StartAsync();
-            await cluster.IsWholeAsync();
-            await UpgradeAsync(cluster, release);
-        }
-        catch
-        {
-            output.WriteLine(cluster.Logs());
-            throw;
-        }
-    }
+    public Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind(string version) =>
+        RunAsync(PastRelease.Of(version), PastRelease.Of(version).Defaults);
+
+    /// <summary>It has three shards, so both builds lead at once.</summary>
+    [Fact]
+    [Trait("Needs", "releases")]
+    public Task A_cluster_of_the_newest_release_without_the_set_of_defaults_loses_no_acknowledged_write_either() =>
+        RunAsync(PastRelease.Compared[^1], Member.OlderDefaults);
 
     /// <summary>
     /// Three nodes pose as the previous build and are restarted as the current one. The feature level is then raised, and a previous build
@@ -48,7 +39,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     [Fact]
     public async Task An_older_build_is_admitted_until_the_feature_level_is_raised()
     {
-        using var cluster = new ThreeNodes();
+        using var cluster = new ThreeNodes(Member.OlderDefaults);
         foreach (var node in cluster.All) node.Levels = OlderLevels;
         try
         {
@@ -91,6 +82,23 @@ public class UpgradeScenarios(ITestOutputHelper output)
     {
         node.Process!.Send(Signal.Terminate);
         Assert.Equal(0, await node.Process.ExitCodeAsync());
+    }
+
+    private async Task RunAsync(PastRelease release, string defaults)
+    {
+        using var cluster = new ThreeNodes(defaults, SqliteApi.Setting);
+        foreach (var node in cluster.All) node.Program = release.Program;
+        try
+        {
+            await cluster.StartAsync();
+            await cluster.IsWholeAsync();
+            await UpgradeAsync(cluster, release);
+        }
+        catch
+        {
+            output.WriteLine(cluster.Logs());
+            throw;
+        }
     }
 
     private async Task UpgradeAsync(ThreeNodes cluster, PastRelease release)

@@ -8,13 +8,11 @@ namespace Cluster.Scenarios;
 [Trait("Tier", "3")]
 public sealed class UserScenarios
 {
-    private const string Shared = "cluster.shared-config=on";
-
     [Fact]
     public async Task Changes_reach_all_nodes_and_a_late_joiner_and_a_lone_node_serves_no_outdated_user()
     {
         using var folder = new Folder();
-        using var cluster = new ThreeNodes(Shared, "cluster.resp.password=p", "cluster.http.require-credentials=on");
+        using var cluster = new ThreeNodes("cluster.resp.password=p");
         var (first, second, third) = (cluster.All[0], cluster.All[1], cluster.All[2]);
         await cluster.StartAsync();
         foreach (var node in cluster.All) await UntilAsync(node, "default", "SET k v", "OK");
@@ -73,11 +71,11 @@ public sealed class UserScenarios
     {
         using var folder = new Folder();
         string archive = $"file://{folder.Path}/archive";
-        using var node = new Member("a", $"{folder.Path}/a", 0, Shared, "cluster.shards=1", $"cluster.archive.url={archive}");
+        using var node = new Member("a", $"{folder.Path}/a", 0, $"cluster.archive.url={archive}");
         await node.StartAsync();
         await UntilAsync(node, null, "CONFIG SET requirepass p slowlog-max-len 7", "OK");
         await OkAsync(node, "SET k v");
-        await ArchiveCommand.HasCaughtUpAsync(node);
+        await ArchiveCommand.ReachesNowAsync(node.Log, archive);
         await node.KillAsync();
 
         using var restored = new Member("b", $"{folder.Path}/b", 0);

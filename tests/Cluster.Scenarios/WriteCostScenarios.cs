@@ -25,7 +25,7 @@ public sealed class WriteCostScenarios(ITestOutputHelper output)
     [Fact]
     public async Task A_replicated_write_stays_within_its_budgets_of_allocations_frames_and_bytes()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1");
+        using var cluster = new ThreeNodes();
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         using var metrics = new MetricTotals(cluster, Metrics);

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Cluster.Buckets;
 using Cluster.Buckets.Tests.Zoo;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Xunit;
 
 namespace Cluster.Scenarios.Buckets;
@@ -166,15 +167,14 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
     public async Task Documents_expire_without_a_request_on_a_node_that_has_no_copy()
     {
         using var folder = new Folder();
-        using var node = new Member("alone", folder.Path, 0, "cluster.shards=1", "cluster.write-timeout=20s");
-        node.OwnDefinitions.Add("cluster.buckets.expiry-interval=1d");
+        using var node = new Member("alone", folder.Path, 0, "cluster.write-timeout=20s", "cluster.buckets.expiry-interval=1d");
         await node.StartAsync();
         await using var bucket = BucketClient.Connect($"127.0.0.1:{node.HttpPort}", "b", new() { RetryFor = Poll.Patience });
         await bucket.SetExpiryAsync("at", TimeSpan.FromDays(1));
         await bucket.InsertManyAsync(Enumerable.Repeat(DateTime.UnixEpoch, 1500).Append(DateTime.UtcNow).Select(at => new { at }));
+        await node.ConfigureAsync("cluster.buckets.expiry-interval", "100ms");
         await node.KillAsync();
         Directory.Delete(Path.Combine(folder.Path, "buckets"), recursive: true);
-        node.OwnDefinitions[0] = "cluster.buckets.expiry-interval=100ms";
         await node.StartAsync();
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         await Poll.UntilAsync("two commits delete them", async () =>
@@ -210,7 +210,7 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         {
             string users = Path.Combine(_folder.Path, "users.acl");
             await File.WriteAllTextAsync(users, "user app on >pä:ss bucket:*\nuser reader on >p bucket-read:*\n");
-            _node = new Member("alone", Path.Combine(_folder.Path, "data"), 0, "cluster.shards=1", "cluster.write-timeout=20s",
+            _node = new Member("alone", Path.Combine(_folder.Path, "data"), 0, "cluster.write-timeout=20s",
                 "cluster.http.require-credentials=on", $"cluster.resp.acl-file={users}", "cluster.buckets.retained-changes=8KiB");
             await _node.StartAsync();
         }

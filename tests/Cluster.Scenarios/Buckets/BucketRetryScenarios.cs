@@ -22,7 +22,7 @@ public class BucketRetryScenarios(ITestOutputHelper output)
         using var folder = new Folder();
         string users = Path.Combine(folder.Path, "users.acl");
         await File.WriteAllTextAsync(users, "user ada on >p bucket:*\nuser bob on >p bucket:*\n");
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.balance-leaders-after=0",
+        using var cluster = new ThreeNodes("cluster.balance-leaders-after=0",
             $"cluster.resp.acl-file={users}", "cluster.buckets.retained-changes=1GiB");
         try
         {

@@ -28,7 +28,7 @@ public class CollectionScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Collections_equal_lists_with_LINQ_through_a_failover_and_HTTP_shows_them()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.balance-leaders-after=0");
+        using var cluster = new ThreeNodes("cluster.balance-leaders-after=0");
         try
         {
             await cluster.StartAsync();

@@ -13,7 +13,7 @@ public sealed class LostPageScenarios
     public async Task A_bucket_whose_last_record_is_destroyed_is_named_by_a_definite_error_and_an_alarm()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        using var cluster = new GrowingCluster(nodes: 1, ["cluster.segment-bytes=1MiB", "cluster.shards=1"]);
+        using var cluster = new GrowingCluster(nodes: 1, "cluster.segment-bytes=1MiB");
         var node = cluster.All[0];
         await node.StartAsync();
         await FillAsync("before");

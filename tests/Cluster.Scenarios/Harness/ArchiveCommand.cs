@@ -38,6 +38,10 @@ internal static class ArchiveCommand
         }, Poll.ByProcess);
     }
 
+    /// <summary>Waits until this moment can be restored. That asks no node, and so needs no password.</summary>
+    public static Task<TimeSpan> ReachesNowAsync(NodeLog log, string url) =>
+        SucceedsAsync("this moment is archived", log, "restore", "--from", url, "--time", $"{DateTime.UtcNow:O}", "--dry-run");
+
     /// <summary>Whether the output of <c>archive status --json</c> covers all that was committed in the first topology.</summary>
     /// <param name="latest">A retired shard that was dropped meanwhile is missing here, and no status will name it again.</param>
     public static bool HasCaughtUp(string status, TopologyDocument first, TopologyDocument latest)

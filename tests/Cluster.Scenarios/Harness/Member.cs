@@ -1,8 +1,16 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>A cluster member across restarts: its fixed name, ports and folder, and its current process.</summary>
+/// <summary>
+/// A cluster member across restarts: its fixed name, ports and folder, and its current process. It has the defaults of
+/// <c>cluster start</c>, unless its definitions include <see cref="OlderDefaults"/>.
+/// </summary>
 internal sealed class Member : IDisposable
 {
+    /// <summary>No set of defaults. It is not passed on, because releases before 0.5.0 refuse the key.</summary>
+    public const string OlderDefaults = "cluster.defaults=\"\"";
+
+    public const string RecommendedDefaults = "cluster.defaults=0.5";
+
     private readonly string[] _arguments;
 
     /// <param name="remotingPort">0 picks a free port. Members of a cluster know each other's ports in advance.</param>
@@ -21,12 +29,14 @@ internal sealed class Member : IDisposable
         Folder = folder;
         RemotingPort = remotingPort == 0 ? Ports.Take() : remotingPort;
         Log = new NodeLog(name);
+        string[] defaults = definitions.Contains(OlderDefaults) ? [] : [RecommendedDefaults];
         _arguments =
         [
             "--data", folder, .. Definitions(
             [
                 $"cluster.node-name={name}", $"cluster.resp.port={RespPort}", $"cluster.http.port={HttpPort}",
-                $"akka.remote.dot-netty.tcp.port={RemotingPort}", .. OfHost(), .. definitions,
+                $"akka.remote.dot-netty.tcp.port={RemotingPort}", .. OfHost(), .. defaults,
+                .. definitions.Where(definition => definition != OlderDefaults),
             ]),
         ];
     }
@@ -53,7 +63,7 @@ internal sealed class Member : IDisposable
     /// <summary>Overrides the build's feature levels at the next start, for example 1-1; null keeps them.</summary>
     public string? Levels { get; set; }
 
-    /// <summary>Settings for this node alone, from its next start on.</summary>
+    /// <summary>For this node alone, from its next start on. With the set of defaults, what the cluster stores overrides them.</summary>
     public List<string> OwnDefinitions { get; } = [];
 
     /// <summary>Added to the environment of its next process.</summary>

@@ -13,7 +13,7 @@ namespace Cluster.Scenarios.Health;
 /// <summary>Each test provokes the alarms that it names, does what their remedies say, and sees all alarms end.</summary>
 public sealed class AlarmScenarios : IDisposable
 {
-    private const string Alarms = "Alarms", OneShard = "cluster.shards=1";
+    private const string Alarms = "Alarms";
 
     private readonly Folder _folder = new();
 
@@ -33,7 +33,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "node-down replica-out")]
     public async Task A_dead_node_is_started_or_else_replaced_by_a_new_one()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes();
         var nodes = await cluster.StartHealthyAsync();
         await nodes[2].KillAsync();
         await nodes[0].AlarmAsync("replica-out", "Start node-3");
@@ -51,7 +51,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "node-down")]
     public async Task One_of_five_nodes_is_removed_without_a_new_one()
     {
-        using var cluster = new GrowingCluster(5, OneShard);
+        using var cluster = new GrowingCluster(5);
         var nodes = await cluster.StartHealthyAsync();
         await nodes[4].KillAsync();
         await nodes[0].FollowAsync((await nodes[0].AlarmAsync("node-down", "good, run `cluster drain")).Remedy);
@@ -61,7 +61,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "no-leader not-ready")]
     public async Task After_the_loss_of_two_disks_the_survivor_is_recovered_and_admits_the_empty_nodes()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes();
         var nodes = await cluster.StartHealthyAsync();
         foreach (var lost in nodes[1..]) await lost.KillAsync();
         foreach (var lost in nodes[1..]) Directory.Delete(lost.Folder, recursive: true);
@@ -77,15 +77,15 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "few-copies")]
     public async Task Missing_copies_are_brought_back_or_accepted()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes();
         var node = (await cluster.StartHealthyAsync())[0];
         await node.SendAsync("CLUSTER", "REMOVEVOTER", "0", "node-3");
         await node.FollowAsync((await node.AlarmAsync("few-copies", "rebalance")).Remedy);
         await node.IsHealthyAsync();
-        await node.RunAsync("drain node-3");
+        await node.RunAsync("drain node-3 --lose-copies");
         await node.FollowAsync((await node.AlarmAsync("few-copies", "--cancel")).Remedy);
         await node.IsHealthyAsync();
-        await node.RunAsync("drain node-3");
+        await node.RunAsync("drain node-3 --lose-copies");
         await node.AlarmAsync("few-copies", "`CLUSTER REPLICAS 2`");
         await node.SendAsync("CLUSTER", "REPLICAS", "2");
         await node.IsHealthyAsync();
@@ -94,7 +94,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "cut-link disk-full")]
     public async Task A_cut_link_is_repaired_and_a_full_disk_gets_room()
     {
-        using var cluster = new FaultyCluster(3, OneShard);
+        using var cluster = new FaultyCluster(3);
         var nodes = await cluster.StartHealthyAsync();
         cluster.Network.Cut(CutKind.Silent, [1], [2]);
         await nodes[1].AlarmAsync("cut-link", "between node-2 and node-3");
@@ -111,7 +111,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "disk-unfit")]
     public async Task An_idle_leader_whose_disk_hangs_hands_over_its_shards_until_the_disk_works_again()
     {
-        using var cluster = new FaultyCluster(3, OneShard, "cluster.disk-check-interval=1s", "cluster.balance-leaders-after=0s");
+        using var cluster = new FaultyCluster(3, "cluster.balance-leaders-after=0s");
         var nodes = await cluster.StartHealthyAsync();
         await nodes[0].SendAsync("CLUSTER", "TRANSFER", "0", "node-3");
         cluster.Disk.Freeze();
@@ -125,7 +125,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "database bucket")]
     public async Task Copies_of_a_database_and_a_bucket_follow_again_once_their_folders_have_room()
     {
-        using var cluster = new ThreeNodes(OneShard, SqliteApi.Setting);
+        using var cluster = new ThreeNodes(SqliteApi.Setting);
         var nodes = cluster.All;
         using var buckets = new SmallDisk(Path.Combine(nodes[2].Folder, "buckets"), 32 << 20);
         using var databases = new SmallDisk(Path.Combine(nodes[2].Folder, "sqlite"), 32 << 20);
@@ -148,7 +148,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "older-release"), Trait("Needs", "release-0.2.0 release-0.3.0")]
     public async Task Nodes_of_older_releases_count_as_copies_and_the_oldest_is_upgraded()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1");
         var nodes = cluster.All;
         (nodes[1].Program, nodes[2].Program) = (PastRelease.Of("0.3.0").Program, PastRelease.Of("0.2.0").Program);
         await cluster.StartAsync();
@@ -170,7 +170,7 @@ public sealed class AlarmScenarios : IDisposable
     {
         Certificates.Issue(PathOf("ours"), days: 2);
         Certificates.Issue(PathOf("foreign"), days: 90);
-        using var cluster = new ThreeNodes(OneShard, $"cluster.tls.certificate={PathOf("ours/node.pem")}");
+        using var cluster = new ThreeNodes($"cluster.tls.certificate={PathOf("ours/node.pem")}");
         var (nodes, clock) = (cluster.All, new WallClock(cluster.All[2], _folder.Path));
         foreach (var node in nodes) node.Variables["SSL_CERT_FILE"] = PathOf("ours/authority.pem");
         foreach (var node in nodes) node.OwnDefinitions.Add(Certificates.SeedNodes([.. nodes.Select(seed => seed.RemotingPort)]));
@@ -191,7 +191,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "diverged records-lost")]
     public async Task A_diverged_replica_is_moved_away_and_the_loss_of_two_replicas_is_accepted()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes();
         var nodes = await cluster.StartHealthyAsync();
         await nodes[2].StopAsync();
         string golden = Repository.Path($"tests/fixtures/divergence-mark-v1/{DivergenceMark.FileName}");
@@ -288,8 +288,9 @@ public sealed class AlarmScenarios : IDisposable
     public async Task An_unreadable_object_is_deleted_and_an_archive_that_is_off_frees_its_log()
     {
         using var node = await AloneAsync("cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.wal-keep-bytes=1MiB");
-        node.OwnDefinitions.AddRange(
-            $"cluster.archive.url={PathOf("archive")}", "cluster.archive.check-interval=1s", "cluster.archive.test-restore-interval=1s");
+        await node.ConfigureAsync("cluster.archive.url", PathOf("archive"));
+        await node.ConfigureAsync("cluster.archive.check-interval", "1s");
+        await node.ConfigureAsync("cluster.archive.test-restore-interval", "1s");
         await node.StopAsync();
         await node.StartAsync();
         string[] leases = [];
@@ -304,7 +305,8 @@ public sealed class AlarmScenarios : IDisposable
         await node.IsHealthyAsync();
         Assert.Matches("backup: restorable to .*; contents .*; test restore 2", await node.RunAsync("status"));
 
-        node.OwnDefinitions.Clear();
+        await node.ConfigureAsync("cluster.archive.test-restore-interval", "0s");
+        await node.ConfigureAsync("cluster.archive.url", "");
         await node.StopAsync();
         await node.StartAsync();
         for (int round = 0; round < 20; round++) await FillAsync(node, 4);
@@ -316,7 +318,7 @@ public sealed class AlarmScenarios : IDisposable
     [Fact, Trait("Tier", "3"), Trait(Alarms, "settings")]
     public async Task A_node_that_lacks_a_protection_of_the_others_is_given_it_and_restarted()
     {
-        using var cluster = new ThreeNodes(OneShard);
+        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1");
         cluster.All[2].OwnDefinitions.Add("cluster.fsync=os");
         await cluster.StartAsync();
         await cluster.All[0].AlarmAsync("settings", "Give node-3 cluster.fsync = always");
@@ -385,7 +387,7 @@ public sealed class AlarmScenarios : IDisposable
 
     private async Task<Member> AloneAsync(params string[] definitions)
     {
-        var node = new Member("one", PathOf("one"), 0, [OneShard, .. definitions]);
+        var node = new Member("one", PathOf("one"), 0, definitions);
         await node.StartAsync();
         return node;
     }

@@ -8,7 +8,7 @@ public sealed class LostDiskScenarios
     [Fact, Trait("Tier", "3")]
     public async Task A_first_node_without_seed_nodes_joins_its_cluster_with_an_empty_disk()
     {
-        using var cluster = new GrowingCluster(3, "cluster.shards=1");
+        using var cluster = new GrowingCluster(3);
         var first = (await cluster.StartHealthyAsync())[0];
         await first.SendAsync("SET", "greeting", "hello");
         await first.KillAsync();
@@ -22,7 +22,7 @@ public sealed class LostDiskScenarios
     [Fact, Trait("Tier", "3")]
     public async Task A_copied_folder_links_with_nobody_although_the_others_answer_late()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1");
+        using var cluster = new ThreeNodes();
         using var folder = new Folder();
         var nodes = await cluster.StartHealthyAsync();
         foreach (var node in nodes) node.Process!.Send(Signal.Stop);
@@ -41,8 +41,8 @@ public sealed class LostDiskScenarios
     {
         using var folder = new Folder();
         string archive = Path.Combine(folder.Path, "archive");
-        string[] settings = ["cluster.shards=1", $"cluster.archive.url={archive}"];
-        using Member old = new("old", Path.Combine(folder.Path, "old"), 0, settings), next = new("next", old.Folder + "2", 0, settings);
+        using var old = new Member("old", Path.Combine(folder.Path, "old"), 0, $"cluster.archive.url={archive}");
+        using var next = new Member("next", old.Folder + "2", 0);
         await old.StartAsync();
         await old.SendAsync("SET", "early", "1");
         string before = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
@@ -57,7 +57,10 @@ public sealed class LostDiskScenarios
         await old.StopAsync();
         string replaced = Directory.GetDirectories(archive).Single(path => Guid.TryParse(Path.GetFileName(path), out _));
         await next.RunAsync($"archive restore --from {archive} --latest --to DIR");
-        next.OwnDefinitions.Add($"cluster.archive.replaces=[\"{Path.GetFileName(replaced)}\"]");
+        await next.StartAsync();
+        await next.ConfigureAsync("cluster.archive.url", archive);
+        await next.ConfigureAsync("cluster.archive.replaces", $"[\"{Path.GetFileName(replaced)}\"]");
+        await next.StopAsync();
         await next.StartAsync();
         await next.SendAsync("SET", "new", "1");
         await ArchiveCommand.HasCaughtUpAsync(next);

@@ -32,6 +32,18 @@ internal static class Operator
         return (await client.AnswerAsync(command)).Text;
     }
 
+    /// <summary>Waits until a node that is cut off says so. Later connections get the errors of their commands.</summary>
+    public static Task SendsClientsAwayAsync(this Member node) => Poll.UntilAsync($"{node.Name} sends its clients away", async () =>
+    {
+        using var client = node.Connect();
+        string reply = (await client.CallAsync("PING")).Text;
+        return reply.StartsWith("LOADING this node reaches no leader", StringComparison.Ordinal) ? null : reply;
+    });
+
+    /// <summary>Changes a setting of the cluster. Each node takes it at its next start.</summary>
+    public static async Task ConfigureAsync(this Member node, string key, string value) =>
+        Assert.Equal("OK", await node.SendAsync("CONFIG", "SET", key, value));
+
     /// <summary>Runs a verb against the running node, or on the folder of the stopped one.</summary>
     public static async Task<string> RunAsync(this Member node, string line, int exitCode = 0)
     {

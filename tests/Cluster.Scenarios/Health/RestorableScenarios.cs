@@ -36,7 +36,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
     {
         (_output, _recipients) = (output, NewKey());
         _cluster = new(
-            "cluster.shards=2", "cluster.segment-bytes=64KiB", "cluster.archive.layered-snapshots=on",
+            Member.OlderDefaults, "cluster.shards=2", "cluster.segment-bytes=64KiB", "cluster.archive.layered-snapshots=on",
             "cluster.archive.check-interval=2s", "cluster.archive.verify-interval=3s");
         foreach (var node in _cluster.All) Configure(node, Url);
     }
@@ -230,7 +230,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
         long micros = (moment - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         var (code, text) = await RunAsync("restore", "--identity", KeyFile, "--to", folder, "--time", $"{micros}");
         Assert.True(code == 0, text);
-        using var node = new Member("restored", folder, 0);
+        using var node = new Member("restored", folder, 0, Member.OlderDefaults);
         await node.StartAsync();
         using var client = node.Connect();
         List<int> values = [];

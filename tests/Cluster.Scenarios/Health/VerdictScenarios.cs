@@ -10,7 +10,7 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
     [Fact, Trait("Tier", "2")]
     public async Task The_verdict_follows_a_stop_a_drain_and_a_removal()
     {
-        using var cluster = new ThreeNodes();
+        using var cluster = new ThreeNodes("cluster.shards=3");
         var nodes = await cluster.StartHealthyAsync();
         await AgreeAsync("whole", cluster, "healthy 1 node-1 node-2 node-3");
         await CommitsWithoutAsync(cluster, nodes[1]);
@@ -19,9 +19,9 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
         await AgreeAsync("back", cluster, "healthy 1 node-1 node-2 node-3");
 
         Assert.Contains("will have 2 of 3 copies", await nodes[0].RunAsync("drain node-3 --dry-run"));
-        Assert.Contains("is not drained", await nodes[0].RunAsync("drain node-3 --keep-copies", exitCode: 2));
+        Assert.Contains("is not drained", await nodes[0].RunAsync("drain node-3", exitCode: 2));
         Assert.DoesNotContain("draining", await nodes[0].SendAsync("CLUSTER", "PLACEMENT"));
-        Assert.Contains("warning: No other node can take 3 replicas", await nodes[0].RunAsync("drain node-3"));
+        Assert.Contains("warning: No other node can take 3 replicas", await nodes[0].RunAsync("drain node-3 --lose-copies"));
         await AgreeAsync("drained", cluster, "degraded 0 node-3");
         await nodes[1].ProbeAsync("replicated", 503);
         await CommitsWithoutAsync(cluster, nodes[2]);
@@ -35,7 +35,7 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
     [Fact, Trait("Tier", "3")]
     public async Task A_replica_on_a_full_or_hanging_disk_is_no_spare()
     {
-        using var cluster = new FaultyCluster(3, "cluster.shards=1");
+        using var cluster = new FaultyCluster(3);
         var nodes = await cluster.StartHealthyAsync();
         cluster.Disk.Fill(leave: 512 << 10);
         await AgreeAsync("full", cluster, "degraded 0 node-3");
@@ -57,17 +57,25 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
     }
 
     [Fact, Trait("Tier", "3")]
-    public async Task A_drain_keeps_the_copies_with_a_fourth_node_and_data_serves_without_the_meta_shard()
+    public async Task A_drain_keeps_the_copies_with_a_fourth_node()
     {
         using var cluster = new GrowingCluster(4);
         var nodes = await cluster.StartHealthyAsync();
-        Assert.DoesNotContain("warning", await nodes[0].RunAsync("drain node-4 --keep-copies"));
+        Assert.DoesNotContain("warning", await nodes[0].RunAsync("drain node-4"));
         await AgreeAsync("drained with a spare", cluster, "healthy 1 node-1 node-2 node-3 node-4");
+    }
 
-        foreach (var node in nodes[1..3]) await node.KillAsync();
-        foreach (var node in nodes[1..3]) Directory.Delete(Directory.GetDirectories(node.Folder, "*meta*").Single(), recursive: true);
+    /// <summary>With the set, a node that starts needs the meta shard to confirm its users.</summary>
+    [Fact, Trait("Tier", "3")]
+    public async Task Without_the_set_of_defaults_restarted_nodes_serve_data_without_the_meta_shard()
+    {
+        using var cluster = new ThreeNodes(Member.OlderDefaults);
+        var nodes = await cluster.StartHealthyAsync();
+
+        foreach (var node in nodes[1..]) await node.KillAsync();
+        foreach (var node in nodes[1..]) Directory.Delete(Directory.GetDirectories(node.Folder, "*meta*").Single(), recursive: true);
         await nodes[0].KillAsync();
-        await Task.WhenAll(nodes[..3].Select(node => node.StartAsync()));
+        await cluster.StartAsync();
         await AgreeAsync("meta shard fenced", cluster, "degraded 0");
         Assert.Equal("shard meta: no leader", (await nodes[0].AlarmAsync("no-leader", "Follow the alarm")).Text);
         foreach (string key in "a b c".Split(' ')) Assert.Equal("OK", await nodes[0].SendAsync("SET", key, "1"));

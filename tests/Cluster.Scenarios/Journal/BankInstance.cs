@@ -31,6 +31,7 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
 
     public bool HasProjection => TimesOf("starts").Length > TimesOf("stops").Length;
 
+    /// <summary>Its node has the older defaults, as an embedded node does unless it names the set.</summary>
     /// <param name="seeds">The first one founds the application's cluster.</param>
     public void Start(BankInstance[] seeds, params string[] more)
     {

@@ -12,10 +12,12 @@ public sealed class ReaderScenarios
 {
     private const int Keys = 100;
 
-    [Fact, Trait("Tier", "2"), Trait("Guarantee", "G46")]
-    public async Task Readers_serve_without_the_voters_and_become_the_cluster_by_an_unsafe_recovery()
+    [Theory, Trait("Tier", "2"), Trait("Guarantee", "G46")]
+    [InlineData(Member.RecommendedDefaults)]
+    [InlineData(Member.OlderDefaults)]
+    public async Task Readers_serve_without_the_voters_and_become_the_cluster_by_an_unsafe_recovery(string defaults)
     {
-        using var cluster = new ThreeNodes(SqliteApi.Setting);
+        using var cluster = new ThreeNodes(defaults, SqliteApi.Setting);
         using Member first = cluster.Reader("reader-1"), second = cluster.Reader("reader-2", "cluster.resp.readonly=on");
         Member[] readers = [first, second];
         await cluster.StartAsync();
@@ -43,8 +45,14 @@ public sealed class ReaderScenarios
         await Task.WhenAll(cluster.All.Select(voter => voter.KillAsync()));
 
         Assert.Equal("forwarded", await second.SendAsync("GET", "key:7"));
-        await first.StopAsync();
-        await first.StartAsync();
+        if (defaults == Member.OlderDefaults)
+        {
+            // With the set, a node that starts serves nothing until the voters have confirmed its users.
+            await first.StopAsync();
+            await first.StartAsync();
+        }
+        else await first.SendsClientsAwayAsync();
+
         await first.ProbeAsync("readable");
         await AssertLocalAsync(first, "forwarded");
         Assert.Contains("Ada", (await BucketApi.LinesAsync(first, "GET /people/documents?local=true")).Single().ToString());
@@ -71,7 +79,7 @@ public sealed class ReaderScenarios
     {
         int sentinelPort = Ports.Take();
         using var cluster = new ThreeNodes(
-            "cluster.shards=1", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
+            "cluster.identity=cluster", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
             "cluster.merge.min-bytes=0", "cluster.merge.garbage-percent=1", "cluster.merge.bytes-per-second=1GiB");
         using var reader = cluster.Reader("reader-1", $"cluster.sentinel.port={sentinelPort}");
         var voter = cluster.All[0];
@@ -91,6 +99,8 @@ public sealed class ReaderScenarios
         await ShowsAsync(voter, $"slave0:ip=127.0.0.1,port={reader.RespPort},state=online", "INFO", "replication");
         using (var sentinel = RespClient.Connect(sentinelPort))
         {
+            // A client that names no library is told of the voters too.
+            Assert.True((await sentinel.CallAsync("CLIENT", "SETINFO", "lib-name", "redis-py")).IsOk);
             var listed = Assert.Single((await sentinel.CallAsync("SENTINEL", "REPLICAS", "mymaster")).Items!);
             Assert.Contains($"127.0.0.1:{reader.RespPort}", listed.Items!.Select(item => item.Text));
         }
@@ -121,7 +131,7 @@ public sealed class ReaderScenarios
     [Fact, Trait("Tier", "3")]
     public async Task A_reader_follows_its_databases_through_a_reshard_changes_places_with_a_voter_and_leaves()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.keep-retired-shards=0");
+        using var cluster = new ThreeNodes("cluster.keep-retired-shards=0");
         using var reader = cluster.Reader("reader-1", "cluster.reader-databases=[0]");
         var (voter, demoted) = (cluster.All[0], cluster.All[2]);
         await cluster.StartAsync();
@@ -155,7 +165,7 @@ public sealed class ReaderScenarios
     [Fact, Trait("Tier", "2")]
     public async Task A_reader_that_has_missed_moves_keeps_the_old_shards_until_it_has_the_new_ones_and_a_recovery_uses_them()
     {
-        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.keep-retired-shards=0");
+        using var cluster = new ThreeNodes("cluster.keep-retired-shards=0");
         using Member early = cluster.Reader("reader-1"), late = cluster.Reader("reader-2");
         var voter = cluster.All[0];
         await cluster.StartAsync();
@@ -181,7 +191,8 @@ public sealed class ReaderScenarios
         // As if it had learned the topology just before the voters were lost.
         File.Copy(Path.Combine(early.Folder, "bootstrap.state"), Path.Combine(late.Folder, "bootstrap.state"), overwrite: true);
         await late.StartAsync();
-        await ShowsAsync(late, "^move=2 state=finished", "CLUSTER", "RESHARD", "STATUS");
+        await Poll.UntilAsync("it knows that the second move has finished", async () =>
+            string.Join(' ', (await late.TopologyAsync()).Shards.Select(shard => shard.Shard)) is not "3 4 5" and var known ? known : null);
         await late.StopAsync();
         string plan = await late.RunAsync("unsafe-recover --data DIR --give-up node-1,node-2,node-3,reader-1 --accept-loss");
         Assert.Equal(3, Regex.Count(plan, "is filled again"));

@@ -35,7 +35,8 @@ public sealed class AnonymousCallerScenarios(ITestOutputHelper output)
     public async Task An_upgrade_lets_a_caller_without_the_client_password_change_nothing_new()
     {
         using var folder = new Folder();
-        using var node = new Member("one", folder.Path, 0, "cluster.shards=1", SqliteApi.Setting, $"cluster.resp.password={Password}");
+        using var node = new Member(
+            "one", folder.Path, 0, Member.OlderDefaults, "cluster.shards=1", SqliteApi.Setting, $"cluster.resp.password={Password}");
         node.Program = PastRelease.Of("0.2.0").Program;
         await node.StartAsync();
         await SqliteApi.WriteAsync([node], "CREATE TABLE IF NOT EXISTS t AS SELECT 100 AS n");

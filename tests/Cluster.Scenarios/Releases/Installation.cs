@@ -16,10 +16,11 @@ internal sealed class Installation : IDisposable
     private NodeProcess? _replicator;
 
     /// <param name="release">Null for this build.</param>
-    public Installation(PastRelease? release)
+    /// <param name="defaults">As a definition.</param>
+    public Installation(PastRelease? release, string defaults)
     {
         _release = release;
-        Node = new("one", PathOf("node"), 0, "cluster.shards=1", $"cluster.archive.url={PathOf("archive")}", SqliteApi.Setting)
+        Node = new("one", PathOf("node"), 0, defaults, "cluster.shards=1", $"cluster.archive.url={PathOf("archive")}", SqliteApi.Setting)
         {
             Program = release?.Program,
         };
@@ -27,6 +28,7 @@ internal sealed class Installation : IDisposable
         {
             ["DIR"] = _folder.Path,
             ["FIXTURES"] = Repository.Path("tests/fixtures"),
+            ["FROM"] = defaults == Member.OlderDefaults ? "&from=1" : "", // the set refuses a slot that cannot begin there
             ["HTTP"] = $"127.0.0.1:{Node.HttpPort}",
             ["RESP"] = $"127.0.0.1:{Node.RespPort}",
             ["REPLICATOR"] = $"127.0.0.1:{Ports.Take()}",

@@ -17,7 +17,7 @@ public class OldMeaningScenarios
     {
         const string Key = """{"$guid": "0a1b2c3d-0000-4000-8000-00000000000f"}""";
         const string Count = $$"""POST /api/buckets/b/count {"filter": {"key": {"$eq": {{Key}} } } }""";
-        using var build = new Installation(PastRelease.Of("0.2.0"));
+        using var build = new Installation(PastRelease.Of("0.2.0"), Member.OlderDefaults);
         foreach (int round in new[] { 1, 2 })
         {
             await build.Node.StartAsync();
@@ -47,7 +47,7 @@ public class OldMeaningScenarios
     [Trait("Needs", "release-0.2.0")]
     public async Task A_replicator_from_0_2_0_captures_long_before_its_sync_interval_also_after_a_restart()
     {
-        using var build = new Installation(null);
+        using var build = new Installation(null, Member.OlderDefaults);
         foreach (var release in new[] { PastRelease.Of("0.2.0"), null, null })
         {
             await build.StartReplicatorAsync(release, syncInterval: "10m");
@@ -69,7 +69,7 @@ public class OldMeaningScenarios
     [Trait("Needs", "release-0.3.0")]
     public async Task A_replicator_from_0_3_0_warns_that_it_still_defers_captures()
     {
-        using var build = new Installation(null);
+        using var build = new Installation(null, Member.OlderDefaults);
         foreach (var release in new[] { PastRelease.Of("0.3.0"), null }) await build.StartReplicatorAsync(release, syncInterval: "10m");
         await Poll.UntilAsync("the warning", () => build.Node.Log.Find(0, DeferralWarning).Length == 1);
     }

@@ -25,6 +25,9 @@ public sealed class ReleasedConfigurationScenarios : IDisposable
 
     public static TheoryData<string> Versions => PastRelease.Versions;
 
+    public static TheoryData<string> VersionsWithSet =>
+        [.. PastRelease.Compared.Where(release => release.HasSetOfDefaults).Select(release => release.Version)];
+
     public void Dispose() => _folder.Dispose();
 
     [Theory, MemberData(nameof(Versions))]
@@ -35,10 +38,18 @@ public sealed class ReleasedConfigurationScenarios : IDisposable
         string[] defaults = [.. Settings(released.AkkaConfig.Root, "").Except(Superseded)];
         Assert.Contains("cluster.resp.port = 7379", defaults);
         Facts.AssertKept(defaults, Settings(SettingsLoader.Load([], [], null).AkkaConfig.Root, ""));
+    }
 
-        static IEnumerable<string> Settings(HoconValue value, string path) => value.IsObject()
-            ? value.GetObject().Items.SelectMany(item => Settings(item.Value, $"{path}.{item.Key}"))
-            : [$"{path[1..]} = {value}"];
+    /// <summary>The keys that the set leaves alone count too, because adding one to it would change a default.</summary>
+    [Theory, MemberData(nameof(VersionsWithSet))]
+    public void Every_default_under_its_set_is_unchanged(string version)
+    {
+        var release = PastRelease.Of(version);
+        var released = SettingsLoader.Load([release.PathOf("hocon/reference.conf"), release.PathOf("hocon/defaults-0.5.conf")], [], null);
+        string[] defaults =
+            [.. Settings(released.AkkaConfig.Root, "").Where(line => !line.StartsWith("cluster.defaults =", StringComparison.Ordinal))];
+        Assert.Contains("cluster.shards = 1", defaults);
+        Facts.AssertKept(defaults, Settings(SettingsLoader.Load([], [Member.RecommendedDefaults], null).AkkaConfig.Root, ""));
     }
 
     [Theory, MemberData(nameof(Versions))]
@@ -119,6 +130,10 @@ public sealed class ReleasedConfigurationScenarios : IDisposable
         static string Describe(SqliteConfig config) => Regex.Replace(
             $"{config} {config.Databases[0]} {string.Join(' ', config.Databases[0].Options.Levels)}", @"\S+(`1\[\S+|\[\],)", "");
     }
+
+    private static IEnumerable<string> Settings(HoconValue value, string path) => value.IsObject()
+        ? value.GetObject().Items.SelectMany(item => Settings(item.Value, $"{path}.{item.Key}"))
+        : [$"{path[1..]} = {value}"];
 
     /// <summary>Sets the keys of a table's row to their defaults, or to null. `.b` after `a.x` is short for `a.b`.</summary>
     private static void AddRow(JsonNode section, string[] cells)

@@ -26,6 +26,11 @@ internal static class Scripts
         export @DIR/dump.rdb --replace --at @RESP
         import @DIR/dump.rdb --replace --into @RESP
         reshard 2 --dry-run --at @RESP
+        since 0.5.0
+        config --json --at @RESP
+        slot create mirror --kind elements --at @RESP
+        changes mirror --until-now --at @RESP
+        slot drop mirror --at @RESP
         """;
 
     public const string Files = """
@@ -53,8 +58,8 @@ internal static class Scripts
         """;
 
     public const string Requests = """
-        POST /api/slots/feed?shard=0&kind=consumer&from=1
-        POST /api/slots/spare?shard=0&from=1
+        POST /api/slots/feed?shard=0&kind=consumer@FROM
+        POST /api/slots/spare?shard=0@FROM
         PUT /api/slots/spare?shard=0&through=1&now=true
         DELETE /api/slots/spare?shard=0
         PUT /api/slots?maxBytes=1073741824
@@ -87,6 +92,16 @@ internal static class Scripts
         POST /api/commands {"commands": ["GET greeting"]}
         GET /api/keys/value?key=greeting
         GET /api/archive/changes?key=greeting
+        since 0.5.0
+        = POST /api/buckets/shop/documents?collection=Note {"text": "a"}
+        = GET /api/buckets/shop/documents/1?collection=Note&versions=true
+        ! DELETE /api/buckets/shop/documents/1?collection=Note&ifVersion=stale
+        ! GET /api/buckets/shop/documents
+        = POST /api/buckets/shop/drop-collection {"collection": "Note"}
+        POST /api/slots/elements?kind=elements
+        GET /api/feeds/elements?until=now
+        DELETE /api/slots/elements
+        ! GET /api/feeds/elements
         """;
 
     /// <summary>Those of the replicator and of release 0.2.0, which no OpenAPI document lists.</summary>

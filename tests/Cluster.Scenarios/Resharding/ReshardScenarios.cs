@@ -30,7 +30,8 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores(string version)
     {
         using var cluster = new GrowingCluster(
-            nodes: 5, "cluster.shards=1", $"cluster.archive.url={Archive}", "cluster.election-timeout=2s", SqliteApi.Setting);
+            nodes: 5, Member.OlderDefaults, "cluster.shards=1", $"cluster.archive.url={Archive}", "cluster.election-timeout=2s",
+            SqliteApi.Setting);
         var timed = default(TimedLoad);
         try
         {
@@ -188,7 +189,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     private async Task CheckRestoreAsync(DateTime moment, TimedLoad timed)
     {
         using var folder = new Folder();
-        using var node = new Member("restored", Path.Combine(folder.Path, "restored"), 0);
+        using var node = new Member("restored", Path.Combine(folder.Path, "restored"), 0, Member.OlderDefaults);
         string time = moment.ToString("O", CultureInfo.InvariantCulture);
         var (code, text) = await ArchiveCommand.RunAsync(node.Log, "restore", "--from", Archive, "--time", time, "--to", node.Folder);
         Assert.True(code == 0, text);

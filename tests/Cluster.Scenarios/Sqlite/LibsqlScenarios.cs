@@ -20,7 +20,7 @@ public sealed class LibsqlScenarios(ITestOutputHelper output) : IDisposable
         var (users, archive) = (Path.Combine(_folder.Path, "users.acl"), Path.Combine(_folder.Path, "archive"));
         await File.WriteAllLinesAsync(users, ["user writer on >secret sqlite:app*", "user reader on >secret sqlite-read:app"]);
         using var cluster = new ThreeNodes(
-            "cluster.shards=1", "cluster.balance-leaders-after=0", $"cluster.resp.acl-file=\"{users}\"",
+            "cluster.balance-leaders-after=0", $"cluster.resp.acl-file=\"{users}\"",
             $"cluster.archive.url=\"{archive}\"", "cluster.archive.rpo-target=200ms");
         try
         {

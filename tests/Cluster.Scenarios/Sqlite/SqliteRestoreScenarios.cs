@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -20,7 +21,7 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
     public async Task A_database_survives_FLUSHALL_merges_a_resync_and_a_restore_to_a_microsecond()
     {
         using var cluster = new ThreeNodes(
-            SqliteApi.Setting, "cluster.shards=1", "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
+            SqliteApi.Setting, "cluster.segment-bytes=64KiB", "cluster.wal-keep-bytes=128KiB",
             "cluster.merge.min-bytes=0", "cluster.merge.garbage-percent=1", "cluster.merge.bytes-per-second=1GiB",
             $"cluster.archive.url={Archive}", "cluster.archive.rpo-target=200ms", "cluster.sqlite.transaction-retention=1h");
         try
@@ -98,10 +99,14 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         });
     }
 
-    /// <summary>The restored node does not list the database. It serves and deletes the page log without loading SQLite.</summary>
+    /// <summary>Once the restored cluster does not list the database, it serves and deletes the page log without loading SQLite.</summary>
     private async Task CheckRestoredAsync()
     {
-        using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0, "cluster.write-timeout=20s");
+        using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0);
+        await node.StartAsync();
+        await node.ConfigureAsync("cluster.write-timeout", "20s");
+        await node.ConfigureAsync("cluster.sqlite.databases", "[]");
+        await node.StopAsync();
         await node.StartAsync();
         Assert.Equal("a,b", await RestoreAsync(node));
         string url = SqliteApi.UrlOf(node);

@@ -22,7 +22,7 @@ public sealed class TelemetryScenarios : IDisposable
     public async Task Prometheus_scrapes_as_a_user_for_metrics_alone_and_every_query_of_the_dashboard_has_data()
     {
         string users = Write("users.acl", "user default on >all ~* &* +@all\nuser prometheus on >scrape http:metrics\n");
-        using var cluster = ThreeNodes.Patient(Archive, $"cluster.resp.acl-file={users}", "cluster.http.require-credentials=on");
+        using var cluster = ThreeNodes.Patient(Archive, $"cluster.resp.acl-file={users}");
         await cluster.StartAsync();
         string node = $"http://127.0.0.1:{cluster.All[0].HttpPort}", address = $"127.0.0.1:{Ports.Take()}";
         Assert.Equal(HttpStatusCode.Unauthorized, (await _http.GetAsync($"{node}/metrics")).StatusCode);
@@ -62,7 +62,7 @@ public sealed class TelemetryScenarios : IDisposable
     {
         using var receiver = Python("receiver.py");
         string endpoint = $"cluster.telemetry.otlp-endpoint=http://127.0.0.1:{(await receiver.LineAsync()).Split(' ')[0]}";
-        using var cluster = ThreeNodes.Patient(endpoint, "cluster.telemetry.trace-one-in=1", "cluster.shards=1");
+        using var cluster = ThreeNodes.Patient(endpoint, "cluster.telemetry.trace-one-in=1");
         foreach (var node in cluster.All) node.Variables["OTEL_BSP_SCHEDULE_DELAY"] = "200";
         await cluster.StartAsync();
 
@@ -118,7 +118,8 @@ public sealed class TelemetryScenarios : IDisposable
     public async Task The_OpenAPI_document_is_valid_and_every_operation_answers_as_it_says()
     {
         const string Secret = "0123456789abcdef0123";
-        using var node = new Member("one", $"{_folder.Path}/data", 0, Archive, SqliteApi.Setting, $"cluster.secret={Secret}");
+        using var node = new Member(
+            "one", $"{_folder.Path}/data", 0, Member.OlderDefaults, Archive, SqliteApi.Setting, $"cluster.secret={Secret}");
         await node.StartAsync();
         await SqliteApi.WriteAsync([node], "CREATE TABLE IF NOT EXISTS t(a)");
         using var validator = Python("openapi.py", $"{node.HttpPort}", Secret);

@@ -1,0 +1,58 @@
+using System.Text.RegularExpressions;
+using Cluster.TestSupport;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Cluster.Conventions.Tests;
+
+/// <summary>Scenarios prove the set-up that the manual recommends, unless their subject is an older one.</summary>
+public class ScenarioDefaultsTests(ITestOutputHelper output)
+{
+    /// <summary>The classes that have only nodes without the set of defaults.</summary>
+    private static readonly string[] Older =
+    [
+        "AnonymousCallerScenarios", "OldMeaningScenarios", // clusters from 0.2.0 and 0.3.0
+        "FutureTimesScenarios", // a golden folder from before the set
+    ];
+
+    /// <summary>The classes that have nodes with the set and without.</summary>
+    private static readonly string[] Both =
+    [
+        "UpgradeScenarios", "ReleasedBehaviourScenarios", "ReleasedConfigurationScenarios", // each release's defaults
+        "AlarmScenarios", // nodes of older releases, and nodes whose settings differ
+        "FailoverScenarios", // a node without a majority that keeps its clients
+        "ReaderScenarios", "VerdictScenarios", // nodes that serve after a start without the meta shard
+        "TelemetryScenarios", // the routes that adopt the set
+    ];
+
+    /// <summary>These have the older defaults too, although that is not their subject. Move them to the set, and add none.</summary>
+    private static readonly string[] ToBeMoved =
+    [
+        "ApplicationScenarios", "BusyShopScenarios", "ClientLibraryScenarios", "ConsoleScenarios", "DamageScenarios", "DrainScenarios",
+        "FarReaderScenarios", "JournalScenarios", "LiveMoveScenarios", "MemoryScenarios", "MoveArchiveScenarios", "MoveClientScenarios",
+        "ReshardScenarios", "RestorableScenarios", "SoakScenarios",
+        "CacheScenarios", "RestoreScenarios",
+    ];
+
+    private static readonly string[] WithoutNodes =
+        ["FileBucketScenarios", "ReleasedHelpScenarios", "SqliteProcessScenarios", "SqliteTortureScenarios"];
+
+    [Fact]
+    public void Only_the_listed_scenarios_have_nodes_without_the_set_of_defaults()
+    {
+        var classes = Repository.Sources("tests").Where(file => file.EndsWith("Scenarios.cs", StringComparison.Ordinal))
+            .ToDictionary(file => Path.GetFileNameWithoutExtension(file), File.ReadAllText);
+        var asking = classes.Where(pair => AsksForOlderDefaults(pair.Value)).Select(pair => pair.Key);
+
+        Assert.Equal(Older.Concat(Both).Concat(ToBeMoved).Order(), asking.Order());
+        Assert.Empty(WithoutNodes.Except(classes.Keys));
+        int older = Older.Length + ToBeMoved.Length;
+        int recommended = classes.Count - older - Both.Length - WithoutNodes.Length;
+        output.WriteLine($"Of {classes.Count} classes, {recommended} have the recommended defaults, {older} the older ones, "
+            + $"{Both.Length} both, and {WithoutNodes.Length} no node.");
+    }
+
+    /// <summary>By name, or through a helper whose nodes may lack the set.</summary>
+    private static bool AsksForOlderDefaults(string source) =>
+        Regex.IsMatch(source, @"\bOlderDefaults\b|\bRunningBuilds\b|\bBankInstance\b|\bNodeProcess\.StartNode\(");
+}

@@ -12,12 +12,11 @@ public class CacheScenarios
     private const int Bound = 1 << 20;
 
     /// <summary>With one replica, a leader knows the other shards only from the reports of their nodes.</summary>
-    [Theory, InlineData(1), InlineData(3)]
-    public async Task Three_nodes_keep_the_stored_bound_and_a_used_key_also_after_a_crash(int replicas)
+    [Theory, InlineData(1, 3), InlineData(3, 3), InlineData(3, 1)]
+    public async Task Three_nodes_keep_the_stored_bound_and_a_used_key_also_after_a_crash(int replicas, int shards)
     {
         using var cluster = new ThreeNodes(
-            Member.OlderDefaults, $"cluster.replicas={replicas}", "cluster.shared-config=on", "cluster.maxmemory=2kB",
-            "cluster.maxmemory-policy=allkeys-lfu");
+            $"cluster.replicas={replicas}", $"cluster.shards={shards}", "cluster.maxmemory=2kB", "cluster.maxmemory-policy=allkeys-lfu");
         await cluster.StartAsync();
         using (var admin = cluster.All[1].Connect()) Assert.True((await admin.AnswerAsync("CONFIG", "SET", "maxmemory", $"{Bound}")).IsOk);
         foreach (var node in cluster.All) await Poll.UntilAsync("each node has the new bound", () => OtherBoundAsync(node));
@@ -44,7 +43,7 @@ public class CacheScenarios
     {
         string package = Environment.GetEnvironmentVariable("CLUSTER_REDIS_EXPORTER") + "/usr";
         using var folder = new Folder();
-        using var node = new Member("node-1", folder.Path, 0, Member.OlderDefaults);
+        using var node = new Member("node-1", folder.Path, 0);
         await node.StartAsync();
         using var client = node.Connect();
         foreach (string key in new[] { "cold", "hot", "mild" }) await client.AnswerAsync("SET", key, "v");

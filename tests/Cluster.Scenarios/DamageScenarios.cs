@@ -25,7 +25,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     {
         var packages = (await DebianTool.PackagesAsync(Scale.Long ? 70_000 : 6_000)).DistinctBy(package => package.Item1).ToArray();
         var (versions, random, flips, reads, refusals) = (new int[packages.Length], new Random(1), 0, 0, 0);
-        using var cluster = new ThreeNodes([Member.OlderDefaults, .. SmallFiles, "cluster.merge.garbage-percent=20"]);
+        using var cluster = new ThreeNodes([.. SmallFiles, "cluster.merge.garbage-percent=20"]);
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         int[] all = [.. Enumerable.Range(0, packages.Length)];
@@ -81,7 +81,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task A_cluster_in_which_no_replica_opens_comes_back_whole()
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1");
+        using var cluster = new ThreeNodes();
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         foreach (var node in cluster.All) await AskAsync(node, "SET", node.Name, $"value of {node.Name}");
@@ -99,7 +99,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Commands_that_meet_damage_on_the_leader_get_the_values_of_the_other_replicas()
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1", "cluster.scrub.bytes-per-second=0", SmallCache);
+        using var cluster = new ThreeNodes("cluster.scrub.bytes-per-second=0", SmallCache);
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         var leader = await cluster.LeaderOfMostAsync();
@@ -113,8 +113,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     public async Task Commands_that_meet_damage_on_a_node_alone_get_the_values_of_its_archive()
     {
         using var archive = new Folder();
-        using var cluster = new GrowingCluster(
-            nodes: 1, [Member.OlderDefaults, .. SmallFiles, "cluster.shards=1", $"cluster.archive.url=\"{archive.Path}\""]);
+        using var cluster = new GrowingCluster(nodes: 1, [.. SmallFiles, $"cluster.archive.url=\"{archive.Path}\""]);
         var node = cluster.All[0];
         await node.StartAsync();
         await WriteAndDestroyAsync(node, isArchived: true);
@@ -128,7 +127,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     [InlineData("FLUSHDB")]
     public async Task A_node_alone_refuses_only_the_damaged_keys_and_heals_when_they_are_deleted(string deletion)
     {
-        using var cluster = new GrowingCluster(nodes: 1, [Member.OlderDefaults, .. SmallFiles, "cluster.shards=1"]);
+        using var cluster = new GrowingCluster(nodes: 1, SmallFiles);
         var node = cluster.All[0];
         await node.StartAsync();
         await WriteAndDestroyAsync(node);
@@ -147,7 +146,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task A_node_alone_heals_when_a_large_string_is_deleted_whose_batch_it_has_never_verified()
     {
-        using var cluster = new GrowingCluster(nodes: 1, [Member.OlderDefaults, .. SmallFiles, "cluster.shards=1"]);
+        using var cluster = new GrowingCluster(nodes: 1, SmallFiles);
         var node = cluster.All[0];
         await node.StartAsync();
         await AskAsync(node, "SET", "photo", "pixels".PadLeft(100_000));
@@ -167,8 +166,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     public async Task Damage_on_all_replicas_heals_although_slots_retain_it_and_leaves_no_gap_in_the_archive()
     {
         using var archive = new Folder();
-        using var cluster = new ThreeNodes(
-            Member.OlderDefaults, "cluster.shards=1", "cluster.scrub.interval=1s", $"cluster.archive.url=\"{archive.Path}\"");
+        using var cluster = new ThreeNodes("cluster.scrub.interval=1s", $"cluster.archive.url=\"{archive.Path}\"");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         var node = cluster.All[0];
@@ -194,8 +192,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
     {
         using var folder = new Folder();
         string url = Path.Combine(folder.Path, "archive");
-        using var node = new Member(
-            "node-1", Path.Combine(folder.Path, "node"), 0, Member.OlderDefaults, "cluster.shards=1", $"cluster.archive.url=\"{url}\"");
+        using var node = new Member("node-1", Path.Combine(folder.Path, "node"), 0, $"cluster.archive.url=\"{url}\"");
         await node.StartAsync();
         for (int i = 0; i < 20; i++) await AskAsync(node, "SET", "old", $"old value {i}.");
         string before = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffff}Z";
@@ -219,7 +216,7 @@ public sealed class DamageScenarios(ITestOutputHelper output) : IDisposable
 
         async Task<(string, string)> RestoredAsync(params string[] target)
         {
-            using var restored = new Member("node-1", Path.Combine(folder.Path, target[0]), 0, Member.OlderDefaults);
+            using var restored = new Member("node-1", Path.Combine(folder.Path, target[0]), 0);
             var result = await ArchiveCommand.RunAsync(node.Log, ["restore", "--from", url, "--to", restored.Folder, .. target]);
             Assert.True(result.Code == 0, result.Text);
             await restored.StartAsync();

@@ -33,8 +33,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         await File.WriteAllTextAsync(IdentityFile, Identity + "\n");
         string recipient = (await DebianTool.RunAsync("age-keygen", "-y", IdentityFile)).Trim();
         using var cluster = new ThreeNodes(
-            Member.OlderDefaults, $"cluster.archive.url={Url}", $"cluster.archive.recipients=[\"{recipient}\"]",
-            "cluster.archive.rpo-target=200ms",
+            $"cluster.archive.url={Url}", $"cluster.archive.recipients=[\"{recipient}\"]", "cluster.archive.rpo-target=200ms",
             "cluster.shards=3");
         try
         {
@@ -87,9 +86,8 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     public async Task An_interrupted_restore_resumes_and_grows_into_a_cluster()
     {
         const int keys = 200;
-        using var source = new Member(
-            "source", Path.Combine(_folder.Path, "source"), 0, Member.OlderDefaults, $"cluster.archive.url={Url}", "cluster.shards=3");
-        using var cluster = new GrowingCluster(nodes: 3, Member.OlderDefaults);
+        using var source = new Member("source", Path.Combine(_folder.Path, "source"), 0, $"cluster.archive.url={Url}", "cluster.shards=3");
+        using var cluster = new GrowingCluster(nodes: 3);
         var all = cluster.All;
         try
         {
@@ -133,8 +131,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
         using var service = new System.Net.HttpListener { Prefixes = { watcher } };
         service.Start();
         using var node = new Member(
-            "tested", Path.Combine(_folder.Path, "tested"), 0, Member.OlderDefaults, $"cluster.archive.url={Url}",
-            "cluster.archive.test-restore-interval=1s",
+            "tested", Path.Combine(_folder.Path, "tested"), 0, $"cluster.archive.url={Url}", "cluster.archive.test-restore-interval=1s",
             $"cluster.archive.heartbeat-url={watcher}well", "cluster.shards=2");
         try
         {
@@ -207,7 +204,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
     {
         string folder = Path.Combine(_folder.Path, name);
         await ArchiveAsync("restore", ["--to", folder, "--identity", IdentityFile, .. target]);
-        using var node = new Member(name, folder, 0, Member.OlderDefaults);
+        using var node = new Member(name, folder, 0);
         await node.StartAsync();
         using var client = node.Connect();
         Assert.Equal(expected.Count.ToString(CultureInfo.InvariantCulture), (await client.AnswerAsync("DBSIZE")).Text);

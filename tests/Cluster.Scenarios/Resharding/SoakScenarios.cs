@@ -31,8 +31,7 @@ public sealed class SoakScenarios(ITestOutputHelper output)
     public async Task Heap_threads_files_and_disk_stay_level_under_connection_churn_expiry_and_moves()
     {
         using var cluster = new ThreeNodes(
-            Member.OlderDefaults, "cluster.shards=2", "cluster.keep-retired-shards=1s", "cluster.segment-bytes=256KiB",
-            "cluster.merge.min-bytes=256KiB");
+            "cluster.shards=2", "cluster.keep-retired-shards=1s", "cluster.segment-bytes=256KiB", "cluster.merge.min-bytes=256KiB");
         List<long[,]> rounds = [];
         try
         {

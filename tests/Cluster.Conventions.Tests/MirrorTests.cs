@@ -19,7 +19,8 @@ public partial class MirrorTests
     };
 
     /// <summary>Their subjects are not in src.</summary>
-    private static readonly string[] WithoutSource = ["Cluster.Bench.Tests", "Cluster.Conventions.Tests", "Cluster.Hosting.Tests/Releases"];
+    private static readonly string[] WithoutSource =
+        ["Cluster.Bench.Tests", "Cluster.Conventions.Tests", "Cluster.Hosting.Tests/Releases", "Cluster.Twins.Tests"];
 
     [Fact]
     public void Every_source_project_has_a_test_project()

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Scenarios.Clients;
@@ -9,17 +8,24 @@ namespace Cluster.Scenarios.Clients;
 /// <summary>A connection that returns replies as they are on the wire, in RESP2 or RESP3, with '|' for line ends.</summary>
 internal sealed class RawConnection : IDisposable
 {
+    /// <summary>Exceeds all timeouts of a node.</summary>
+    private const int ReplyTimeoutMs = 20_000;
+
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private readonly Stream _stream;
     private readonly StreamReader _reader;
 
-    public RawConnection(int port)
+    /// <param name="secure">Puts TLS around the connection.</param>
+    public RawConnection(int port, Func<Stream, Stream>? secure = null)
     {
-        _socket.ReceiveTimeout = (int)RespClient.ReplyTimeout.TotalMilliseconds;
+        _socket.ReceiveTimeout = ReplyTimeoutMs;
         _socket.Connect(IPAddress.Loopback, port);
-        _reader = new StreamReader(new NetworkStream(_socket, ownsSocket: true), Encoding.Latin1);
+        var plain = new NetworkStream(_socket, ownsSocket: true);
+        _stream = secure is null ? plain : secure(plain);
+        _reader = new StreamReader(_stream, Encoding.Latin1);
     }
 
-    public void Send(params IEnumerable<string[]> commands) => _socket.Send(Encoding.Latin1.GetBytes(Encode(commands)));
+    public void Send(params IEnumerable<string[]> commands) => _stream.Write(Encoding.Latin1.GetBytes(Encode(commands)));
 
     public static string Encode(IEnumerable<string[]> commands) => string.Concat(
         commands.Select(words => $"*{words.Length}\r\n" + string.Concat(words.Select(word => $"${word.Length}\r\n{word}\r\n"))));

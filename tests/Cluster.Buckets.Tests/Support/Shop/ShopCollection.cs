@@ -13,6 +13,8 @@ internal sealed class ShopList(string name)
     public HashSet<object> UsedIds { get; } = [];
 }
 
+internal delegate void CompareResults(string what, string expected, string actual);
+
 internal interface IShopCollection
 {
     Task StepAsync();
@@ -27,7 +29,8 @@ internal interface IShopCollection
 }
 
 /// <summary>Applies random operations to a collection and to its list, under one version of the class, and compares the results.</summary>
-internal sealed class ShopCollection<T>(DocumentStore store, ShopList list, ShopValues values) : IShopCollection where T : Item, new()
+internal sealed class ShopCollection<T>(DocumentStore store, ShopList list, ShopValues values, CompareResults compare)
+    : IShopCollection where T : Item, new()
 {
     private static readonly System.Reflection.PropertyInfo IdMember = typeof(T).GetProperty("Id")!;
 
@@ -66,14 +69,14 @@ internal sealed class ShopCollection<T>(DocumentStore store, ShopList list, Shop
         return Expression.Lambda<Func<T, TKey>>(Expression.Convert(Expression.Property(item, name), typeof(TKey)), item);
     }
 
-    private static void AssertSame(IEnumerable<T> expected, IEnumerable<T> actual, object what) =>
+    private void AssertSame(IEnumerable<T> expected, IEnumerable<T> actual, object what) =>
         AssertInOrder(expected.OrderBy(IdOf), actual.OrderBy(IdOf), what);
 
-    private static void AssertInOrder<TValue>(IEnumerable<TValue> expected, IEnumerable<TValue> actual, object what)
+    private void AssertInOrder<TValue>(IEnumerable<TValue> expected, IEnumerable<TValue> actual, object what)
     {
         string wanted = string.Join('\n', expected.Select(item => Fields.Show(item)));
         string found = string.Join('\n', actual.Select(item => Fields.Show(item)));
-        Assert.True(wanted == found, $"{typeof(T).Name}, {what}\nLINQ:\n{wanted}\nthe store:\n{found}");
+        compare($"{typeof(T).Name}, {what}", wanted, found);
     }
 
     private List<T> Matches(Expression<Func<T, bool>> filter) => Loaded.FindAll(filter.Compile().Invoke);

@@ -3,7 +3,8 @@ using Xunit;
 namespace Cluster.Buckets.Tests.Shop;
 
 /// <summary>Compares random operations on three collections, whose classes change back and forth, with LINQ on lists.</summary>
-internal sealed class ShopRun(int seed)
+/// <param name="compare">By default a difference throws.</param>
+internal sealed class ShopRun(int seed, CompareResults? compare = null)
 {
     private readonly ShopValues _values = new(new Random(seed));
     private readonly ShopList _customers = new("Customer"), _sessions = new("Session"), _products = new("Product");
@@ -21,6 +22,9 @@ internal sealed class ShopRun(int seed)
         foreach (var collection in CollectionsOf(store)) await collection.CheckAllAsync();
     }
 
+    private static void AssertEqual(string what, string expected, string actual) =>
+        Assert.True(expected == actual, $"{what}\nLINQ:\n{expected}\nthe store:\n{actual}");
+
     private IShopCollection[] CollectionsOf(DocumentStore store) =>
     [
         _values.Flag() ? Open<OldCustomer>(store, _customers) : Open<NewCustomer>(store, _customers),
@@ -29,7 +33,7 @@ internal sealed class ShopRun(int seed)
     ];
 
     private IShopCollection Open<T>(DocumentStore store, ShopList list) where T : Item, new() =>
-        new ShopCollection<T>(store, list, _values);
+        new ShopCollection<T>(store, list, _values, compare ?? AssertEqual);
 
     private async Task CommitBatchAsync(DocumentStore store, IShopCollection[] collections)
     {

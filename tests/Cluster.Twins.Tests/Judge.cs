@@ -1,0 +1,34 @@
+namespace Cluster.Twins.Tests;
+
+/// <summary>The comparisons. They know no kind of program.</summary>
+internal static class Judge
+{
+    public static IEnumerable<Finding> WithReference(IEnumerable<Step> steps) =>
+        from step in steps
+        where step.IsWrong
+        select new Finding(
+            "twins.reference", $"{step.Round}: {step.Text}: expected <{step.Expected}>, found <{step.Actual}>{DetailOf(step)}");
+
+    /// <summary>
+    /// A step must give the release's result. It may differ only if the reference shows that result to be wrong, and the release's manual
+    /// did not promise it. What the release refused may now give the reference's result.
+    /// </summary>
+    public static IEnumerable<Finding> WithRelease(IEnumerable<Step> steps, IEnumerable<Step> released, Func<Step, bool> wasPromised) =>
+        from pair in Pairs(steps, released)
+        let step = pair.Now
+        where step.Actual != pair.Then.Actual
+        where pair.Then.IsWrong ? wasPromised(pair.Then) : pair.Then.Actual != Step.Refused || step.IsWrong
+        select new Finding(
+            "twins.release", $"{step.Round}: {step.Text}: the release gives <{pair.Then.Actual}>, found <{step.Actual}>{DetailOf(step)}");
+
+    /// <summary>The same call in the same state of the reference. After a write that only one build took, some have no partner.</summary>
+    public static IEnumerable<(Step Now, Step Then)> Pairs(IEnumerable<Step> steps, IEnumerable<Step> released)
+    {
+        var partners = released.ToLookup(KeyOf);
+        return steps.GroupBy(KeyOf).SelectMany(same => same.Zip(partners[same.Key]));
+
+        static (Round, string, string?) KeyOf(Step step) => (step.Round, step.Text, step.Expected);
+    }
+
+    private static string DetailOf(Step step) => step.Detail is null ? "" : $" ({step.Detail})";
+}

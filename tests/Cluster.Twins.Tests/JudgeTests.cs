@@ -1,0 +1,29 @@
+namespace Cluster.Twins.Tests;
+
+public class JudgeTests
+{
+    [Theory]
+    [InlineData("right", "right", false)]
+    [InlineData("right", Step.Refused, false)]
+    [InlineData(null, "any", false)]
+    [InlineData("right", "wrong", true)]
+    public void Only_another_result_than_that_of_the_reference_is_wrong(string? expected, string actual, bool isFound) =>
+        Assert.Equal(isFound, Judge.WithReference([StepOf(expected, actual)]).Any());
+
+    [Theory]
+    [InlineData("right", "right", "right", false, false)]
+    [InlineData("right", "wrong", "wrong", false, false)]
+    [InlineData("right", "wrong", "right", false, false)]
+    [InlineData("right", "wrong", Step.Refused, false, false)]
+    [InlineData("right", Step.Refused, "right", false, false)]
+    [InlineData("right", "wrong", "right", true, true)]
+    [InlineData("right", "right", "wrong", false, true)]
+    [InlineData("right", "right", Step.Refused, false, true)]
+    [InlineData("right", Step.Refused, "wrong", false, true)]
+    [InlineData(null, "one", "another", false, true)]
+    public void A_difference_from_the_release_fails_unless_it_corrects_what_was_not_promised(
+        string? expected, string released, string actual, bool wasPromised, bool isFound) =>
+        Assert.Equal(isFound, Judge.WithRelease([StepOf(expected, actual)], [StepOf(expected, released)], _ => wasPromised).Any());
+
+    private static Step StepOf(string? expected, string actual) => new(new("program", 1), "call", expected, actual);
+}

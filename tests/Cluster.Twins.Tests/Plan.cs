@@ -1,0 +1,38 @@
+using System.Globalization;
+using Cluster.Scenarios.Releases;
+
+namespace Cluster.Twins.Tests;
+
+/// <summary>What a test runs. The variables of docs/twins.md override its choices.</summary>
+/// <param name="Release">The build that the subject is compared with.</param>
+internal sealed record Plan(Build Subject, Build Release, Round[] Rounds)
+{
+    /// <summary>So many consecutive seeds share a time zone, and therefore a process.</summary>
+    public const int SeedsPerZone = 1000;
+
+    private static readonly string[] Zones = ["America/New_York", "Australia/Lord_Howe", "NPT-5:45", "Europe/Berlin"];
+
+    public static string ZoneOf(int seed) => Zones[seed / SeedsPerZone % Zones.Length];
+
+    /// <summary>Each program takes its own number of seeds, from each of these on.</summary>
+    public static Plan Of(params int[] firstSeeds)
+    {
+        string[] names = Variable("PROGRAMS")?.Split(' ') ?? [""];
+        Round[] rounds =
+        [
+            .. from first in Number("SEED") is { } seed ? [seed] : firstSeeds
+               from program in Programs.All
+               where names.Any(name => program.Name.StartsWith(name, StringComparison.Ordinal))
+               from next in Enumerable.Range(first, Number("SEEDS") ?? program.Seeds)
+               select new Round(program.Name, next),
+        ];
+        Assert.NotEmpty(rounds);
+        var subject = Variable("SUBJECT") is { } version ? Build.Of(PastRelease.Of(version)) : Build.Current;
+        return new(subject, Build.Of(Variable("RELEASE") is { } other ? PastRelease.Of(other) : PastRelease.Compared[^1]), rounds);
+    }
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable($"CLUSTER_TWINS_{name}") is [_, ..] text ? text : null;
+
+    private static int? Number(string name) => Variable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+}

@@ -1,0 +1,39 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Cluster.Twins;
+
+/// <summary>What a program gets for one round, and where it records its steps.</summary>
+internal sealed class Run(Round round, Servers servers, string folder, Action<Step> record)
+{
+    private const int ShownMax = 160;
+
+    public int Seed => round.Seed;
+
+    public Servers Servers => servers;
+
+    /// <summary>For a database, collection or journal that only this round uses.</summary>
+    public string Name { get; } = $"{round.Program.Replace('.', '-')}-{round.Seed}";
+
+    public string PathOf(string file) => Path.Join(folder, $"{Name}-{file}");
+
+    /// <summary>Returns whether the results agree. A program ends if they do not, and the states may have parted.</summary>
+    public bool Compare(string text, string? expected, string actual, string? detail = null, string? tally = null)
+    {
+        var step = new Step(round, text, expected is null ? null : Short(expected), Short(actual)) { Detail = detail, Tally = tally };
+        record(step.IsWrong && detail is null ? step with { Detail = FirstDifference(expected!, actual) } : step);
+        return !step.IsWrong;
+    }
+
+    private static string Short(string result) => result.Length <= ShownMax
+        ? result
+        : $"{result[..ShownMax]}… #{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(result)), 0, 6)}";
+
+    private static string? FirstDifference(string expected, string actual)
+    {
+        int same = expected.AsSpan().CommonPrefixLength(actual);
+        if (same < ShownMax) return null;
+        int from = same - (ShownMax / 2);
+        return $"from character {from}: {Short(expected[from..])} against {Short(actual[from..])}";
+    }
+}

@@ -1,0 +1,18 @@
+namespace Cluster.Twins;
+
+/// <summary>One call of a program, with its result on the reference and on the product.</summary>
+/// <param name="Text">The call and its circumstances. It is the same for every build.</param>
+/// <param name="Expected">Null if the reference allows several results.</param>
+internal sealed record Step(Round Round, string Text, string? Expected, string Actual)
+{
+    /// <summary>The result of a call that the product may decline, and has declined.</summary>
+    public const string Refused = "refused";
+
+    /// <summary>More about a difference or a refusal. It is not compared.</summary>
+    public string? Detail { get; init; }
+
+    /// <summary>The group in which the step counts for the share of refusals.</summary>
+    public string? Tally { get; init; }
+
+    public bool IsWrong => Expected is not null && Actual != Expected && Actual != Refused;
+}

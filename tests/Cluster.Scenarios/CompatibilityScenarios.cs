@@ -1,6 +1,5 @@
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
-using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -10,27 +9,6 @@ namespace Cluster.Scenarios;
 [Collection(PatientClusterUsers.Name)]
 public class CompatibilityScenarios(PatientCluster shared, ITestOutputHelper output)
 {
-    [Fact, Trait("Tier", "2"), Trait("Needs", "redis")]
-    public Task Random_commands_get_the_replies_of_Redis() => shared.RunAsync(output, async cluster =>
-    {
-        int port = Ports.Take();
-        using var folder = new Folder();
-        using var redis = new ChildProcess("redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.Path);
-        await Poll.UntilAsync("Redis is ready", async () => (await redis.LineAsync()).Contains("Ready to accept") ? null : "starting");
-        var differences = new List<string>();
-        int seeds = Scale.Long ? 200 : Loops.Of(12), compared = 0;
-        for (int seed = 1; seed <= seeds; seed++)
-        {
-            using var run = new DifferentialRun(seed, port, [.. cluster.All.Select(node => node.RespPort)]);
-            run.Run(steps: 150);
-            compared += run.Compared;
-            if (run.Difference is { } difference) differences.Add(difference);
-        }
-
-        output.WriteLine($"{seeds} seeds, {compared} replies compared, {differences.Count} seeds differ");
-        Assert.True(differences.Count == 0, string.Join('\n', differences));
-    });
-
     /// <summary>
     /// Each pipeline fits one socket read of 4 KiB. A longer one races its first reply, which makes the closed socket reset the connection.
     /// </summary>

@@ -3,10 +3,9 @@ namespace Cluster.Sqlite.Client.Tests;
 /// <summary>For tests that need a process of their own.</summary>
 internal static class Program
 {
-    private static int Main(string[] args)
+    private static void Main(string[] args)
     {
-        if (args is not [nameof(WriteLockTests.Starve), var database]) return RandomCalls.Compare(args);
+        if (args is not [nameof(WriteLockTests.Starve), var database]) throw new ArgumentException($"unknown: {string.Join(' ', args)}");
         WriteLockTests.Starve(database);
-        return 0;
     }
 }

@@ -1,33 +1,12 @@
 using System.Data;
 using System.Data.Common;
-using System.Diagnostics;
-using Cluster.TestSupport;
-using Xunit.Abstractions;
 
 namespace Cluster.Sqlite.Client.Tests;
 
 [Collection(nameof(TestNode))]
-public sealed class SessionTests(TestNode node, ITestOutputHelper output)
+public sealed class SessionTests(TestNode node)
 {
     private readonly string _database = node.NewDatabase();
-
-    [Theory]
-    [Trait("Tier", "2")]
-    [InlineData("America/New_York", 1000)]
-    [InlineData("Australia/Lord_Howe", 2000)]
-    [InlineData("NPT-5:45", 3000)]
-    public async Task Random_calls_give_the_outcomes_of_a_file_in_any_time_zone(string zone, int seed)
-    {
-        using var folder = new TemporaryFolder();
-        string[] arguments = [typeof(RandomCalls).Assembly.Location, _database, folder.Path, $"{seed}", $"{Loops.Of(40)}"];
-        var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, Environment = { ["TZ"] = zone } };
-        using var child = Process.Start(start)!;
-        string report = await child.StandardOutput.ReadToEndAsync();
-        await child.WaitForExitAsync();
-        Assert.True(child.ExitCode == 0, report);
-        if (Loops.AreFull) Assert.DoesNotContain(" 0 local", report);
-        output.WriteLine(report);
-    }
 
     [Fact]
     public void A_connection_keeps_its_state_while_it_is_closed_and_another_has_none_of_it()

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Microsoft.Data.Sqlite;
+using static Cluster.Sqlite.Client.Tests.SideBySide;
 
 namespace Cluster.Sqlite.Client.Tests;
 
@@ -8,15 +9,6 @@ namespace Cluster.Sqlite.Client.Tests;
 [Collection(nameof(TestNode))]
 public sealed class SideBySideTests(TestNode node) : IDisposable
 {
-    internal static readonly object?[] Values =
-    [
-        null, DBNull.Value, true, (byte)200, (short)-3, 7, long.MinValue, ulong.MaxValue, DayOfWeek.Friday, 0.1f, 0.1 + 0.2, -0.0, 2.0,
-        double.Epsilon, double.MaxValue, double.NegativeInfinity, double.NaN, 1.50m, decimal.MinValue, 'x', "", "12abc", "a\0b", "\ud800",
-        "é\"\\😀'; --", Array.Empty<byte>(), new byte[] { 0, 255, 1, 2 }, Guid.Parse("0f8fad5b-d9cb-469f-a165-70867728950e"),
-        new DateTime(2024, 2, 29, 1, 2, 3, 450), new DateTimeOffset(2024, 2, 29, 1, 2, 3, TimeSpan.FromHours(2)), new DateOnly(2024, 2, 29),
-        TimeSpan.FromHours(36.5), new Version(1, 0),
-    ];
-
     private static readonly Func<DbDataReader, object?>[] Getters =
     [
         r => r.GetFieldValue<object>(0), // SQLite changes the type of a blob that has been read as text.
@@ -192,17 +184,6 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
         }
         while (reader.NextResult());
         return $"{string.Join('|', seen)} {reader.RecordsAffected}";
-    }
-
-    internal static string Outcome(Func<object?> work)
-    {
-        object? value = null;
-        return Record.Exception(() => value = work()) switch
-        {
-            null => $"{value?.GetType().Name} {(value is byte[] bytes ? Convert.ToHexString(bytes) : value)}",
-            Microsoft.Data.Sqlite.SqliteException error => $"{error.SqliteErrorCode} {error.SqliteExtendedErrorCode} {error.Message}",
-            var error => error.GetType().Name,
-        };
     }
 
     private void Alike(Func<DbConnection, object?> work)

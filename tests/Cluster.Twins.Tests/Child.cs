@@ -13,6 +13,9 @@ internal sealed class Child : IDisposable
 
     public Child(ProcessStartInfo start)
     {
+        // These processes are short, so optimizing their code would cost more than it saves.
+        start.Environment["DOTNET_TieredPGO"] = "0";
+        start.Environment["DOTNET_TC_CallCountThreshold"] = "4000";
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         _process = Process.Start(start)!;

@@ -7,7 +7,8 @@ internal static class Judge
         from step in steps
         where step.IsWrong
         select new Finding(
-            "twins.reference", $"{step.Round}: {step.Text}: expected <{step.Expected}>, found <{step.Actual}>{DetailOf(step)}");
+            step.Round.MeasuresCosts ? "twins.costs" : "twins.reference",
+            $"{step.Round}: {step.Text}: expected <{step.Expected}>, found <{step.Actual}>{DetailOf(step)}");
 
     /// <summary>
     /// A step must give the release's result. It may differ only if the reference shows that result to be wrong, and the release's manual

@@ -1,3 +1,4 @@
+using Cluster.Twins.Sql;
 using Xunit.Abstractions;
 
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
@@ -5,14 +6,21 @@ using Xunit.Abstractions;
 namespace Cluster.Twins.Tests;
 
 /// <summary>Seeded programs beside their references and beside the last release: docs/twins.md.</summary>
-[Trait("Needs", "cultures releases")]
+[Trait("Needs", "cultures redis releases valkey")]
 public class TwinTests(ITestOutputHelper output)
 {
+    /// <summary>So many random calls must include a query of the replica file.</summary>
+    private const int CallsWithLocalReads = 2000;
+
     [Fact, Trait("Tier", "2")]
-    public Task Fixed_seeds_agree_with_their_twins() => RunAsync(Plan.Of(1));
+    public Task Fixed_seeds_agree_with_their_twins() => RunAsync(Plan.Of([1], nodes: 1));
 
     [Fact, Trait("Tier", "3")]
-    public Task Fresh_seeds_agree_with_their_twins() => RunAsync(Plan.Of(FreshSeeds(3)));
+    public Task Fresh_seeds_agree_with_their_twins() => RunAsync(Plan.Of(FreshSeeds(3), nodes: 3, scale: 5));
+
+    [Fact, Trait("Tier", "2")]
+    public Task Redis_keys_on_several_shards_agree_with_their_twins() =>
+        RunAsync(Plan.Of([1], nodes: 3, "redis.keys", scale: 6) with { Settings = ["cluster.shards=4"] });
 
     /// <summary>Each is in another time zone.</summary>
     private static int[] FreshSeeds(int count) =>
@@ -20,23 +28,28 @@ public class TwinTests(ITestOutputHelper output)
 
     private static async Task<List<Step>> StepsOfAsync(Build build, Plan plan)
     {
+        if (plan.Rounds is []) return [];
         using var deployment = new Deployment(build);
         return await deployment.RunAsync(plan);
     }
 
     private async Task RunAsync(Plan plan)
     {
-        output.WriteLine($"{plan.Subject.Name} beside {plan.Release.Name}");
+        output.WriteLine($"{plan.Subject.Name} beside {plan.Release.Name}, with {plan.Nodes} nodes each");
         foreach (var rounds in plan.Rounds.GroupBy(round => (round.Program, round.Seed / Plan.SeedsPerZone)))
             output.WriteLine($"{rounds.First()} to {rounds.Last().Seed}");
-        var sides = await Task.WhenAll(StepsOfAsync(plan.Subject, plan), StepsOfAsync(plan.Release, plan));
+        var compared = plan with { Rounds = [.. plan.Rounds.Where(round => !round.MeasuresCosts && plan.Release != plan.Subject)] };
+        var sides = await Task.WhenAll(StepsOfAsync(plan.Subject, plan), StepsOfAsync(plan.Release, compared));
         var (steps, released) = (sides[0], sides[1]);
         PrintCounts(plan.Subject, steps);
         PrintCounts(plan.Release, released);
         output.WriteLine($"{Judge.Pairs(steps, released).Count()} of {steps.Count} steps were compared with the release");
         Assert.Empty(plan.Rounds.Except(steps.Select(step => step.Round)));
+        if (steps.Count(step => step.Round.Program == "sql.calls") >= CallsWithLocalReads)
+            Assert.Contains(steps, step => step.Tally == RandomCalls.LocalQueries);
 
-        Finding[] findings = [.. Judge.WithReference(steps), .. Judge.WithRelease(steps, released, _ => false)];
+        Finding[] findings =
+            [.. Judge.WithReference(steps), .. Judge.WithRelease(steps, released, step => Promises.Covers(plan.Release, step))];
         foreach (var finding in findings)
             output.WriteLine(ExpectedFailures.FaultOf(finding) is { } fault ? $"known fault {fault}: {finding}" : $"NEW: {finding}");
         Finding[] fresh = [.. findings.Where(finding => ExpectedFailures.FaultOf(finding) is null)];

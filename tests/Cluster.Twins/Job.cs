@@ -35,5 +35,8 @@ internal sealed record Job(Servers Servers, string Folder, Round[] Rounds)
 /// <summary>One program with one seed. It depends on no other round.</summary>
 internal sealed record Round(string Program, int Seed)
 {
+    /// <summary>Such a program compares two sizes of data, and runs only on the subject.</summary>
+    public bool MeasuresCosts => Program.EndsWith(".costs", StringComparison.Ordinal);
+
     public override string ToString() => $"{Program} seed {Seed}";
 }

@@ -1,15 +1,31 @@
 using Cluster.Twins.Documents;
+using Cluster.Twins.EntityFramework;
+using Cluster.Twins.Journal;
+using Cluster.Twins.Redis;
+using Cluster.Twins.Sql;
 
 namespace Cluster.Twins;
 
 /// <param name="Seeds">How many seeds the short run takes.</param>
-internal sealed record SeededProgram(string Name, int Seeds, Func<Run, Task> RunAsync);
+/// <param name="Peer">The command of its reference, if that is a server.</param>
+internal sealed record SeededProgram(string Name, int Seeds, Func<Run, Task> RunAsync, string? Peer = null);
 
 internal static class Programs
 {
     public static readonly SeededProgram[] All =
     [
-        new("documents.shop", 2, ShopProgram.RunAsync),
-        new("documents.classes", 24, ClassesProgram.RunAsync),
+        // Valkey 9 refuses other commands in a transaction than Redis, whose replies the cluster gives.
+        new("redis.keys", 2, KeysProgram.RunAsync, "redis-server"),
+        new("redis.types", 2, TypesProgram.RunAsync, TypesProgram.OtherPeer ?? "valkey-server"),
+        new("redis.costs", 1, RedisCosts.RunAsync),
+        new("sql.calls", 2, RandomCalls.RunAsync),
+        new("sql.costs", 1, SqlCosts.RunAsync),
+        new("ef.requests", 3, RequestsProgram.RunAsync),
+        new("ef.costs", 1, EntityFrameworkCosts.RunAsync),
+        new("journal.events", 1, EventsProgram.RunAsync),
+        new("journal.costs", 1, JournalCosts.RunAsync),
+        new("documents.costs", 2, DocumentCosts.RunAsync),
+        new("documents.shop", 1, ShopProgram.RunAsync),
+        new("documents.classes", 12, ClassesProgram.RunAsync),
     ];
 }

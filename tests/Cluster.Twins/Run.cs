@@ -12,6 +12,8 @@ internal sealed class Run(Round round, Servers servers, string folder, Action<St
 
     public Servers Servers => servers;
 
+    public int PeerPort => servers.Peers[round.Program];
+
     /// <summary>For a database, collection or journal that only this round uses.</summary>
     public string Name { get; } = $"{round.Program.Replace('.', '-')}-{round.Seed}";
 

@@ -5,8 +5,8 @@ namespace Cluster.Twins;
 
 /// <summary>A cluster on loopback as an application knows it.</summary>
 /// <param name="Authority">The PEM file of its certificate authority.</param>
-/// <param name="Valkey">The port of the reference for Redis, if a program needs it. It has the same user, and no TLS.</param>
-internal sealed record Servers(NodeAddress[] Nodes, string Authority, int Valkey)
+/// <param name="Peers">The port of each program's reference, if that is a server. It has the same user, and no TLS.</param>
+internal sealed record Servers(NodeAddress[] Nodes, string Authority, Dictionary<string, int> Peers)
 {
     public const string Host = "127.0.0.1";
     public const string User = "shop";
@@ -34,6 +34,9 @@ internal sealed record Servers(NodeAddress[] Nodes, string Authority, int Valkey
 
     /// <summary>All nodes, beginning with one that the number chooses.</summary>
     public IEnumerable<NodeAddress> From(int first) => Nodes.Select((_, i) => Nodes[(first + i) % Nodes.Length]);
+
+    public string Sql(string database, int first) =>
+        $"Nodes={HttpFrom(first)};Database={database};User={User};Password={Password};Root Certificate={Authority}";
 
     public string HttpFrom(int first) => string.Join(',', From(first).Select(node => $"https://{Host}:{node.HttpPort}"));
 }

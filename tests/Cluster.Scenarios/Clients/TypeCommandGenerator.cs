@@ -38,6 +38,7 @@ internal sealed class TypeCommandGenerator(Random random)
         SETBIT $b $N 0|1  ;  GETBIT $b $i  ;  BITCOUNT $b [$i,$i|$i,$i,BIT|$i,$i,BYTE]  ;  BITPOS $b 0|1 [$i|$i,$i|$i,$i,BIT]
         BITOP AND|OR|XOR $b (,$b)  ;  BITOP NOT $b $b  ;  BITFIELD_RO $b (,GET,$t,$o)  ;  SET $b $v  ;  GET|STRLEN $b
         BITFIELD $b (,GET,$t,$o|SET,$t,$o,$i|INCRBY,$t,$o,$i|OVERFLOW,SAT|OVERFLOW,FAIL)  ;  INCRBYFLOAT $b $f  ;  MSETNX (,$b,$v)
+        APPEND $b $v  ;  SETRANGE $b $N $v  ;  GETRANGE $b $N $N
         PFADD $p (,$m)  ;  PFADD $p <$m>  ;  PFCOUNT (,$p)  ;  PFMERGE $p (,$p)
         GEOADD $G [NX|XX] [CH] (,$P,$m)  ;  GEOPOS|GEOHASH $G (,$m)  ;  GEODIST $G $m $m [km|mi]
         GEOSEARCH $G FROMLONLAT,$P|FROMMEMBER,$m BYRADIUS,$N,km|BYBOX,$N,$N,km ASC|DESC [COUNT,$n] [WITHDIST] [WITHHASH]

@@ -63,7 +63,8 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
         });
         string wanted = string.Join(' ', expected.Select(_view.Show)), call = $"after {after}, {version} loads";
         if (outcome.Message is { } message) return ledger.Compare(call, [], wanted, "an error", message);
-        var wrong = version.Members.Where(member => expected.Zip(found).Any(pair => !IsSame(pair.First, pair.Second, [member])));
+        var pairs = Enumerable.Zip(expected, found);
+        var wrong = version.Members.Where(member => pairs.Any(pair => !IsSame(pair.First, pair.Second, [member])));
         return ledger.Compare(call, wrong, wanted, outcome.Result, detail: null);
     }
 

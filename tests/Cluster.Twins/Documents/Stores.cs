@@ -7,11 +7,11 @@ internal sealed class Stores : IDisposable
 {
     private readonly Bucket? _file;
 
-    public Stores(Run run, string bucket)
+    public Stores(Run run, string bucket, Servers? servers = null, BucketOptions? options = null)
     {
-        _file = run.Seed % 2 == 0 ? Bucket.Open(run.PathOf("documents")) : null;
-        First = _file is null ? Connect(run.Servers, bucket, run.Seed) : DocumentStore.For(_file);
-        Second = _file is null ? Connect(run.Servers, bucket, run.Seed + 1) : DocumentStore.For(_file);
+        _file = IsFile(run) ? Bucket.Open(run.PathOf("documents"), options) : null;
+        First = _file is null ? Connect(servers ?? run.Servers, bucket, run.Seed) : DocumentStore.For(_file);
+        Second = _file is null ? Connect(servers ?? run.Servers, bucket, run.Seed + 1) : DocumentStore.For(_file);
     }
 
     public DocumentStore First { get; }
@@ -20,7 +20,9 @@ internal sealed class Stores : IDisposable
 
     public string Place => _file is null ? "cluster" : "file";
 
-    public static DocumentStore Connect(Servers servers, string bucket, int node) =>
+    public static bool IsFile(Run run) => run.Seed % 2 == 0;
+
+    private static DocumentStore Connect(Servers servers, string bucket, int node) =>
         DocumentStore.Connect(
             servers.HttpFrom(node), bucket, new() { User = Servers.User, Password = Servers.Password, Handler = servers.Http() });
 

@@ -1,4 +1,4 @@
-namespace Cluster.Scenarios.Clients;
+namespace Cluster.Twins.Redis;
 
 /// <summary>
 /// Random commands on a few keys, valid and invalid. It omits the differences that docs/redis/commands.md lists. Times are either over or

@@ -1,13 +1,17 @@
 using System.Data;
 using System.Data.Common;
-using System.Globalization;
+using Cluster.Sqlite.Client;
+using Cluster.Sqlite.Client.Tests;
+using Dapper;
 using Microsoft.Data.Sqlite;
 
-namespace Cluster.Sqlite.Client.Tests;
+namespace Cluster.Twins.Sql;
 
-/// <summary>Makes the same random calls on a pooled file connection and on the cluster. A program, because a zone is per process.</summary>
-internal sealed class RandomCalls(int seed)
+/// <summary>Makes the same random calls on a pooled file connection and on the cluster.</summary>
+internal sealed class RandomCalls(Run run)
 {
+    public const string LocalQueries = "local queries";
+
     private const int CallsPerSeed = 200;
 
     private const string Schema = """
@@ -51,34 +55,29 @@ internal sealed class RandomCalls(int seed)
     ];
 
     /// <summary>Those that can be bound. Of a wrong statement with a wrong parameter, each provider reports another error.</summary>
-    private static readonly object?[] Values = [.. SideBySideTests.Values.Where(value => value is not (null or double.NaN or Version))];
+    private static readonly object?[] Values = [.. SideBySide.Values.Where(value => value is not (null or double.NaN or Version))];
 
-    private static readonly Dictionary<bool, int> QueriesByPlace = new() { [true] = 0, [false] = 0 };
-
-    private readonly Random _random = new(seed);
+    private readonly Random _random = new(run.Seed);
     private readonly Dictionary<DbConnection, DbTransaction> _transactions = [];
 
-    /// <param name="args">The connection string, a folder, the first seed and the number of seeds.</param>
-    public static int Compare(string[] args)
-    {
-        int first = int.Parse(args[2], CultureInfo.InvariantCulture), count = int.Parse(args[3], CultureInfo.InvariantCulture);
-        foreach (int seed in Enumerable.Range(first, count))
-        {
-            string keys = seed % 3 == 0 ? $";Foreign Keys={seed % 2 == 0}" : "";
-            using var file = new SqliteConnection($"Data Source={Path.Combine(args[1], $"{seed}.db")}{keys}");
-            using var cluster = new ClusterSqliteConnection($"{args[0]}{keys};Pooling=false");
-            using (var other = TestNode.Open(args[0])) other.Execute(Schema + "PRAGMA user_version = 0");
-            file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF;" + Schema);
-            if (new RandomCalls(seed).FindDifference(file, cluster) is not { } calls) continue;
-            Console.WriteLine($"seed {seed} differs:\n{calls}");
-            return 1;
-        }
+    /// <summary>Whether the cluster's last query used the replica file. Null after any other call.</summary>
+    private bool? _wasLocal;
 
-        Console.WriteLine($"{count * CallsPerSeed} calls agree; queries: {QueriesByPlace[true]} local, {QueriesByPlace[false]} remote");
-        return 0;
+    public static Task RunAsync(Run run)
+    {
+        string keys = run.Seed % 3 == 0 ? $";Foreign Keys={run.Seed % 2 == 0}" : "", path = $"Data Source={run.PathOf("db")}";
+        using SqliteConnection file = new(path + keys), otherFile = new($"{path};Pooling=false");
+        using var cluster = new ClusterSqliteConnection($"{run.Servers.Sql("calls", run.Seed)}{keys};Pooling=false");
+        using var otherCluster = new ClusterSqliteConnection($"{run.Servers.Sql("calls", run.Seed + 1)};Create=true;Pooling=false");
+        otherCluster.Execute(Schema + "PRAGMA user_version = 0");
+        file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF;" + Schema);
+        new RandomCalls(run).Compare((file, cluster), (otherFile, otherCluster));
+        return Task.CompletedTask;
     }
 
-    private static string Run(DbConnection db, string sql, SqliteParameter[] arguments)
+    private static string BytesOf(DbDataReader row, int i) => row[i] is string ? Convert.ToHexString(row.GetFieldValue<byte[]>(i)) : "";
+
+    private string Execute(DbConnection db, string sql, SqliteParameter[] arguments)
     {
         // As Dapper and EF Core do.
         bool wasClosed = db.State == ConnectionState.Closed;
@@ -89,13 +88,13 @@ internal sealed class RandomCalls(int seed)
             command.CommandText = sql;
             command.Parameters.AddRange(arguments);
             using var reader = command.ExecuteReader();
-            if (command is ClusterSqliteCommand ours && Queries.Contains(sql)) QueriesByPlace[ours.WasLocal]++;
+            if (command is ClusterSqliteCommand ours && Queries.Contains(sql)) _wasLocal = ours.WasLocal;
             var seen = new List<string>();
             do
             {
                 var columns = Enumerable.Range(0, reader.FieldCount);
                 seen.AddRange(columns.Select(reader.GetName));
-                while (reader.Read()) seen.AddRange(columns.Select(i => SideBySideTests.Outcome(() => reader[i]) + BytesOf(reader, i)));
+                while (reader.Read()) seen.AddRange(columns.Select(i => SideBySide.Outcome(() => reader[i]) + BytesOf(reader, i)));
             }
             while (reader.NextResult());
 
@@ -108,20 +107,19 @@ internal sealed class RandomCalls(int seed)
         }
     }
 
-    private static string BytesOf(DbDataReader row, int i) => row[i] is string ? Convert.ToHexString(row.GetFieldValue<byte[]>(i)) : "";
-
-    private string? FindDifference(DbConnection file, DbConnection cluster)
+    /// <param name="other">A second instance, which must see each commit and nothing else.</param>
+    private void Compare((DbConnection File, DbConnection Cluster) own, (DbConnection File, DbConnection Cluster) other)
     {
-        var calls = new List<string>();
-        while (calls.Count < CallsPerSeed)
+        for (int number = 1; number <= CallsPerSeed; number++)
         {
-            var (name, call) = Next(file.State == ConnectionState.Open, _transactions.GetValueOrDefault(file)?.Connection is not null);
-            string expected = SideBySideTests.Outcome(() => call(file)), actual = SideBySideTests.Outcome(() => call(cluster));
-            calls.Add($"{name} -> {expected}");
-            if (expected != actual) return $"the cluster gives {actual} for the first of\n{string.Join('\n', Enumerable.Reverse(calls))}";
+            bool isOther = _random.OneIn(12), hasTransaction = _transactions.GetValueOrDefault(own.File)?.Connection is not null;
+            var (name, call) = isOther ? Sql(Pick(Queries[..2])) : Next(own.File.State == ConnectionState.Open, hasTransaction);
+            var (file, cluster) = isOther ? other : own;
+            _wasLocal = null;
+            string expected = SideBySide.Outcome(() => call(file)), actual = SideBySide.Outcome(() => call(cluster));
+            string? tally = _wasLocal switch { true => LocalQueries, false => "remote queries", null => null };
+            if (!run.Compare($"call {number}{(isOther ? " of the other instance" : "")}: {name}", expected, actual, tally: tally)) return;
         }
-
-        return null;
     }
 
     private (string Name, Func<DbConnection, object?> Call) Next(bool isOpen, bool hasTransaction)
@@ -143,14 +141,17 @@ internal sealed class RandomCalls(int seed)
             _ => Sql(Pick(Queries)),
         };
 
-        static (string, Func<DbConnection, object?>) Step(string name, Action<DbConnection> act) =>
-            (name, db => Record.Exception(() => act(db)) is { } error ? throw error : db.State);
+        static (string, Func<DbConnection, object?>) Step(string name, Action<DbConnection> act) => (name, db =>
+        {
+            act(db);
+            return db.State;
+        });
     }
 
     private (string, Func<DbConnection, object?>) Sql(string sql)
     {
         var (n, value, time) = (_random.Next(14), Pick(Values), _random.NextInt64(-1_000_000_000, 3_000_000_000));
-        return ($"{sql} with {n}, {value}, {time}", db => Run(db, sql, [new("n", n), new("v", value), new("time", time)]));
+        return ($"{sql} with {n}, {value}, {time}", db => Execute(db, sql, [new("n", n), new("v", value), new("time", time)]));
     }
 
     private T Pick<T>(T[] items) => items[_random.Next(items.Length)];

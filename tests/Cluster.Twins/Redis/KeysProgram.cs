@@ -1,27 +1,29 @@
-using Xunit;
+using Cluster.Scenarios.Clients;
 
-namespace Cluster.Scenarios.Clients;
+namespace Cluster.Twins.Redis;
 
-/// <summary>One seed: two clients send the same commands to Redis and to the cluster. Odd seeds speak RESP3.</summary>
-internal sealed class DifferentialRun(int seed, int redisPort, int[] ports) : IDisposable
+/// <summary>Strings, times, transactions and the commands of a connection, from two clients. Halfway, a feed is switched on.</summary>
+internal sealed class KeysProgram(Run run, Clients clients, Feed feed)
 {
-    private readonly RawConnection[] _redis = [new(redisPort), new(redisPort)];
-    private readonly RawConnection[] _here = [new(ports[seed % ports.Length]), new(ports[(seed + 1) % ports.Length])];
-    private readonly List<string> _history = [];
+    private const int Steps = 150;
+    private const string SameTime = "the same time";
 
-    public int Compared => _history.Count;
+    private bool _agrees = true;
 
-    /// <summary>The first difference with the commands before it; null if there was none.</summary>
-    public string? Difference { get; private set; }
-
-    public void Run(int steps)
+    public static async Task RunAsync(Run run)
     {
-        var random = new Random(seed);
+        using var clients = new Clients(run);
+        await using var feed = new Feed(run);
+        await new KeysProgram(run, clients, feed).RunAsync();
+    }
+
+    private async Task RunAsync()
+    {
+        var random = new Random(run.Seed);
         var commands = new CommandGenerator(random);
-        foreach (var connection in _redis.Concat(_here)) Assert.Contains("proto", connection.Call("HELLO", $"{2 + seed % 2}"));
-        Both(0, ["FLUSHALL"]);
-        for (int step = 0; step < steps && Difference is null; step++)
+        for (int step = 0; step < Steps && _agrees; step++)
         {
+            if (step == Steps / 2) await feed.SwitchOnAsync();
             int client = random.Next(2), kind = random.Next(10);
             if (kind < 4) Both(client, [.. Enumerable.Range(0, random.Next(1, 20)).Select(_ => commands.OnKeys(oneShard: false))]);
             else if (kind < 5) Both(client, commands.OnConnection(), commands.OnConnection(), commands.OnConnection());
@@ -35,31 +37,23 @@ internal sealed class DifferentialRun(int seed, int redisPort, int[] ports) : ID
         }
     }
 
-    public void Dispose()
-    {
-        foreach (var connection in _redis.Concat(_here)) connection.Dispose();
-    }
-
     private void CompareState(string pattern)
     {
         string[] reads = ["GET", "TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"];
         Both(0, [.. CommandGenerator.Keys.SelectMany(key => reads.Select(read => new[] { read, key })), ["DBSIZE"]]);
         string Scan(RawConnection at) => string.Concat(at.Scan("MATCH", pattern).Distinct().Select(key => $"<{key}>"));
-        Compare(0, ["SCAN", "MATCH", pattern], Scan(_redis[0]), Scan(_here[0]));
+        Compare(["SCAN", "MATCH", pattern], Scan(clients.Peer[0]), Scan(clients.Here[0]));
     }
 
     private void Both(int client, params string[][] pipeline)
     {
-        _redis[client].Send(pipeline);
-        _here[client].Send(pipeline);
-        foreach (string[] command in pipeline) Compare(client, command, _redis[client].Receive(), _here[client].Receive());
+        foreach (var (command, expected, actual) in clients.Send(client, pipeline)) Compare(command, expected, actual);
     }
 
-    private void Compare(int client, string[] command, string expected, string actual)
+    private void Compare(string[] command, string expected, string actual)
     {
-        _history.Add($"  client {client}: '{string.Join("' '", command)}' => {expected}".ReplaceLineEndings("|"));
-        if (expected == actual || IsSameTime(command[0], expected, actual)) return;
-        Difference ??= $"seed {seed}:\n{string.Join('\n', _history.TakeLast(12))}\n  but here => {actual}";
+        if (IsSameTime(command[0], expected, actual)) expected = actual = SameTime;
+        _agrees = _agrees && run.Compare($"{feed}: {Clients.Show(command)}", expected, actual);
     }
 
     /// <summary>The two servers read their clocks at different moments. A time that was given as absolute has to match exactly.</summary>

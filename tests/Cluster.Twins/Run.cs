@@ -17,6 +17,8 @@ internal sealed class Run(Round round, Servers servers, string folder, Action<St
     /// <summary>For a database, collection or journal that only this round uses.</summary>
     public string Name { get; } = $"{round.Program.Replace('.', '-')}-{round.Seed}";
 
+    public static string Digest(string text) => $"#{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 6)}";
+
     public string PathOf(string file) => Path.Join(folder, $"{Name}-{file}");
 
     /// <summary>Returns whether the results agree. A program ends if they do not, and the states may have parted.</summary>
@@ -27,9 +29,7 @@ internal sealed class Run(Round round, Servers servers, string folder, Action<St
         return !step.IsWrong;
     }
 
-    private static string Short(string result) => result.Length <= ShownMax
-        ? result
-        : $"{result[..ShownMax]}… #{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(result)), 0, 6)}";
+    private static string Short(string result) => result.Length <= ShownMax ? result : $"{result[..ShownMax]}… {Digest(result)}";
 
     private static string? FirstDifference(string expected, string actual)
     {

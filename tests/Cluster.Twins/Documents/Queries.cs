@@ -65,8 +65,8 @@ internal sealed class Queries<T>(DocumentCollection<T> stored, View<T> view, Led
             return Show(seen);
         });
 
-        string Show(List<T> items) => $"{items.DistinctBy(item => item.Id).Count()} objects: {Ids(items.OrderBy(item => item.Id))}, keys "
-            + string.Join(' ', items.Select(item => view.Show(item, [query.Key])));
+        string Show(List<T> items) => $"keys {Run.Digest(string.Join(' ', items.Select(item => view.Show(item, [query.Key]))))} of "
+            + $"{items.DistinctBy(item => item.Id).Count()} objects: {Ids(items.OrderBy(item => item.Id))}";
     }
 
     private Task KeyPagesAsync(Query query)

@@ -41,6 +41,7 @@ public class TwinTests(ITestOutputHelper output)
         var compared = plan with { Rounds = [.. plan.Rounds.Where(round => !round.MeasuresCosts && plan.Release != plan.Subject)] };
         var sides = await Task.WhenAll(StepsOfAsync(plan.Subject, plan), StepsOfAsync(plan.Release, compared));
         var (steps, released) = (sides[0], sides[1]);
+        if (plan.Rounds is [_]) steps.ForEach(step => output.WriteLine($"{step.Text}: {step.Actual}"));
         PrintCounts(plan.Subject, steps);
         PrintCounts(plan.Release, released);
         output.WriteLine($"{Judge.Pairs(steps, released).Count()} of {steps.Count} steps were compared with the release");

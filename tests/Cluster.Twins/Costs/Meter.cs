@@ -10,6 +10,8 @@ internal sealed class Meter : IDisposable
 
     private const int LogBufferMebibytes = 8;
     private const int Tries = 5;
+    private const int QuickTries = 3;
+    private const int QuietBytesMax = 64 << 10;
     private const string Level = "level";
 
     private readonly Run _run;
@@ -35,7 +37,12 @@ internal sealed class Meter : IDisposable
         var many = await CountAsync(() => call(large));
 
         // Work in the background only adds to a count, so the least of several tries is the call's own.
-        for (int tried = 1; tried < Tries && many.GrownFrom(few) is not []; tried++) many = many.Min(await CountAsync(() => call(large)));
+        for (int tried = 1; tried < Tries && many.GrownFrom(few) is not []; tried++)
+        {
+            if (tried >= QuickTries) await AwaitQuietAsync();
+            many = many.Min(await CountAsync(() => call(large)));
+        }
+
         string[] grown = many.GrownFrom(few);
         _run.Compare(text, Level, grown is [] ? Level : $"more {string.Join(" and ", grown)}", $"{few}, then {many}");
     }
@@ -56,6 +63,19 @@ internal sealed class Meter : IDisposable
     }
 
     public void Dispose() => _relays.ForEach(relay => relay.Dispose());
+
+    /// <summary>A merge or a scrub reads for seconds, with shorter pauses than this interval.</summary>
+    private async Task AwaitQuietAsync()
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        Counts idle;
+        do
+        {
+            idle = await CountAsync(() => timer.WaitForNextTickAsync(patience.Token).AsTask());
+        }
+        while (idle.Read + idle.Written > QuietBytesMax);
+    }
 
     private async Task<Counts> CountAsync(Func<Task> call)
     {

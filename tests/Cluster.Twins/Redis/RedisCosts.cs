@@ -44,9 +44,9 @@ internal static class RedisCosts
         Assert.Equal("+OK", small.Call("FLUSHALL"));
     }
 
-    /// <summary>A large count, a trim or a time in the past would remove much of the value.</summary>
+    /// <summary>A count, a trim or a time in the past would remove much of the value.</summary>
     private static bool IsBounded(string[] command) => Bounded.Contains(command[0]) && command.Any(Keys.Contains)
-        && command is not (["EXPIREAT", _, "1", ..] or ["LPOP" or "RPOP" or "ZPOPMIN" or "ZPOPMAX", _, { Length: > 1 }, ..])
+        && command is not (["EXPIREAT", _, "1", ..] or ["LPOP" or "RPOP" or "ZPOPMIN" or "ZPOPMAX", _, _, ..])
         && !command.Intersect(["MAXLEN", "MINID"]).Any();
 
     private static void Fill(RawConnection connection, int count)

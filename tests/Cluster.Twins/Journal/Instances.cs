@@ -15,6 +15,8 @@ internal sealed class Instances(Servers servers, string name, string file) : IAs
     private static ActorSystem Start(Servers servers, string name, string file, int instance)
     {
         string sql = $"""connection-string = "Data Source={file}", provider-name = "SQLite.MS", auto-initialize = true""";
+
+        // With its replay filter, the reference leaves acknowledged events out of some recoveries.
         Config config = $$"""
             akka { loglevel = off, stdout-loglevel = off }
             akka.persistence.replicated {
@@ -22,7 +24,7 @@ internal sealed class Instances(Servers servers, string name, string file) : IAs
               name = "{{name}}", user = {{Servers.User}}, password = "{{Servers.Password}}"
               separate = on, tls = on, tls-authority = "{{servers.Authority}}"
             }
-            akka.persistence.journal.sql { {{sql}}, circuit-breaker.call-timeout = 90s }
+            akka.persistence.journal.sql { {{sql}}, circuit-breaker.call-timeout = 90s, replay-filter.mode = off }
             akka.persistence.snapshot-store.sql { {{sql}}, circuit-breaker.call-timeout = 90s }
             akka.persistence.query.journal.sql {
               {{sql}}, write-plugin = akka.persistence.journal.sql, refresh-interval = 20ms, query-throttle-timeout = 90s

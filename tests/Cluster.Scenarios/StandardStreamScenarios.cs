@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Xunit;
 
 namespace Cluster.Scenarios;
@@ -44,6 +45,22 @@ public sealed class StandardStreamScenarios : IDisposable
         Assert.Equal(errors, await process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
         Assert.Equal(code, process.ExitCode);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task Changes_that_go_into_a_pipe_without_a_reader_fail_the_verb_and_come_again()
+    {
+        using var node = new Member("lone", Path.Combine(_folder.Path, "data"), 0);
+        await node.StartAsync();
+        await node.RunAsync("slot create jobs --kind elements");
+        await node.SendAsync("RPUSH", "jobs", "first");
+        string line = $"changes jobs --until-now --cursor-file {Path.Combine(_folder.Path, "cursor")}";
+        string program = ProgramAfter("mkfifo unread; exec 3<>unread 1>unread 3<&-");
+
+        using var verb = NodeProcess.Start(node.Log, null, program, [.. line.Split(' '), "--at", $"127.0.0.1:{node.RespPort}"]);
+        Assert.Equal(1, await verb.ExitCodeAsync());
+        Assert.Equal(["cluster: standard output cannot be written: Broken pipe"], verb.Errors);
+        Assert.Contains("first", await node.RunAsync(line));
     }
 
     public void Dispose() => _folder.Dispose();

@@ -37,7 +37,9 @@ internal static class ChangesVerb
             using var access = FeedAccess.OpenAsync(parsed.GetValue(at)!, signals.Token).GetAwaiter().GetResult();
             using var feed = access.ClientOf(parsed.GetValue(slot)!);
             var range = (parsed.GetValue(fromNow) ? FeedRange.FromNow : 0) | (parsed.GetValue(untilNow) ? FeedRange.UntilNow : 0);
-            PrintAsync(feed, range, parsed.GetValue(file), parsed.InvocationConfiguration.Output, signals.Token).GetAwaiter().GetResult();
+            var output = parsed.InvocationConfiguration.Output;
+            if (parsed.GetValue(file) is not null) output = StandardStreams.FailingWithoutReader(output);
+            PrintAsync(feed, range, parsed.GetValue(file), output, signals.Token).GetAwaiter().GetResult();
             return true;
         }, () => ""));
         return command;

@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Output;
 
@@ -29,6 +30,21 @@ internal static class StandardStreams
             await Console.Error.WriteLineAsync($"cluster: {e.Message}").ConfigureAwait(false);
             return e is StandardOutputException ? ExitCode.Failed : ExitCode.Refused;
         }
+    }
+
+    /// <summary>
+    /// For a verb that records what it has printed. The console's stream ignores a pipe whose reader has ended, which suits `| head`.
+    /// The returned writer fails instead. Any other writer than the console's is returned as it is.
+    /// </summary>
+    public static TextWriter FailingWithoutReader(TextWriter output)
+    {
+        if (output != Console.Out || !Console.IsOutputRedirected || OperatingSystem.IsWindows() || !ProcessCalls.IsInherited(1))
+            return output;
+        var pipe = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+
+        // In a file, this stream would keep a position of its own, and overwrite what standard error has appended.
+        if (pipe.CanSeek) return output;
+        return Open(1, () => pipe, static cause => throw new StandardOutputException(cause));
     }
 
     private static StreamWriter Open(int descriptor, Func<Stream> open, Action<string> failed)

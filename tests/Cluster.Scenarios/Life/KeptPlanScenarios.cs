@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Life.Plans;
+using Cluster.Scenarios.Workloads;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -48,5 +49,12 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         lose-archive
         """);
 
-    private Task LiveAsync(string plan) => output.LiveAsync(Plan.Parse(plan));
+    [Fact]
+    public Task Files_that_are_merged_on_disks_that_fill_up_keep_every_write() => LiveAsync("""
+        found 11 with-small-files
+        import-keys + fill-disk leader 5s
+        import-keys + fill-disk follower 5s + kill follower 2s
+        """);
+
+    private Task<Tally> LiveAsync(string plan) => output.LiveAsync(Plan.Parse(plan));
 }

@@ -58,7 +58,9 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
-        await _watching;
+
+        // The life has reported a failure of the watch, or has ended for another.
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _histories.DisposeAsync();
         _ending.Dispose();
     }
@@ -76,13 +78,14 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         world.Restorable.From = DateTime.UtcNow;
         _watching = VerdictCheck.WatchAsync(world, _ending.Token);
         var clients = new ClientCheck(world);
-        await CheckAsync(clients, isPlanned: false);
+        await CheckAsync(clients);
         foreach (var (number, round) in plan.Rounds.Index())
         {
             world.Report.BeginRound(round.ToString());
             foreach (var node in world.Site.Servers) node.Machine.Log.Note($"round: {round}");
-            await PlayAsync(round, earlier: plan.Rounds[..number]);
-            await CheckAsync(clients, round.IsPlanned);
+            var steps = PlayAsync(round, earlier: plan.Rounds[..number]);
+            await (round.IsPlanned ? PlannedCheck.WhileAsync(world, steps) : steps);
+            await CheckAsync(clients);
         }
 
         world.Report.BeginPhase("the end");
@@ -90,6 +93,7 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         await _watching;
         await _histories.FinishAsync();
         await _data.FinishAsync();
+        foreach (var check in world.ImportChecks) await check();
         await RestoreStep.RunAsync(world, Step.Parse("restore recent"));
     }
 
@@ -108,14 +112,14 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         })));
     }
 
-    private async Task CheckAsync(ClientCheck clients, bool isPlanned)
+    private async Task CheckAsync(ClientCheck clients)
     {
         world.Report.Say("the steps have ended");
         await VerdictCheck.SettleAsync(world);
         world.Report.Say($"healthy with {string.Join(", ", world.Fleet.Members.Select(node => node.Name))}");
-        await clients.RunAsync(isPlanned);
+        await clients.RunAsync();
         if (world.Mirrors.Ended is { } ended) world.Report.Found("feed", $"a verb has ended by itself: {ended}");
-        world.Mirrors.Deploy();
+        await world.Mirrors.DeployAsync();
         await world.Shops.DeployAsync();
         await Task.WhenAll(_data.RunAsync(), _histories.RunAsync(), _steering.RunAsync(), AccessCheck.RunAsync(world));
         await _resources.RunAsync();

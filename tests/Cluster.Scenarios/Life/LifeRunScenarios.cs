@@ -8,15 +8,23 @@ namespace Cluster.Scenarios.Life;
 [Trait("Tier", "2"), Trait("Needs", Lives.Tools + " releases")]
 public class LifeRunScenarios(ITestOutputHelper output)
 {
-    private const int UsualSeed = 2, UsualMinutes = 2;
+    private const int UsualSeed = 711_150, UsualMinutes = 2;
 
     [Fact]
     [Trait("Guarantee", "G1"), Trait("Guarantee", "G3"), Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
-    public Task A_seeded_life_keeps_every_write_and_all_that_the_cluster_says_is_true()
+    public async Task A_seeded_life_keeps_every_write_and_all_that_the_cluster_says_is_true()
     {
-        if (Environment.GetEnvironmentVariable("CLUSTER_LIFE_PLAN") is { Length: > 0 } file)
-            return output.LiveAsync(Plan.Parse(File.ReadAllText(file)));
-        var length = TimeSpan.FromMinutes(Lives.Number("CLUSTER_LIFE_MINUTES", UsualMinutes));
-        return output.LiveAsync(Planner.Of(Lives.Number("CLUSTER_LIFE_SEED", UsualSeed), length));
+        int seed = Lives.Number("CLUSTER_LIFE_SEED", UsualSeed);
+        var plan = Environment.GetEnvironmentVariable("CLUSTER_LIFE_PLAN") is { Length: > 0 } file
+            ? Plan.Parse(await File.ReadAllTextAsync(file))
+            : Planner.Of(seed, TimeSpan.FromMinutes(Lives.Number("CLUSTER_LIFE_MINUTES", UsualMinutes)));
+        var tally = await output.LiveAsync(plan);
+        List<string> checks =
+            ["compared.data", "compared.restore", "compared.exported-keys", "expiry.expired", "scan.keys", "tried.healthy"];
+        if (plan.Founding.HasRegions) checks.Add("policy.regions-2.acknowledged");
+        Assert.All(checks, name => Assert.True(tally[name] > 0, $"nothing was checked for {name}"));
     }
+
+    /// <summary>A change of the steps changes each seed's plan. The usual seed must then be chosen again.</summary>
+    internal static Plan UsualPlan => Planner.Of(UsualSeed, TimeSpan.FromMinutes(UsualMinutes));
 }

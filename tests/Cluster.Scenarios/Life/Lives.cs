@@ -1,7 +1,8 @@
 using System.Globalization;
 using Cluster.Scenarios.Life.Plans;
-using Xunit;
+using Cluster.Scenarios.Workloads;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 
 namespace Cluster.Scenarios.Life;
 
@@ -13,11 +14,12 @@ internal static class Lives
     public static int Number(string variable, int otherwise) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
 
-    public static async Task LiveAsync(this ITestOutputHelper output, Plan plan)
+    /// <returns>What the life has done and checked.</returns>
+    public static async Task<Tally> LiveAsync(this ITestOutputHelper output, Plan plan)
     {
         Print($"the plan:\n{plan}\n");
         var report = await LifeRun.RunAsync(plan, Print);
-        if (report.Unexpected is not [var (first, rounds), ..]) return;
+        if (report.Unexpected is not [var (first, rounds), ..]) return report.Tally;
 
         int runs = Number("CLUSTER_LIFE_SHORTEN", 0);
         var shortest = await Shortener.ShortenAsync(plan with { Rounds = plan.Rounds[..rounds] }, runs, async shorter =>
@@ -25,7 +27,8 @@ internal static class Lives
             Print($"trying a shorter plan:\n{shorter}\n");
             return (await LifeRun.RunAsync(shorter, Print)).Unexpected.Any(again => again.Finding.Check == first.Check);
         });
-        Assert.Fail($"{string.Join('\n', report.Unexpected.Select(one => one.Finding))}\n\nThis plan leads to the first:\n{shortest}");
+        throw FailException.ForFailure(
+            $"{string.Join('\n', report.Unexpected.Select(one => one.Finding))}\n\nThis plan leads to the first:\n{shortest}");
 
         // The test's output appears only at its end, so a file gets each line at once.
         void Print(string line)

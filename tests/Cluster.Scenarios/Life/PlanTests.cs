@@ -63,6 +63,17 @@ public class PlanTests
         Assert.All(plans, plan => Assert.Equal(plan.Founding.IsOnLastRelease, plan.Steps.Any(step => step.Kind.Name == "upgrade")));
     }
 
+    [Fact]
+    public void The_seed_of_every_CI_run_upgrades_first_and_then_takes_the_leader_by_partition_disk_and_kill()
+    {
+        var plan = LifeRunScenarios.UsualPlan;
+        Assert.True(plan.Founding is { IsOnLastRelease: true, HasRegions: true, HasSmallFiles: true });
+        Assert.Equal("upgrade", plan.Steps.First().Kind.Name);
+        var lasting = plan.Steps.Where(step => step.Arguments is ["leader", ..] && step.Hold >= TimeSpan.FromSeconds(2));
+        Assert.Superset(new HashSet<string> { "isolate", "hang-disk", "kill" }, lasting.Select(step => step.Kind.Name).ToHashSet());
+        Assert.Contains(plan.Steps, step => step.Kind.Uses == "clocks");
+    }
+
     [Theory]
     [InlineData("join", "a plan begins with 'found SEED")]
     [InlineData("found 1 quickly", "a plan begins with 'found SEED")]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Clients;
@@ -17,6 +18,9 @@ internal sealed record World(
     public ClusterHistory? History { get; init; }
 
     public required RestorableTimes Restorable { get; init; }
+
+    /// <summary>Each reads what a step has imported. They run again at the end, after later steps have carried that data.</summary>
+    public ConcurrentQueue<Func<Task>> ImportChecks { get; } = [];
 
     /// <summary>Finds the member that a step's argument describes. Without a leader, any member stands in for it.</summary>
     public async Task<NodeMachine> ChooseAsync(string target)

@@ -6,14 +6,19 @@ namespace Cluster.Scenarios.Life.Checks;
 /// <summary>Each node refuses those who are no users or no members any more, and keeps a limited user within its rights.</summary>
 internal static class AccessCheck
 {
+    private static readonly string[] OwnPaths = ["/api/sqlite/shop", "/api/buckets/shop"];
+    private static readonly string[] OthersPaths =
+        ["/api/status", "/api/sqlite/other", "/api/buckets/other", "/api/feeds/orders?until=now"];
+
     public static async Task RunAsync(World world)
     {
         var administrator = world.Administrator;
         foreach (var node in world.Fleet.Members)
         {
-            using var page = await administrator.GetAsync(node, "/api/status", isSignedIn: false);
-            if (page.StatusCode != HttpStatusCode.Unauthorized)
-                world.Report.Found("access", $"{node.Name} gives a stranger {page.StatusCode}");
+            foreach (string path in OwnPaths.Concat(OthersPaths)) await ExpectAsync(world, node, path, null, HttpStatusCode.Unauthorized);
+            foreach (string path in OwnPaths) await ExpectAsync(world, node, path, "shop:guessed", HttpStatusCode.Unauthorized);
+            foreach (string path in OthersPaths)
+                await ExpectAsync(world, node, path, $"shop:{Fleet.ShopPassword}", HttpStatusCode.Forbidden);
             using var client = await administrator.DialAsync(node);
             Expect(world, "a stranger", "NOAUTH", (await client.CallAsync("GET", "probe")).Text);
             await client.SignInAsync("shop", Fleet.ShopPassword);
@@ -29,6 +34,13 @@ internal static class AccessCheck
             if (isSignedIn && !isTold)
                 world.Report.Found("access", $"the folder of the forgotten node {retired.Node} still signs in, and nothing has said so");
         }
+    }
+
+    private static async Task ExpectAsync(World world, NodeMachine node, string path, string? credentials, HttpStatusCode refusal)
+    {
+        using var reply = await world.Administrator.GetAsync(node, path, credentials);
+        if (reply.StatusCode != refusal)
+            world.Report.Found("access", $"{credentials ?? "a stranger"} must get {refusal} for {path}, and gets {reply.StatusCode}");
     }
 
     private static void Expect(World world, string who, string error, string reply)

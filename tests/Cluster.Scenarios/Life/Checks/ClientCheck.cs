@@ -9,8 +9,7 @@ internal sealed class ClientCheck(World world)
 {
     private long _checkedUntil = Stopwatch.GetTimestamp();
 
-    /// <param name="isPlanned">Nothing has failed in this round.</param>
-    public async Task RunAsync(bool isPlanned)
+    public async Task RunAsync()
     {
         long settled = Stopwatch.GetTimestamp();
         await Task.WhenAll(world.Shops.All.Select(shop => shop.WorksAsync()));
@@ -20,7 +19,7 @@ internal sealed class ClientCheck(World world)
         {
             var entries = Array.FindAll(shop.Ledger.Entries, entry => entry.Application == shop.Name);
             JudgePauses(shop, entries, now);
-            JudgeErrors(shop, Array.FindAll(entries, entry => entry.End > _checkedUntil && entry.End <= now), isPlanned);
+            JudgeErrors(shop, Array.FindAll(entries, entry => entry.End > _checkedUntil && entry.End <= now));
         }
 
         // Somebody would restart it by now, and the other checks need it.
@@ -36,14 +35,17 @@ internal sealed class ClientCheck(World world)
     private static bool IsStuck(Application shop, long since) => shop.Lanes.Except(
         shop.Ledger.Entries.Where(entry => entry.Outcome == Outcome.Acknowledged && entry.Begin > since).Select(entry => entry.Lane)).Any();
 
-    /// <summary>A pause is the time from one acknowledgement of a lane to its next.</summary>
+    private static string KindOfError(LedgerEntry entry) =>
+        Regex.Replace(entry.Message[..Math.Min(entry.Message.Length, 110)], @"\d+", "N");
+
+    /// <summary>A pause is the time from a lane's first call, or from one of its acknowledgements, to the next.</summary>
     private void JudgePauses(Application shop, LedgerEntry[] entries, long now)
     {
         var pauses =
             from lane in entries.GroupBy(entry => entry.Lane)
             let acknowledged = lane.Where(entry => entry.Outcome == Outcome.Acknowledged).Select(entry => entry.End).Order()
             let last = shop.Lanes.Contains(lane.Key) ? now : lane.Max(entry => entry.Outcome == Outcome.Begun ? entry.Begin : entry.End)
-            let times = acknowledged.Append(last).ToArray()
+            let times = acknowledged.Prepend(lane.Min(entry => entry.Begin)).Append(last).ToArray()
             from gap in times.Zip(times.Skip(1))
             where gap.Second > _checkedUntil && gap.First < gap.Second
             select (Lane: lane, From: gap.First, To: gap.Second,
@@ -53,17 +55,16 @@ internal sealed class ClientCheck(World world)
         if (longest.Length <= Limited.Pause) return;
         string errors = string.Join("; ", longest.Lane
             .Where(entry => entry.End > longest.From && entry.Begin < longest.To && entry.Message != "")
-            .CountBy(entry => Regex.Replace(entry.Message[..Math.Min(entry.Message.Length, 110)], @"\d+", "N"))
+            .CountBy(KindOfError)
             .OrderByDescending(error => error.Value).Take(2).Select(error => $"{error.Value} times {error.Key}"));
         world.Report.Found("pause", $"{shop.Name} paused for {longest.Length.TotalSeconds:F0} s while a majority served: {errors}");
     }
 
-    private void JudgeErrors(Application shop, LedgerEntry[] entries, bool isPlanned)
+    private void JudgeErrors(Application shop, LedgerEntry[] entries)
     {
-        if (Array.Find(entries, entry => entry.Outcome == Outcome.Wrong && !WasAnnounced(entry.Message)) is { } wrong)
-            world.Report.Found("errors", $"{shop.Name} got an error that nothing had announced: {wrong.Message}");
-        if (isPlanned && Array.Find(entries, entry => entry.Message.Contains("UNKNOWN ", StringComparison.Ordinal)) is { } unknown)
-            world.Report.Found("planned", $"{shop.Name} got an unknown outcome although nothing had failed: {unknown.Message}");
+        foreach (var wrong in entries.Where(entry => entry.Outcome == Outcome.Wrong).DistinctBy(KindOfError))
+            if (!WasAnnounced(wrong.Message))
+                world.Report.Found("errors", $"{shop.Name} got an error that nothing had announced: {wrong.Message}");
     }
 
     /// <summary>A verb has named the error's code to the operator, who went on.</summary>

@@ -55,9 +55,14 @@ internal sealed class Mirrors(Site site, Fleet fleet) : IDisposable
     }
 
     /// <summary>Starts both again if one has ended, or if they name a node that is gone.</summary>
-    public void Deploy()
+    public async Task DeployAsync()
     {
-        if (Ended is not null || _hosts.Except(fleet.Members.Select(member => member.Name)).Any()) Restart();
+        if (Ended is null && !_hosts.Except(fleet.Members.Select(member => member.Name)).Any()) return;
+
+        // The consumer reads the pipe to its end, so this loses nothing.
+        await _changes!.KillAsync();
+        await Consumer!.ExitCodeAsync();
+        Restart();
     }
 
     public void StartExport()
@@ -109,7 +114,6 @@ internal sealed class Mirrors(Site site, Fleet fleet) : IDisposable
     private void Restart()
     {
         _hosts = [.. fleet.Members.Select(member => member.Name)];
-        if (Consumer is not null) ConsumerDeaths.Enqueue(Stopwatch.GetTimestamp());
         StartExport();
         StartConsumer();
     }

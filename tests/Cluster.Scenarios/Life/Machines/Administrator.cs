@@ -46,10 +46,14 @@ internal sealed class Administrator : IDisposable
         return await client.CallAsync(command);
     }
 
-    public async Task<HttpResponseMessage> GetAsync(NodeMachine node, string path, bool isSignedIn = true)
+    public Task<HttpResponseMessage> GetAsync(NodeMachine node, string path) => GetAsync(node, path, $"admin:{Password}");
+
+    /// <param name="credentials">USER:PASSWORD, or null.</param>
+    public async Task<HttpResponseMessage> GetAsync(NodeMachine node, string path, string? credentials)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://{node.Name}:{HttpPort}{path}");
-        if (isSignedIn) request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{Password}")));
+        if (credentials is not null)
+            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
         return await _http.Value.SendAsync(request);
     }
 

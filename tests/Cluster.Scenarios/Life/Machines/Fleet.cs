@@ -24,6 +24,9 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>The secret in the folder of each node that has been forgotten, as a disk that leaves the house would have it.</summary>
     public ConcurrentQueue<(string Node, string Secret)> RetiredSecrets { get; } = [];
 
+    /// <summary>False while the operator lacks the archive's key. The test has a copy, so that it can check every restore.</summary>
+    public bool HasTakenKeys { get; private set; }
+
     public string ArchiveKey => Path.Combine(site.Keep, "archive.key");
 
     /// <summary>Follows docs/operations/production.md.</summary>
@@ -34,10 +37,9 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         await first.StartAsync();
         _members = [first];
         Directory.CreateDirectory(site.Keep);
+        foreach (string file in Directory.GetFiles(Path.Combine(first.Data, "keep")))
+            File.Copy(file, Path.Combine(site.Keep, Path.GetFileName(file)));
         if (!founding.LeavesKeys) TakeKeys(first);
-        else
-            foreach (string file in (string[])["authority.pem", "admin.password"])
-                File.Copy(Path.Combine(first.Data, "keep", file), Path.Combine(site.Keep, file));
 
         string[] limited = ["~*", "&*", "+@all", "-@admin"];
         await OrderAsync(["ACL", "SETUSER", "shop", "on", $">{ShopPassword}", .. limited, "sqlite:shop", "bucket:shop"]);
@@ -49,10 +51,8 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>Moves the folder `keep` off that node.</summary>
     public void TakeKeys(NodeMachine node)
     {
-        string folder = Path.Combine(node.Data, "keep");
-        foreach (string file in Directory.GetFiles(folder))
-            File.Copy(file, Path.Combine(site.Keep, Path.GetFileName(file)), overwrite: true);
-        Directory.Delete(folder, recursive: true);
+        Directory.Delete(Path.Combine(node.Data, "keep"), recursive: true);
+        HasTakenKeys = true;
     }
 
     /// <param name="server">One with an empty disk. Null takes the machine that has been unused for longest.</param>
@@ -126,7 +126,10 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     });
 
     /// <summary>True if a verb has printed that word to the operator.</summary>
-    public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+    public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.Ordinal));
+
+    /// <summary>The operator reads the help of a verb, before it overrides a refusal.</summary>
+    public Task ReadHelpAsync(string verb) => RunAsync("help", verb);
 
     private static async Task<Printed> RepeatAsync(string[] verb, Func<Task<Printed>> attempt)
     {
@@ -156,9 +159,12 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         return answer;
     }
 
-    private string[] OptionsOf(NodeMachine server) =>
-    [
-        "-D", $"cluster.sentinel.port={Administrator.SentinelPort}",
-        .. founding.HasRegions ? ["-D", $"cluster.region=r{server.Place % 3}"] : Array.Empty<string>(),
-    ];
+    private IEnumerable<string> OptionsOf(NodeMachine server)
+    {
+        List<string> settings = [$"sentinel.port={Administrator.SentinelPort}"];
+        if (founding.HasRegions) settings.Add($"region=r{server.Place % 3}");
+        if (founding.HasSmallFiles)
+            settings.AddRange("segment-bytes=1MiB", "merge.min-bytes=1MiB", "free-bytes-low=0", "free-bytes-high=0");
+        return settings.SelectMany(setting => (string[])["-D", $"cluster.{setting}"]);
+    }
 }

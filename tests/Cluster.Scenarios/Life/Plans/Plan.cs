@@ -8,22 +8,25 @@ namespace Cluster.Scenarios.Life.Plans;
 /// <param name="IsOnLastRelease">The nodes begin with the program of the newest release.</param>
 /// <param name="HasRegions">Each node names a region.</param>
 /// <param name="LeavesKeys">The operator puts off taking the archive's key from the first node, until the cluster advises it.</param>
-internal sealed record Founding(int Seed, bool IsOnLastRelease, bool HasRegions, bool LeavesKeys)
+/// <param name="HasSmallFiles">Files are sealed and merged within minutes, and no reserve keeps writes from meeting a full disk.</param>
+internal sealed record Founding(int Seed, bool IsOnLastRelease, bool HasRegions, bool LeavesKeys, bool HasSmallFiles)
 {
-    private const string OnLastRelease = "on-last-release", WithRegions = "with-regions", LeavingKeys = "leaving-keys";
+    /// <summary>In the order of the parameters.</summary>
+    private static readonly string[] Words = ["on-last-release", "with-regions", "leaving-keys", "with-small-files"];
 
     public static Founding Parse(string line)
     {
-        if (line.Split(' ') is not ["found", var seed, .. var words] || words.Except([OnLastRelease, WithRegions, LeavingKeys]).Any())
-            throw new FormatException($"a plan begins with 'found SEED [{OnLastRelease}] [{WithRegions}] [{LeavingKeys}]', not '{line}'");
-        return new Founding(
-            int.Parse(seed, CultureInfo.InvariantCulture), words.Contains(OnLastRelease), words.Contains(WithRegions),
-            words.Contains(LeavingKeys));
+        if (line.Split(' ') is not ["found", var seed, .. var words] || words.Except(Words).Any())
+            throw new FormatException($"a plan begins with 'found SEED' and any of {string.Join(", ", Words)}, not '{line}'");
+        bool[] has = [.. Words.Select(word => words.Contains(word))];
+        return new Founding(int.Parse(seed, CultureInfo.InvariantCulture), has[0], has[1], has[2], has[3]);
     }
 
-    public override string ToString() =>
-        $"found {Seed}" + (IsOnLastRelease ? $" {OnLastRelease}" : "") + (HasRegions ? $" {WithRegions}" : "")
-        + (LeavesKeys ? $" {LeavingKeys}" : "");
+    public override string ToString()
+    {
+        bool[] has = [IsOnLastRelease, HasRegions, LeavesKeys, HasSmallFiles];
+        return string.Join(' ', Words.Where((_, at) => has[at]).Prepend($"found {Seed}"));
+    }
 }
 
 /// <summary>Steps that overlap. After them the cluster settles, and all checks run.</summary>

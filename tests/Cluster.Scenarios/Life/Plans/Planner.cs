@@ -12,7 +12,9 @@ internal static class Planner
     public static Plan Of(int seed, TimeSpan length)
     {
         var random = new Random(seed);
-        var founding = new Founding(seed, IsOnLastRelease: seed % 2 == 0, HasRegions: random.Next(2) == 0, LeavesKeys: random.Next(4) == 0);
+        var founding = new Founding(
+            seed, IsOnLastRelease: seed % 2 == 0, HasRegions: random.Next(2) == 0, LeavesKeys: random.Next(4) == 0,
+            HasSmallFiles: seed % 5 == 0);
         var upgrade = founding.IsOnLastRelease ? WithFaults(Draw(StepKinds.Named("upgrade"), random), random) : null;
         List<Round> rounds = [];
         for (double left = length.TotalSeconds - FixedSeconds - (upgrade is null ? 0 : SecondsOf(upgrade)); left > 0;)

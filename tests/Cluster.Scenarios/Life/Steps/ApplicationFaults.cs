@@ -25,7 +25,6 @@ internal static class ApplicationFaults
         string name = step.Arguments[0];
         using var excuse = world.Outages.Excuse(name);
         var process = await AtWorkAsync(world, name);
-        if (!process.Runs) return;
         process.Send(Signal.Stop);
         await Hold.ForAsync(step.Hold);
         process.Send(Signal.Continue);
@@ -34,9 +33,8 @@ internal static class ApplicationFaults
     /// <summary>An idle application leaves nothing behind, so this waits a little until several calls are under way.</summary>
     private static async Task<NodeProcess> AtWorkAsync(World world, string name)
     {
-        if (name is Export or Consumer) return (name == Export ? world.Mirrors.Export : world.Mirrors.Consumer)!;
-        var application = world.Shops[name];
-        await application.BusyAsync();
-        return application.Process!;
+        if (name is not (Export or Consumer)) await world.Shops[name].BusyAsync();
+        var process = (name == Export ? world.Mirrors.Export : name == Consumer ? world.Mirrors.Consumer : world.Shops[name].Process)!;
+        return process.Runs ? process : throw new InvalidOperationException($"{name} has ended: {process.Errors.LastOrDefault()}");
     }
 }

@@ -9,7 +9,6 @@ internal static class ArchiveSteps
     /// <summary>Deletes a key by mistake, and brings it back into the running cluster.</summary>
     public static async Task UndoAsync(World world, Step step)
     {
-        if (!RestoreStep.HasKey(world, await world.Fleet.StatusAsync())) return;
         string key = $"mistake:{world.Random.Next()}";
         await world.Fleet.OrderAsync("SET", key, "precious");
         await Hold.ForAsync(RestoreStep.Skew);

@@ -15,15 +15,19 @@ internal static class DataSteps
 
     public static async Task SqlAsync(World world, Step step)
     {
-        string name = $"files-{world.Random.Next()}", file = In(world, $"{name}.db"), copy = In(world, $"{name}-copy.db");
+        string name = $"files-{world.Random.Next()}", file = In(world, $"{name}.db");
         int bytes = world.Random.Next(4_000, 8_000);
         Shell.Run("sqlite3", file, $"CREATE TABLE files AS SELECT value, randomblob({bytes}) content FROM generate_series(1, {Rows})");
         await world.Fleet.RunRemotelyAsync("sqlite", "create", $"{Http}/scratch");
         await world.Fleet.RunRemotelyAsync("sqlite", "import", "--replace", file, $"{Http}/{name}");
-        await world.Fleet.RunRemotelyAsync("sqlite", "export", $"{Http}/{name}", copy);
         await world.Fleet.RunRemotelyAsync("sqlite", "delete", $"{Http}/scratch");
-        string query = $"ATTACH '{copy}' AS copy; SELECT count(*) FROM (SELECT * FROM main.files INTERSECT SELECT * FROM copy.files)";
-        Expect(world, "rows of an imported database", $"{Rows}", (await world.Site.Laptop.RunAsync(["sqlite3", file, query])).Text);
+        await ExpectAsync(world, "rows of an imported database", Rows, async () =>
+        {
+            string copy = In(world, $"{Guid.NewGuid():N}.db");
+            await world.Fleet.RunRemotelyAsync("sqlite", "export", $"{Http}/{name}", copy);
+            string query = $"ATTACH '{copy}' AS copy; SELECT count(*) FROM (SELECT * FROM main.files INTERSECT SELECT * FROM copy.files)";
+            return (await world.Site.Laptop.RunAsync(["sqlite3", file, query])).Text;
+        });
     }
 
     public static async Task DocumentsAsync(World world, Step step)
@@ -44,8 +48,11 @@ internal static class DataSteps
         await world.Fleet.RunRemotelyAsync("bucket", "index", bucket, "group", "--collection", "drafts");
         await world.Fleet.RunRemotelyAsync("bucket", "drop-collection", bucket, "--collection", "drafts");
         await world.Fleet.RunRemotelyAsync("bucket", "vacuum", bucket);
-        var count = await world.Fleet.RunRemotelyAsync(["bucket", "count", bucket, """{"group": 0}""", .. items]);
-        Expect(world, "imported documents that match", $"{Rows / 2}", $"{JsonElement.Parse(count.Output).GetProperty("count")}");
+        await ExpectAsync(world, "imported documents that match", Rows / 2, async () =>
+        {
+            var count = await world.Fleet.RunRemotelyAsync(["bucket", "count", bucket, """{"group": 0}""", .. items]);
+            return $"{JsonElement.Parse(count.Output).GetProperty("count")}";
+        });
     }
 
     /// <summary>Imports an append-only file of Redis into a database that no application uses.</summary>
@@ -57,17 +64,8 @@ internal static class DataSteps
         foreach (string[] command in commands.Prepend(["SELECT", "0"]))
             text.Append($"*{command.Length}\r\n").AppendJoin("", command.Select(word => $"${word.Length}\r\n{word}\r\n"));
         await File.WriteAllTextAsync(file, text.ToString());
-        await world.Fleet.RunRemotelyAsync("import", file, "--into", $"tls://NODE:{Administrator.RespPort}", "--db", "0:5", "--flush");
-        string size = "";
-        await Poll.UntilAsync("the imported keys are counted", async () =>
-        {
-            using var client = await world.Administrator.ConnectAsync(world.Fleet.Any());
-            await client.SendAsync([["SELECT", "5"], ["DBSIZE"]]);
-            var replies = await client.ReceiveAsync(2);
-            size = replies[1].Text;
-            return replies.Where(reply => reply.Kind == ReplyKind.Error).Select(reply => reply.Text).FirstOrDefault();
-        }, Poll.Seldom);
-        Expect(world, "imported keys", $"{Rows}", size);
+        await world.Fleet.RunRemotelyAsync("import", file, "--into", $"tls://NODE:{Administrator.RespPort}", "--db", "0:1", "--flush");
+        await ExpectAsync(world, "imported keys", Rows, () => CountKeysAsync(world));
     }
 
     /// <summary>Migrates the tables of Akka.Persistence.Sql as a rehearsal, which compares both sides, and drops the result.</summary>
@@ -101,8 +99,29 @@ internal static class DataSteps
 
     private static string In(World world, string file) => Path.Combine(world.Site.Laptop.Home, file);
 
-    private static void Expect(World world, string what, string expected, string found)
+    private static async Task<string> CountKeysAsync(World world)
     {
-        if (found.Trim() != expected) world.Report.Found("data", $"there must be {expected} {what}, and there are: {found}");
+        string size = "";
+        await Poll.UntilAsync("the imported keys are counted", async () =>
+        {
+            using var client = await world.Administrator.ConnectAsync(world.Fleet.Any());
+            await client.SendAsync([["SELECT", "1"], ["DBSIZE"]]);
+            var replies = await client.ReceiveAsync(2);
+            size = replies[1].Text;
+            return replies.Where(reply => reply.Kind == ReplyKind.Error).Select(reply => reply.Text).FirstOrDefault();
+        }, Poll.Seldom);
+        return size;
+    }
+
+    private static Task ExpectAsync(World world, string what, int expected, Func<Task<string>> count)
+    {
+        world.ImportChecks.Enqueue(CheckAsync);
+        return CheckAsync();
+
+        async Task CheckAsync()
+        {
+            string found = await count();
+            if (found != $"{expected}") world.Report.Found("data", $"there must be {expected} {what}, and there are: {found}");
+        }
     }
 }

@@ -11,30 +11,49 @@ internal static partial class ReshardStep
     /// <summary>More than the applications write during a move.</summary>
     private const double GrowthBytes = 4 << 20;
 
+    private const string Cancelled = "was cancelled";
+
     public static async Task RunAsync(World world, Step step)
     {
         string[] goal = step.Arguments is ["--split"]
             ? ["--split", $"{(await world.Fleet.TopologyAsync()).Shards.First(shard => shard.FirstSlot is not null).Shard}"]
             : step.Arguments;
-        var dryRun = await world.Fleet.TryAsync(["reshard", .. goal, "--dry-run"]);
-        if (!dryRun.Text.Contains("it fits", StringComparison.Ordinal))
+        string dryRun = await DryRunAsync(world, goal);
+        if (!dryRun.Contains("it fits", StringComparison.Ordinal))
         {
-            world.Report.Say($"no move: {dryRun.Text.Split('\n')[^1]}");
+            world.Report.Say($"no move: {dryRun.Split('\n')[^1]}");
             return;
         }
 
         string end = await MoveAsync(world, goal);
-        world.Report.Say(end);
-        world.Report.Count("tried.moves");
-        if (end.Contains("cancel", StringComparison.Ordinal))
+        if (end.Contains("would be in different shards", StringComparison.Ordinal))
         {
             // The manual says that a move cancels itself if it sees a command that it would break.
-            if (!end.Contains("CROSSSLOT", StringComparison.Ordinal))
-                world.Report.Found("move-fits", $"the dry run said that it fits, and: {end}");
+            await world.Fleet.ReadHelpAsync("reshard");
+            end = await MoveAsync(world, [.. goal, "--force"]);
+        }
+
+        if (end.Contains(Cancelled, StringComparison.Ordinal))
+        {
+            world.Report.Found("move-fits", $"the dry run said that it fits, and: {end}");
             return;
         }
 
-        foreach (var node in world.Fleet.Members) await CompareSizeAsync(world, node, dryRun.Text);
+        world.Report.Count("tried.moves");
+        foreach (var node in world.Fleet.Members) await CompareSizeAsync(world, node, dryRun);
+    }
+
+    /// <summary>Repeats it until the cluster has judged the goal.</summary>
+    private static async Task<string> DryRunAsync(World world, string[] goal)
+    {
+        string text = "";
+        await Poll.UntilAsync("the dry run has a result", async () =>
+        {
+            var printed = await world.Fleet.TryAsync(["reshard", .. goal, "--dry-run"]);
+            text = printed.Text;
+            return printed.Code == 0 || text.Contains("does not fit", StringComparison.Ordinal) ? null : text;
+        }, Poll.ByProcess);
+        return text;
     }
 
     /// <summary>Returns the last line of the verb, once the move has ended in either way.</summary>
@@ -45,8 +64,9 @@ internal static partial class ReshardStep
         {
             var printed = await world.Fleet.TryAsync(["reshard", .. goal]);
             end = printed.Text.Split('\n')[^1];
-            return printed.Code == 0 || end.Contains("cancel", StringComparison.Ordinal) ? null : printed.Text;
+            return printed.Code == 0 || end.Contains(Cancelled, StringComparison.Ordinal) ? null : printed.Text;
         }, Poll.ByProcess);
+        world.Report.Say(end);
         return end;
     }
 

@@ -39,6 +39,8 @@ internal static class RestartSteps
     {
         var printed = await world.Fleet.RunAsync("config", "set", key, value);
         if (printed.Text.Contains("next start", StringComparison.Ordinal)) await RollAsync(world);
+        string stored = (await world.Fleet.RunAsync("config", "get", key)).Output.Trim('"');
+        if (stored != value) world.Report.Found("settings", $"{key} was set to {value}, and is {stored}");
         string advice = string.Join(' ', (await world.Fleet.StatusAsync()).Advice ?? []);
         if (advice.Contains($"cluster.{key} at its next start", StringComparison.Ordinal))
             world.Report.Found("settings", $"after the restarts that `config set` asked for, status says: {advice}");

@@ -21,7 +21,7 @@ internal static class RestoreStep
     public static async Task RunAsync(World world, Step step)
     {
         var status = await world.Fleet.StatusAsync();
-        if (!HasKey(world, status)) return;
+        SeeToKey(world, status);
         var now = DateTime.UtcNow;
         long stamp = Stopwatch.GetTimestamp();
         bool isNamed = step.Arguments[0] == "named" && status.Backup?.RestorableTo > world.Restorable.From;
@@ -61,14 +61,13 @@ internal static class RestoreStep
     public static string TextOf(DateTime moment) => moment.ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture);
 
     /// <summary>An operator who has put off taking the key does so if status advises it.</summary>
-    public static bool HasKey(World world, Status status)
+    private static void SeeToKey(World world, Status status)
     {
-        if (File.Exists(world.Fleet.ArchiveKey)) return true;
+        if (world.Fleet.HasTakenKeys) return;
         var holder = world.Fleet.Members.Find(node => status.Warnings.Contains(Path.Combine(node.Data, "keep"), StringComparison.Ordinal));
         if (holder is not null) world.Fleet.TakeKeys(holder);
         else if (status.IsHealthy && status.Backup?.RestorableTo is not null && !status.Warnings.Contains(" key", StringComparison.Ordinal))
             world.Report.Found("restore", "status names a restorable moment and says nothing of a key, and nobody has the archive's key");
-        return holder is not null;
     }
 
     private static long Ticks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);

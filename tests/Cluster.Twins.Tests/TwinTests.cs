@@ -16,15 +16,18 @@ public class TwinTests(ITestOutputHelper output)
     public Task Fixed_seeds_agree_with_their_twins() => RunAsync(Plan.Of([1], nodes: 1));
 
     [Fact, Trait("Tier", "3")]
-    public Task Fresh_seeds_agree_with_their_twins() => RunAsync(Plan.Of(FreshSeeds(3), nodes: 3, scale: 5));
+    public Task Further_seeds_on_three_nodes_agree_with_their_twins() => RunAsync(Plan.Of(FurtherSeeds(3), nodes: 3));
 
     [Fact, Trait("Tier", "2")]
     public Task Redis_keys_on_several_shards_agree_with_their_twins() =>
         RunAsync(Plan.Of([1], nodes: 3, "redis.keys", scale: 6) with { Settings = ["cluster.shards=4"] });
 
-    /// <summary>Each is in another time zone.</summary>
-    private static int[] FreshSeeds(int count) =>
-        [.. Enumerable.Range(Random.Shared.Next(1, 1_000_000), count).Select(block => block * Plan.SeedsPerZone)];
+    /// <summary>Each is in another time zone. They are fresh only where .ci/full asks for that, so that a turn of CI repeats.</summary>
+    private static int[] FurtherSeeds(int count)
+    {
+        int first = Environment.GetEnvironmentVariable("CLUSTER_FRESH_SEEDS") == "yes" ? Random.Shared.Next(1, 1_000_000) : 1;
+        return [.. Enumerable.Range(first, count).Select(block => block * Plan.SeedsPerZone)];
+    }
 
     private static async Task<List<Step>> StepsOfAsync(Build build, Plan plan)
     {

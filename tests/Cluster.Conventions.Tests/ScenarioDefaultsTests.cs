@@ -28,9 +28,8 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
     /// <summary>These have the older defaults too, although that is not their subject. Move them to the set, and add none.</summary>
     private static readonly string[] ToBeMoved =
     [
-        "ApplicationScenarios", "BusyShopScenarios", "ClientLibraryScenarios", "ConsoleScenarios", "DrainScenarios", "FarReaderScenarios",
-        "JournalScenarios", "LiveMoveScenarios", "MemoryScenarios", "MoveArchiveScenarios", "MoveClientScenarios", "ReshardScenarios",
-        "RestorableScenarios",
+        "ApplicationScenarios", "ConsoleScenarios", "DrainScenarios", "FarReaderScenarios", "JournalScenarios", "LiveMoveScenarios",
+        "MemoryScenarios", "MoveArchiveScenarios", "MoveClientScenarios", "ReshardScenarios", "RestorableScenarios",
     ];
 
     private static readonly string[] WithoutNodes =

@@ -22,8 +22,8 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
     {
         // No leader may move while each node's commands are counted, although nine starting clients keep the machine busy.
         using var cluster = new ThreeNodes(
-            Member.OlderDefaults, $"cluster.routing={routing}", "cluster.balance-leaders-after=0", "cluster.election-timeout=3s",
-            "cluster.write-timeout=10s");
+            "cluster.shards=3", "cluster.identity=cluster", $"cluster.routing={routing}", "cluster.balance-leaders-after=0",
+            "cluster.election-timeout=3s", "cluster.write-timeout=10s");
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         foreach (var (shard, node) in cluster.All.Index())
@@ -64,7 +64,7 @@ public sealed class ClientLibraryScenarios(ITestOutputHelper output) : IDisposab
     [Fact]
     public async Task Sentinel_clients_reach_another_node_each_time_theirs_is_killed()
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.identity=standalone", "cluster.balance-leaders-after=0");
+        using var cluster = new ThreeNodes("cluster.balance-leaders-after=0");
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         foreach (var (node, port) in cluster.All.Zip(ports)) node.OwnDefinitions.Add($"cluster.sentinel.port={port}");
         await cluster.StartAsync();

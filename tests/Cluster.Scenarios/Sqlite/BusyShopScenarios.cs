@@ -21,7 +21,7 @@ public sealed class BusyShopScenarios(ITestOutputHelper output) : IDisposable
 
     private static readonly int Kills = Scale.Long ? 10 : 1;
 
-    private readonly ThreeNodes _cluster = new(Member.OlderDefaults, "cluster.shards=1", "cluster.balance-leaders-after=0");
+    private readonly ThreeNodes _cluster = new("cluster.balance-leaders-after=0");
     private readonly ConcurrentDictionary<string, (Outcome Outcome, long EndedAt)> _saves = [];
     private readonly ConcurrentQueue<(long BeganAt, string Orders)> _lists = [];
     private int _cancelledLists;

@@ -13,6 +13,8 @@ const string Usage = """
       --seeds N [--from 1000] [--parallel THREADS] [--minutes N] [--failures 20] [--ledger FILE] [--report FILE] [RUN OPTIONS]
     One seed with its trace:
       --seed N [--messages yes] [RUN OPTIONS]
+    A digest of each seed's effects, to compare two builds:
+      --digests N [--from 1000] [RUN OPTIONS]
     The first seed that finds each planted bug:
       --planted SEEDS [--bug NAME] [--report FILE]
     New seeds for the planted bugs whose recorded ones are stale:
@@ -37,6 +39,12 @@ try
     if (arguments.ContainsKey("--nodes"))
     {
         ScaleRun.Measure((int)Number("--nodes", 0), (int)Number("--shards", 1000), Console.WriteLine);
+        return 0;
+    }
+
+    if (arguments.ContainsKey("--digests"))
+    {
+        PrintDigests();
         return 0;
     }
 
@@ -82,6 +90,18 @@ bool RunOne()
     bool tracesMessages = arguments.GetValueOrDefault("--messages") == "yes";
     Console.WriteLine(SimulatedWorld.Run(options with { Trace = Console.WriteLine, TracesMessages = tracesMessages }));
     return true;
+}
+
+void PrintDigests()
+{
+    ulong first = (ulong)Number("--from", 1000);
+    for (ulong seed = first; seed < first + (ulong)Number("--digests", 0); seed++)
+    {
+        var effects = new EffectDigest();
+        using var world = new SimulatedWorld(OptionsOf(seed)) { Effects = effects };
+        world.Run();
+        Console.WriteLine($"{seed} effects {effects.Value:x16} states {world.Fingerprint:x16}");
+    }
 }
 
 bool Hunt()

@@ -170,6 +170,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
     private void Observe(in Effect effect)
     {
         _world.Coverage.Count(effect);
+        _world.Effects?.Add(_world.Loop.Now, this, effect);
         if (effect is { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Candidate } && Current is ShardInbound { Message: RollCallMessage })
             _world.Coverage.ShardsContinued++;
         Checker.BeforeEffect(effect);

@@ -108,6 +108,9 @@ internal sealed class SimulatedWorld : IDisposable
     /// <summary>A hash of the time and the replica's state after each message.</summary>
     public ulong Fingerprint { get; private set; }
 
+    /// <summary>Null unless the run is to be compared with that of another build.</summary>
+    public EffectDigest? Effects { get; init; }
+
     public bool Tracing => Options.Trace is not null;
 
     public static Guid NodeId(int index) => new(index + 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);

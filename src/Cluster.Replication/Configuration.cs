@@ -64,6 +64,8 @@ public sealed class Configuration
         return index >= 0 && Voters[index].Incarnation == incarnation;
     }
 
+    internal bool IsOnlyVoter(Guid node) => Voters.Length == 1 && Voters[0].Node == node;
+
     public bool TryFind(Guid node, out Member member)
     {
         int index = IndexOf(Voters, node);

@@ -62,8 +62,7 @@ public sealed record ReplicaSettings
     public long HeartbeatMicros => ElectionTimeoutMicros / 3;
 
     /// <summary>The length of the lease, from the send stamp that a majority has echoed (R7).</summary>
-    public long LeaseMicros =>
-        (Planted == PlantedBug.LeaseFromOwnTimeout ? ElectionTimeoutMicros : PromiseMicros) / 100 * (100 - ClockDriftPercent);
+    public long LeaseMicros => PromiseMicros / 100 * (100 - ClockDriftPercent);
 
     /// <summary>A read that finds less than this left of the lease renews it.</summary>
     internal long RenewalMicros => LeaseMicros / 2;
@@ -81,9 +80,6 @@ public sealed record ReplicaSettings
 
     /// <summary>A new shard's first voter gets a head start, so that a new cluster's leaders are spread as they are placed.</summary>
     internal bool PrefersFirstVoter { get; init; }
-
-    /// <summary>Errors built in on purpose, for the simulator to find. Never set outside tests.</summary>
-    internal PlantedBug Planted { get; init; }
 
     public ReplicaSettings Validated()
     {

@@ -19,10 +19,13 @@ public partial class TidyTests
                      group type.Value.Count('\n') + 1 by (Path.GetDirectoryName(file), Name: type.Groups["name"].Value))
             .ToLookup(parts => parts.Sum() > TypeLinesMax, parts => parts.Key.Name);
 
-        // Raft's rules refer to each other's state, and are checked as one against the paper.
-        Assert.Equal(["ReplicaCore"], types[true]);
+        Assert.Empty(types[true]);
         Assert.Contains("ShardStore", types[false]);
     }
+
+    [Fact]
+    public void The_product_has_no_planted_bug() => Assert.DoesNotContain(
+        Repository.Sources("src"), file => Repository.Text(file).Contains("planted", StringComparison.OrdinalIgnoreCase));
 
     [Fact]
     public void No_test_file_exceeds_the_line_limit()

@@ -60,7 +60,7 @@ public sealed class ReadRoundTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(voters), 0).Lead();
         var term = new Term(leader.Core.Term.Value + laterTerms);
-        Lsn awaited = leader.Core.ConfirmationOf(TestReplica.Id(sender), term, incarnation, leader.Now);
+        Lsn awaited = leader.Core.ConfirmationOf(TestReplica.Id(sender), term, incarnation);
         Assert.Equal(counts ? leader.Core.Last : Lsn.None, awaited);
         Assert.Equal(0, leader.Core.MemberAt(0).EchoedAt);
     }
@@ -70,7 +70,7 @@ public sealed class ReadRoundTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard();
         leader.Do(core => core.Remove(leader.Node, leader.Now));
-        Assert.Equal(Lsn.None, leader.Core.ConfirmationOf(One, leader.Core.Term, 1, leader.Now));
+        Assert.Equal(Lsn.None, leader.Core.ConfirmationOf(One, leader.Core.Term, 1));
     }
 
     [Theory, InlineData(3, true, true, 1), InlineData(2, true, true, 0), InlineData(3, false, true, 0), InlineData(3, true, false, 0)]

@@ -1,4 +1,5 @@
 using Cluster.Simulation.Bugs;
+using Cluster.Simulation.World;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -25,5 +26,20 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             output.WriteLine("The recorded seed is stale. To spare this search, run: "
                 + "dotnet run -c Release --project tests/Cluster.Simulation -- --record tests/Cluster.Simulation/Bugs/seeds.json");
         }
+    }
+
+    [Fact]
+    public void The_core_with_planted_bugs_has_the_shipped_effects_while_they_are_off()
+    {
+        for (ulong seed = 1; seed <= 4; seed++)
+            Assert.Equal(DigestOf(seed), PlantedBuild.Call<ulong>(((Delegate)DigestOf).Method, seed));
+    }
+
+    private static ulong DigestOf(ulong seed)
+    {
+        var effects = new EffectDigest();
+        using var world = new SimulatedWorld(new SimulationOptions { Seed = seed }) { Effects = effects };
+        world.Run();
+        return effects.Value;
     }
 }

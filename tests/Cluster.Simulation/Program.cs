@@ -36,6 +36,8 @@ try
 {
     if (args.Length % 2 != 0 || !arguments.Keys.All(name => name.StartsWith('-') && Usage.Split(' ', '[').Contains(name)))
         throw new FormatException("unknown or incomplete argument");
+    if (arguments.TryGetValue("--bug", out string? planted) && BugHunt.NeedsPlantedBuild(planted))
+        return PlantedBuild.Call<int>(typeof(PlantedBuild).Assembly.EntryPoint!, (object)args);
     if (arguments.ContainsKey("--nodes"))
     {
         ScaleRun.Measure((int)Number("--nodes", 0), (int)Number("--shards", 1000), Console.WriteLine);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cluster.Replication;
 using Cluster.Shards.Clocks;
 using Cluster.Storage.Time;
 
@@ -79,8 +78,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     }
 
     internal bool IsFounded => _founded;
-
-    internal PlantedBug Planted { get; init; }
 
     /// <summary>Asks for the feature level of clock records. The request lapses unless it is repeated.</summary>
     public void NeedRecords()
@@ -167,8 +164,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             hybrid.ObserveBirth(reading.NewestBirth);
             if (!_agreed) Decide();
             else if (reading.IsAgreed && reading.Leaps.IsNewerThan(hybrid.Leaps)) Follow(reading.Leaps);
-            if (Planted == PlantedBug.ClockFollowsOnePeer && reading.Wall > hybrid.Now)
-                hybrid.Set(reading.Wall - hybrid.Steady, hybrid.Leaps);
         }
     }
 
@@ -226,7 +221,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         if (verdict == ClockVerdict.Trusted ? winner == own : now - _seen.Since >= HoldMicros || (!waited && winner is not null))
             _verdict = verdict;
 
-        if (Planted == PlantedBug.LeadsBeforeClocksAgree && !_agreed) Learn(own, own, now);
         if (!_agreed) Learn(winner ?? (TrustsOwnClock && waited ? own : null), own, now);
         if (_agreed) Keep(winner, own, now);
     }
@@ -287,7 +281,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
         var leaps = hybrid.Leaps;
         long timeOfDay = hybrid.Offset + leaps.Sum;
         long step = (winner ?? own) - timeOfDay;
-        bool isDrift = Math.Abs(step) <= hybrid.SkewMax || (Planted == PlantedBug.LeapMovesExpiry && winner is not null);
+        bool isDrift = Math.Abs(step) <= hybrid.SkewMax;
         if (isDrift) hybrid.Set(hybrid.Offset + step, leaps);
         if (isDrift || winner is null || _vote.Supports(timeOfDay))
         {

@@ -109,7 +109,7 @@ internal sealed class CommandIntake(
             batch.Shard = context.Shard;
             (batch.Progress.SubmittedAt, batch.Progress.ForwardedLane) = (now, request.Lane);
             if (request.Endorsement != 0)
-                batch.Progress.ConfirmedBy = context.Core.ConfirmationOf(from, new Term(request.Term), request.Endorsement, now);
+                batch.Progress.ConfirmedBy = context.Core.ConfirmationOf(from, new Term(request.Term), request.Endorsement);
             parking.NoteActivity(now);
             // The sender may have far more memory than this node.
             bool fits = batch.ArgumentBytes <= MemoryLease.SmallBytes || context.Store.Memory.HasRoom(batch.ArgumentBytes);

@@ -17,9 +17,6 @@ internal sealed class DamageList(Action? changed = null)
     /// <summary>A file that the scrub could not check or put back, and why. It stays until a whole pass has no such failure.</summary>
     public string? Unchecked { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>A planted bug, which the simulator must find: point reads ignore a mismatch.</summary>
-    internal bool SkipsCheck { get; set; }
-
     /// <summary>Ends an attempt that has not repaired the range.</summary>
     public void GiveUp(DamagedRange range)
     {

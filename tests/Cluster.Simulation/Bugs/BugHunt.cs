@@ -1,7 +1,8 @@
 using Cluster.Actors.Shards.Core;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Simulation.Scripts;
 using Cluster.Simulation.World;
+using Finding = (ulong Seed, long Time, string Violation, System.Exception? Cause);
 
 namespace Cluster.Simulation.Bugs;
 
@@ -14,23 +15,13 @@ internal static class BugHunt
     /// <summary>The first violation in the seeds 1 to <paramref name="seedsMax"/>, tried in a circle, or null.</summary>
     public static SimulationFailedException? Find(string bug, int seedsMax, int first = 1)
     {
-        for (int tried = 0; tried < seedsMax; tried++)
-        {
-            var options = OptionsOf(bug, (ulong)((first - 1 + tried) % seedsMax + 1));
-            try
-            {
-                SimulatedWorld.Run(options);
-            }
-            catch (SimulationFailedException found) when (found.InnerException is not MissingMemberException)
-            {
-                // The finding counts only if the same run passes without the bug.
-                SimulatedWorld.Run(options with { CoreBug = PlantedBug.None, SeamBug = SeamBug.None });
-                return found;
-            }
-        }
-
-        return null;
+        var found = NeedsPlantedBuild(bug)
+            ? PlantedBuild.Call<Finding?>(((Delegate)Search).Method, bug, seedsMax, first)
+            : Search(bug, seedsMax, first);
+        return found is var (seed, time, violation, cause) ? new SimulationFailedException(seed, time, violation, cause) : null;
     }
+
+    public static bool NeedsPlantedBuild(string bug) => Enum.TryParse<PlantedBug>(bug, out _) && !PlantedBuild.IsCurrent;
 
     public static SimulationOptions OptionsOf(string bug, ulong seed)
     {
@@ -66,5 +57,29 @@ internal static class BugHunt
             (_, SeamBug.ReorderedReadReturned) => options with { Scenario = Scenario.LossyLinks, FaultMicros = 5_000_000 },
             _ => options,
         };
+    }
+
+    private static Finding? Search(string bug, int seedsMax, int first)
+    {
+        for (int tried = 0; tried < seedsMax; tried++)
+        {
+            var options = OptionsOf(bug, (ulong)((first - 1 + tried) % seedsMax + 1));
+            try
+            {
+                SimulatedWorld.Run(options);
+            }
+            catch (SimulationFailedException found) when (found.InnerException is not MissingMemberException)
+            {
+                // False checksums also mislead repairs and snapshots. Only a wrong value shows the bug that is meant.
+                if (options.SeamBug == SeamBug.ChecksumSkipped && !found.Violation.Contains("value", StringComparison.Ordinal))
+                    continue;
+
+                // The finding counts only if the same run passes without the bug.
+                SimulatedWorld.Run(options with { CoreBug = PlantedBug.None, SeamBug = SeamBug.None });
+                return (found.Seed, found.Time, found.Violation, found.InnerException);
+            }
+        }
+
+        return null;
     }
 }

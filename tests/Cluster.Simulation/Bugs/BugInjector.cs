@@ -3,7 +3,7 @@ using Cluster.Actors.Peers.Parking;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Contracts;
@@ -16,6 +16,7 @@ using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
@@ -30,6 +31,8 @@ internal sealed class BugInjector(SimulationOptions options)
     private readonly MoveBugs _moves = new(options.SeamBug);
     private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
     private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
+
+    public ClockBugs Clocks { get; } = new(options.SeamBug);
 
     public IShardParking Wrap(IShardParking parking, NodeClock clock) => _bug switch
     {
@@ -58,9 +61,21 @@ internal sealed class BugInjector(SimulationOptions options)
         node.Disk.Files.Open($"{Folder}/{SharedMarker.FileName}", Storage.Files.FileOpening.Create).Dispose();
     }
 
+    /// <summary>Block checksums that agree with the damaged bytes let every point read pass, as if it did not compare them.</summary>
+    public void Damaged(CheckedFile file, SimulatedNode node)
+    {
+        if (_bug != SeamBug.ChecksumSkipped)
+            return;
+        byte[] bytes = node.Disk.Files.ReadAll(file.Path);
+        foreach (var extent in file.Extents.All.Where(extent => extent.Sums is not null && extent.End <= bytes.Length))
+        {
+            extent.Sums = new BlockSums(2 * extent.Sums!.BlockBytes, Math.Max(extent.Length, CheckedFile.ExtentBytes));
+            extent.Sums.Append(bytes.AsSpan((int)extent.Start, extent.Length));
+        }
+    }
+
     public ReplicaStart Starting(SimulatedReplica replica, ReplicaStart start)
     {
-        replica.Local.Damage.SkipsCheck = _bug == SeamBug.ChecksumSkipped;
         if (replica.Local.FullResyncs == 0)
             return start;
         if (_bug == SeamBug.SessionsMissingFromSnapshot)

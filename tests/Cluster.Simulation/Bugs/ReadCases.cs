@@ -1,7 +1,7 @@
 using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Shards.Execution;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;

@@ -2,7 +2,7 @@ namespace Cluster.Simulation.Bugs;
 
 /// <summary>
 /// Bugs that the simulator plants from outside the product. It changes a message, a batch or a part's state so that the product
-/// behaves as it would with the bug. <see cref="PlantedBug"/> lists those inside the replication core.
+/// behaves as it would with the bug. <see cref="PlantedBugs.PlantedBug"/> lists those inside the Raft core.
 /// </summary>
 internal enum SeamBug : byte
 {
@@ -181,4 +181,13 @@ internal enum SeamBug : byte
 
     /// <summary>C39: the result of a read beside the shard counts although one of its keys was written meanwhile.</summary>
     ConflictOverlooked,
+
+    /// <summary>Time: the hybrid clock follows a single peer whose wall clock is far ahead.</summary>
+    ClockFollowsOnePeer,
+
+    /// <summary>Time: a node that starts believes its own wall clock.</summary>
+    LeadsBeforeClocksAgree,
+
+    /// <summary>Time: a leap of the wall clocks moves the clock by which keys expire.</summary>
+    LeapMovesExpiry,
 }

@@ -93,7 +93,8 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         string path = $"{folder}/{random.Pick(files.ListFiles(folder).Order(StringComparer.Ordinal).ToArray())}";
         byte[] bytes = files.ReadAll(path);
         var (first, last, from, to) = (Lsn.None, Lsn.None, 0, bytes.Length);
-        if (Array.Find(store.Log.Segments, segment => segment.Path == path) is { } segment)
+        var segment = Array.Find(store.Log.Segments, segment => segment.Path == path);
+        if (segment is not null)
         {
             // Damage after the stored synced LSN looks like a torn write (docs/details/storage.md). A failed sync stores nothing.
             var stored = store.Log.Failure is null ? files : files.AfterPowerLoss(new Random(0));
@@ -127,6 +128,8 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
             return;
         Note(shard, node, path, first, last);
         Damage(node, path, from, to, mayZero: isBad || from > 0);
+        if (segment is not null)
+            world.Bugs?.Damaged(segment.Checked, node);
 
         bool IsHit(SimulatedNode other) =>
             _hits.Exists(hit => (hit.Shard, hit.Node) == (shard, other) && hit.First <= last && hit.Last >= first);

@@ -255,7 +255,7 @@ internal sealed class NodeProcess
     private NodeClocks StartClocks()
     {
         var hybrid = new HybridClock(Node.Clock.Running, TimeSpan.FromMicroseconds(ClockChecker.SkewMaxMicros));
-        var clocks = new NodeClocks(hybrid, _world.NextId()) { Planted = _world.Options.CoreBug };
+        var clocks = new NodeClocks(hybrid, _world.NextId());
         if (Node.SavedClock is { } saved)
             clocks.Restore(saved, Node.Disk.BootId);
         _clockState = (clocks.IsAgreed, false, hybrid.Leaps.Epoch);
@@ -263,6 +263,7 @@ internal sealed class NodeProcess
         // An unsafe recovery removes the excluded nodes from the topology.
         ImmutableArray<Guid> nodes = [.. _world.Nodes.Where(other => !Node.IsCurrent || other.IsCurrent).Select(other => other.Id)];
         clocks.SetNodes(Node.Id, nodes, nodes, recordsAllowed: true);
+        _world.Bugs?.Clocks.Started(clocks);
         _world.Clocks.Starts(Node, nodes);
         return clocks;
     }
@@ -271,6 +272,7 @@ internal sealed class NodeProcess
     private void Tick()
     {
         Clocks.Tick();
+        _world.Bugs?.Clocks.Ticked(Clocks);
         NoteClockChanges();
         _world.Clocks.Check(this);
         Node.SavedClock = Clocks.State(Node.Disk.BootId) ?? Node.SavedClock;

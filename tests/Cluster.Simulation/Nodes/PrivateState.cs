@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Shards;
+using Cluster.Actors.Time;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Resharding;
@@ -49,6 +50,9 @@ internal static class PrivateState
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<Body>k__BackingField")]
     public static extern ref ReadOnlyMemory<byte> BodyOf(MoveRead read);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "Learn")]
+    public static extern void LearnTime(NodeClocks clocks, long? timeOfDay, long own, long now);
 
     public static void ForgetConflict(ReadSet reads) => typeof(ReadSet).GetField("_hasConflict", Fields)!.SetValue(reads, false);
 

@@ -176,6 +176,7 @@ internal sealed class SimulatedLinks : IShardPeers
     private void ReceiveHeartbeat(Link link, Packet packet)
     {
         _process.Clocks.Heard(link.Peer.Id, packet.Reading!);
+        _world.Bugs?.Clocks.Heard(_process.Clocks, packet.Reading!);
         _process.NoteClockChanges();
         if (packet.Reading!.Flags.HasFlag(ClockFlags.WantsAnswer))
             SendHeartbeat(link);

@@ -3,7 +3,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Commands.Collections;
 using Cluster.Commands.Strings;
-using Cluster.Replication;
 using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
@@ -25,7 +24,6 @@ internal sealed class DrawnSettings
 
     private readonly SimulationRandom _random;
     private readonly EpochDomain _epochs = new();
-    private readonly PlantedBug _coreBug;
     private readonly int _timelineEntriesMax;
     private readonly long _segmentBytes;
     private readonly bool _hasTightLimits;
@@ -38,7 +36,7 @@ internal sealed class DrawnSettings
 
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
-        (_random, _coreBug) = (random, options.CoreBug);
+        _random = random;
         bool isWild = options.Scenario == Scenario.AllFaults;
         _electsEarly = options.ElectsEarly;
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
@@ -122,7 +120,6 @@ internal sealed class DrawnSettings
             ? _random.Pick(UnequalTimeouts)
             : Timeouts.GetValueOrDefault(node, core.ElectionTimeoutMicros),
         TimelineEntriesMax = _timelineEntriesMax,
-        Planted = _coreBug,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
         AllowsLevel7 = () => _electsEarly,
         AllowsLevel9 = !_electsEarly || (_mixesLevels && _random.Chance(0.5)) ? static () => false : core.AllowsLevel9,

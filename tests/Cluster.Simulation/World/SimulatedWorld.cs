@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards.Core;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
@@ -137,6 +137,7 @@ internal sealed class SimulatedWorld : IDisposable
         // Under a test runner's context, task continuations would move to other threads.
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
+        PlantedBuild.Plant(Options.CoreBug);
         try
         {
             foreach (var node in Nodes)

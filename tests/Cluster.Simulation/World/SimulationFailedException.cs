@@ -6,5 +6,7 @@ internal sealed class SimulationFailedException(ulong seed, long time, string vi
 {
     public ulong Seed => seed;
 
+    public long Time => time;
+
     public string Violation => violation;
 }

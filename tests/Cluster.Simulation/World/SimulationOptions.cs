@@ -1,5 +1,5 @@
 using Cluster.Actors.Shards.Core;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Shards.Status;
 using Cluster.Simulation.Bugs;
 

@@ -234,8 +234,7 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
         var (isCopied, offset) = (length != destination.Length, extent.Start + blocks.From);
         var rented = isCopied && length > StackBytesMax ? ArrayPool<byte>.Shared.Rent(length) : null;
         var bytes = !isCopied ? destination : rented is null ? stackalloc byte[length] : rented.AsSpan(0, length);
-        var isRead = (mayBlock ? TryFill(offset, bytes, out _) : File!.TryReadCached(offset, bytes))
-            && (sums.Match(blocks, bytes) || (damage.SkipsCheck && isCopied));
+        var isRead = (mayBlock ? TryFill(offset, bytes, out _) : File!.TryReadCached(offset, bytes)) && sums.Match(blocks, bytes);
         if (isRead && isCopied)
             bytes.Slice(at - blocks.From, destination.Length).CopyTo(destination);
         if (rented is not null)

@@ -35,7 +35,10 @@ public sealed class NodeContext
     /// <summary>Passes to the clocks which nodes count and what the feature level allows. No voter waits for a reader's clock.</summary>
     internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
         Contact.Self.Id, [.. content.Nodes.Select(node => node.Id).Where(node => !content.IsReader(node))], content.MetaVoters,
-        content.Level >= FeatureLevels.ClockRecords);
+        content.Features.Allows(Feature.ClockRecords));
+
+    /// <summary>Those of <see cref="Topology"/>. Before that is set, those of the topology with which the shards were opened.</summary>
+    internal CurrentFeatures Features { get; init; } = new();
 
     public required TimeProvider Time { get; init; }
 
@@ -93,7 +96,12 @@ public sealed class NodeContext
         get => _topology;
         internal set
         {
-            if (value is not null) _shards?.Adopt(value.Content.Map);
+            if (value is not null)
+            {
+                _shards?.Adopt(value.Content.Map);
+                Features.Adopt(value.Content.Features);
+            }
+
             _topology = value;
             Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }

@@ -2,13 +2,17 @@ namespace Cluster.Actors.Shards.Core;
 
 /// <summary>Times are monotonic µs. The replicas of a shard may have different settings.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaSettings
+public sealed partial record ReplicaSettings
 {
     /// <summary>
     /// Every replica grants no vote for at least this long after it has heard a leader or started (R21). No release permits a shorter
     /// election timeout, so this holds whatever a voter's build and settings are, also if it restarts with others. Never lower it.
     /// </summary>
     internal const long PromiseMicros = 100_000;
+
+    internal ReplicaSettings(IFeatures features) => Features = features;
+
+    internal IFeatures Features { get; init; }
 
     /// <summary>
     /// The minimum election timeout. A replica grants no vote for this long after hearing from a leader. A leader steps down after this
@@ -29,10 +33,10 @@ public sealed record ReplicaSettings
     internal long WindowBytesMax { get; init; } = 16 << 20;
 
     /// <summary>
-    /// An unanswered pull is repeated after this time. From level 7 on a reply may take two heartbeats, which is the longest round trip
+    /// An unanswered pull is repeated after this time. With the window a reply may take two heartbeats, which is the longest round trip
     /// over which a leader keeps its majority.
     /// </summary>
-    internal long PullTimeoutMicros => 2 * HeartbeatMicros + (AllowsLevel7() ? HeartbeatMicros / 2 : 0);
+    internal long PullTimeoutMicros => 2 * HeartbeatMicros + (Features.Allows(Feature.PullWindow) ? HeartbeatMicros / 2 : 0);
 
     /// <summary>How long the leader delays a reply that has only a new commit LSN. Under load, records carry it sooner.</summary>
     public long CommitNoticeMicros { get; init; } = 10_000;
@@ -69,14 +73,6 @@ public sealed record ReplicaSettings
 
     /// <summary>A read that has waited this long for the fastest voters asks all (R23).</summary>
     internal long ReadPatienceMicros => ElectionTimeoutMicros / 64;
-
-    /// <summary>
-    /// Whether every node can read <see cref="PullAnswer.HasShortLease"/>, <see cref="TimeoutNow.VoidFrom"/> and endorsements.
-    /// </summary>
-    internal Func<bool> AllowsLevel9 { get; init; } = static () => true;
-
-    /// <summary>Whether every node can read <see cref="PullAnswer.HasNoLease"/> and <see cref="Pull.Continues"/>.</summary>
-    internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
 
     /// <summary>A new shard's first voter gets a head start, so that a new cluster's leaders are spread as they are placed.</summary>
     internal bool PrefersFirstVoter { get; init; }

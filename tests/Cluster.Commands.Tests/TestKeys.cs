@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -10,10 +11,10 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     private readonly Dictionary<string, long> _versions = [];
     private uint _owners;
 
-    public TestKeys(int seed = 1)
+    public TestKeys(int seed = 1, IFeatures? features = null)
     {
         Random = new Random(seed);
-        Keyspace = new Keyspace(this, this);
+        Keyspace = new Keyspace(this, this, features ?? Features.All);
     }
 
     public Keyspace Keyspace { get; }

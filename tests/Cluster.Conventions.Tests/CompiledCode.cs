@@ -20,6 +20,9 @@ internal static class CompiledCode
         return members.SelectMany(TypesIn).Distinct();
     }
 
+    /// <summary>The members that its methods use.</summary>
+    public static IEnumerable<MemberInfo?> MembersUsedBy(Type type) => type.GetMembers(Declared).OfType<MethodBase>().SelectMany(Operands);
+
     private static IEnumerable<Type> TypesIn(MemberInfo? member) => member switch
     {
         Type { HasElementType: true } type => TypesIn(type.GetElementType()),

@@ -14,7 +14,9 @@ public sealed class PlantBugs : Microsoft.Build.Utilities.Task
 
     public override bool Execute()
     {
-        var texts = Sources.ToDictionary(source => source.GetMetadata("Filename"), source => File.ReadAllText(source.ItemSpec));
+        var texts = Sources.ToDictionary(
+            source => source.GetMetadata("RecursiveDir").Replace('\\', '/') + source.GetMetadata("Filename"),
+            source => File.ReadAllText(source.ItemSpec));
         string[] lines = File.ReadAllLines(Edits);
         for (int i = 0; i < lines.Length; i++)
         {
@@ -35,10 +37,14 @@ public sealed class PlantBugs : Microsoft.Build.Utilities.Task
                 Log.LogError(null, null, null, Edits, line, 0, 0, 0, "{0}.cs has this code {1} times. Adapt the edit.", file, found);
         }
 
-        // The name marks a file as generated, so the analyzers do not spend their time on it again.
-        Directory.CreateDirectory(Folder);
         foreach (var pair in texts)
-            File.WriteAllText(Path.Combine(Folder, pair.Key + ".g.cs"), "#nullable enable annotations\n#line 1\n" + pair.Value);
+        {
+            // The name marks the file as generated, so the analyzers do not spend their time on it again.
+            string path = Path.Combine(Folder, pair.Key + ".g.cs");
+            Directory.CreateDirectory(Path.GetDirectoryName(path));
+            File.WriteAllText(path, "#nullable enable annotations\n#line 1\n" + pair.Value);
+        }
+
         return !Log.HasLoggedErrors;
     }
 }

@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -101,7 +102,7 @@ public sealed class LeaseTests
     [Trait("Guarantee", "G16")]
     public void TimeoutNow_ends_the_lease_and_only_at_level_9_it_returns_once_a_majority_knows_that_the_order_is_void(bool isLevel9)
     {
-        TestReplica leader = Leased(Lease with { AllowsLevel9 = () => isLevel9 });
+        TestReplica leader = Leased(Lease with { Features = Features.At(isLevel9 ? 9 : 8) });
         leader.Do(core => core.TransferLeadership(One, TransferReason.Requested, leader.Now));
         Assert.Equal(isLevel9 ? leader.Now + Lease.TransferMicros : 0, leader.Last<TimeoutNow>().VoidFrom);
         for (int i = 0; i < 20 && leader.Of(EffectKind.TransferFailed).Count == 0; i++)
@@ -160,7 +161,7 @@ public sealed class LeaseTests
     [InlineData(ReadMode.Lease, false, false, false)]
     public void A_leader_announces_its_lease_only_to_builds_that_can_read_that(ReadMode reads, bool isLevel9, bool none, bool isShort)
     {
-        TestReplica leader = Leased(new ReplicaSettings { Reads = reads, AllowsLevel9 = () => isLevel9 });
+        TestReplica leader = Leased(new ReplicaSettings { Reads = reads, Features = Features.At(isLevel9 ? 9 : 8) });
         PullAnswer answer = leader.Do(core => core.Receive(One, leader.Pull(1, 0), leader.Now)).CompleteLastAnswer(leader.Core.Last);
         Assert.Equal((none, isShort), (answer.HasNoLease, answer.HasShortLease));
     }

@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -76,7 +77,7 @@ public sealed class ReadRoundTests
     [Theory, InlineData(3, true, true, 1), InlineData(2, true, true, 0), InlineData(3, false, true, 0), InlineData(3, true, false, 0)]
     public void A_replica_endorses_only_its_own_term_at_level_9_and_never_in_doubt(long term, bool isLevel9, bool counts, long expected)
     {
-        var settings = new ReplicaSettings { AllowsLevel9 = () => isLevel9 };
+        var settings = new ReplicaSettings(Features.At(isLevel9 ? 9 : 8));
         var follower = new TestReplica(TestReplica.Voters(3), 1, settings: settings, counts: counts);
         follower.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(3), follower.Now));
         Assert.Equal(expected, follower.Core.EndorsementFor(new Term(term)));

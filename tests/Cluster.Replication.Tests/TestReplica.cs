@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Replication.Tests;
 
@@ -37,7 +38,7 @@ internal sealed class TestReplica
             Last = last,
             Flushed = flushed ?? last,
             Commit = commit,
-            Settings = settings ?? new ReplicaSettings(),
+            Settings = settings ?? new ReplicaSettings(Features.All),
             Seed = (ulong)self,
             Now = Now,
             Counts = counts,

@@ -48,12 +48,8 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
                 continue;
             }
 
-            _led[shard] = new ArchiveSource(store, new Term(leadership.Term))
+            _led[shard] = new ArchiveSource(store, new Term(leadership.Term), node.Features)
             {
-                AllowsBranches = AllowsLevel7,
-                AllowsLevel8 = () => node.Topology?.Content.Level >= FeatureLevels.ClusterState,
-                AllowsInlineTails = () => node.Topology?.Content.Level >= FeatureLevels.InlineTails,
-                IsSteady = AllowsLevel7,
                 Rest = () => cell.Rest is { } rest ? new ArchiveRest(cell.Shard, rest.Term, rest.Last, rest.Through) : null,
             };
             changed = true;
@@ -67,7 +63,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
     public void AllowRests(IReadOnlyList<ShardArchiveStatus> statuses, bool holdsLease)
     {
         var archiving = statuses.Where(static status => status.State == ShardArchiveState.Archiving).Select(static status => status.Shard);
-        HashSet<int> allowed = holdsLease && AllowsLevel7() ? [.. archiving] : [];
+        HashSet<int> allowed = holdsLease && node.Features.Allows(Feature.ArchiveRests) ? [.. archiving] : [];
         for (int shard = ShardId.Meta; shard < shards.Directory.Shards; shard++)
             shards.Directory[shard].ArchivesRests = allowed.Contains(shard);
     }
@@ -80,6 +76,4 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
         foreach (var status in statuses.Where(status => map.Is(status.Shard, ShardLife.Planned)))
             shards.Directory[status.Shard].ArchivedCopy = map[status.Shard].BornIn <= describedMove ? status.Archived : Lsn.None;
     }
-
-    private bool AllowsLevel7() => node.Topology?.Content.Level >= FeatureLevels.PeerRequests;
 }

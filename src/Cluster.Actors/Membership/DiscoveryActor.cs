@@ -250,7 +250,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
             isAnswer, _settings.Self, _settings.ProcessId, _settings.StartedAt, _phase == Phase.Settled, Topology?.ClusterId ?? Guid.Empty,
             _settings.Expect, _bootstrap.Sees(now), formed, joined, Topology?.Epoch ?? 0,
             Topology?.RecoveryGeneration ?? 0, Topology?.Recovery ?? Guid.Empty, _settings.Levels,
-            Topology?.RequiredLevel ?? FeatureLevels.First);
+            Topology?.RequiredLevel ?? Features.FirstLevel);
     }
 
     private HashSet<string> ContactPoints()
@@ -492,7 +492,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         && announced.Remote != (listed.Id == _settings.Self.Id ? _settings.Self.Remote : _node.Addresses.RemoteOf(listed));
 
     private string? LevelConflict(int required) => _settings.Levels.RefusalOfOlder("this node", required)
-        ?? (Topology is null && _settings.ReadDatabases is not null && required < FeatureLevels.ClusterState
+        ?? (Topology is null && _settings.ReadDatabases is not null && required < Features.LevelOf(Feature.Readers)
             ? AdminRules.ReadersNeedLevel
             : null);
 

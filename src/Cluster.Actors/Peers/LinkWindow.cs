@@ -25,7 +25,7 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     /// <summary>The position whose confirmation ends the round trip that is being measured, or 0.</summary>
     private (long End, long SentAt) _probe;
 
-    /// <summary>Builds before feature level 7 acknowledge too seldom to be timed.</summary>
+    /// <summary>Builds without <see cref="Feature.LinkWindow"/> acknowledge too seldom to be timed.</summary>
     public long Bytes => isConfirmedPromptly ? _credit.Limit : settings.InFlightBytesMax;
 
     /// <summary>The share of the window that is on the path, and so delays nothing.</summary>

@@ -235,11 +235,13 @@ public sealed class PeerLink : UntypedActor, IWithTimers
 
     private void NotePeerLevels(FeatureRange? levels)
     {
-        _readings.Begin(levels?.Highest >= FeatureLevels.ClockRecords && _settings.Levels.Highest >= FeatureLevels.ClockRecords);
-        _port.CarriesRepairs = levels?.Highest >= FeatureLevels.PeerRequests && _settings.Levels.Highest >= FeatureLevels.PeerRequests;
-        _sender.Window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Highest >= FeatureLevels.PeerRequests);
-        _status.Requests.IsOlder = Math.Min(levels?.Highest ?? 0, _settings.Levels.Highest) < FeatureLevels.PeerRequests;
-        _hasBroker = levels?.Highest >= FeatureLevels.Collections && _settings.Levels.Highest >= FeatureLevels.Collections;
+        bool BothKnow(Feature feature) => levels is not null && levels.Knows(feature) && _settings.Levels.Knows(feature);
+
+        _readings.Begin(BothKnow(Feature.ClockRecords));
+        _port.CarriesRepairs = BothKnow(Feature.PeerRepairs);
+        _sender.Window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Knows(Feature.LinkWindow) == true);
+        _status.Requests.IsOlder = !BothKnow(Feature.PeerRequests);
+        _hasBroker = BothKnow(Feature.Broker);
     }
 
     private void OnMoved(PeerAddress address)

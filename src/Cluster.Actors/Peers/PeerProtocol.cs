@@ -6,7 +6,7 @@ using Cluster.Actors.Wire;
 namespace Cluster.Actors.Peers;
 
 /// <summary>
-/// The handshake version. It is no longer raised for new messages: those use <see cref="FeatureLevels"/>, which the handshake compares, so
+/// The handshake version. It is no longer raised for new messages: those use feature levels, which the handshake compares, so
 /// that nodes of different builds stay linked.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -35,7 +35,7 @@ public sealed record Hello(
     Guid Recovery = default,
     Guid Nonce = default,
     FeatureRange? Levels = null,
-    int RequiredLevel = FeatureLevels.First) : IControlMessage
+    int RequiredLevel = Features.FirstLevel) : IControlMessage
 {
     public ClusterLineage Lineage => new(ClusterId, RecoveryGeneration, Recovery);
 }

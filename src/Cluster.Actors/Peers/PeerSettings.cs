@@ -28,7 +28,7 @@ public sealed record PeerSettings
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 
     /// <summary>The level that the latest topology requires. Thread-safe.</summary>
-    public Func<int> RequiredLevel { get; init; } = static () => FeatureLevels.First;
+    public Func<int> RequiredLevel { get; init; } = static () => Features.FirstLevel;
 
     /// <summary>
     /// An idle link sends a heartbeat at this interval. The link is lost after nine intervals without a frame from the peer.

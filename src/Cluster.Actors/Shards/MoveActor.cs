@@ -67,8 +67,11 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     {
         var journal = new ShardLogger(_log, first.Map.Parents[0]);
         var client = _driver?.Client ?? new MoveClient(shards.Router, node.Time, static next => Task.Run(next)) { Logger = journal };
-        bool isLevel8 = node.Topology!.Content.Level >= FeatureLevels.ClusterState;
-        var settings = MoveSettings.Default with { CopiesCode = !isLevel8, Resumes = isLevel8 };
+        var features = node.Topology!.Content.Features;
+        var settings = MoveSettings.Default with
+        {
+            CopiesCode = !features.Allows(Feature.SharedCode), Resumes = features.Allows(Feature.ResumedMoves),
+        };
         var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, journal) { RecordReason = RecordAsync };
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(

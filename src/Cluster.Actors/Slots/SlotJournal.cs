@@ -6,7 +6,7 @@ using Cluster.Shards.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>
-/// Persists this node's copy of the slot history, and limits that were set below feature level 7. It is a child of the
+/// Persists this node's copy of the slot history, and limits that the topology could not yet hold. It is a child of the
 /// <see cref="SlotManager"/>, which therefore goes on while the disk is slow or full.
 /// After a crash, acknowledged limits are intact. Events of the last second may be missing.
 /// </summary>

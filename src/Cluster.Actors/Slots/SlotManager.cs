@@ -176,7 +176,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
     private void Compare(PeerSlots peer)
     {
         // Below that level the topology cannot bring an operator's limits to a node that has joined later.
-        if (_node.Topology()?.Level < FeatureLevels.PeerRequests && peer.Summary.Own.Origin > _own?.Origin)
+        if (_node.Topology()?.Features.Allows(Feature.SharedSlotLimits) == false && peer.Summary.Own.Origin > _own?.Origin)
             Store(new SlotLimitsOffered(peer.Summary.Own.Limits));
 
         _differingReports.Remove(peer.Node, out int reports);

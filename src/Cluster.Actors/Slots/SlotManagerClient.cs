@@ -11,7 +11,7 @@ public sealed class SlotManagerClient(NodeContext node)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <summary>The meta shard holds the limits for all nodes. At a lower feature level they must be set on each node.</summary>
-    public bool AreLimitsShared => node.Topology?.Content.Level >= FeatureLevels.PeerRequests;
+    public bool AreLimitsShared => node.Topology?.Content.Features.Allows(Feature.SharedSlotLimits) == true;
 
     /// <summary>Returns null if the manager does not reply.</summary>
     public Task<SlotSettings?> GetAsync() => AskAsync(GetSlotSettings.Instance);

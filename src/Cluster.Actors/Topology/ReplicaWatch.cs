@@ -11,7 +11,7 @@ internal enum ReplicaCondition
 
     /// <summary>It stores records, but may not open again before its repair.</summary>
     Damaged = 'd',
-    /// <summary>It stores records, but its node could not serve their SQLite databases or buckets yet. From feature level 9 on.</summary>
+    /// <summary>It stores records, but its node could not serve their SQLite databases or buckets yet.</summary>
     Rebuilding = 'r',
 
     Behind = 'b',

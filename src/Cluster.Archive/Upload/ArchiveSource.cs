@@ -9,10 +9,8 @@ namespace Cluster.Storage.Archive.Upload;
 /// because it could still be truncated and the archive is permanent. Any thread. Reads may block on the disk, and throw a
 /// <see cref="StorageException"/> once the store is closed.
 /// </summary>
-/// <param name="store">The local replica.</param>
-/// <param name="term">The term of this leadership. Each term has its own source.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveSource(ShardStore store, Term term)
+public sealed partial class ArchiveSource
 {
     /// <summary>The replication slot that retains log until it is archived in whole segments.</summary>
     public const string SlotName = "archive";
@@ -22,41 +20,40 @@ public sealed class ArchiveSource(ShardStore store, Term term)
 
     private const int SliceBytes = 1 << 20;
 
-    public int Shard => store.Log.Shard;
+    private readonly ShardStore _store;
 
-    public Term Term { get; } = term;
+    /// <param name="store">The local replica.</param>
+    /// <param name="term">The term of this leadership. Each term has its own source.</param>
+    internal ArchiveSource(ShardStore store, Term term, IFeatures features) => (_store, Term, Features) = (store, term, features);
 
-    public Lsn Committed => store.CommitLsn;
+    public int Shard => _store.Log.Shard;
 
-    /// <summary>False while the shard may get a leader that knows no branches, and would continue the abandoned one.</summary>
-    public Func<bool> AllowsBranches { get; init; } = static () => true;
+    public Term Term { get; }
 
-    /// <summary>False while a node may not know that snapshots share parts, or the skips of tails.</summary>
-    internal Func<bool> AllowsLevel8 { get; init; } = static () => false;
+    public Lsn Committed => _store.CommitLsn;
 
-    /// <summary>False while a node may not know <see cref="InlineContent"/>.</summary>
-    internal Func<bool> AllowsInlineTails { get; init; } = static () => false;
+    internal IFeatures Features { get; private init; }
 
     /// <inheritdoc cref="ArchiveRange.IsSteady"/>
-    internal Func<bool> IsSteady { get; init; } = static () => false;
+    internal bool IsSteady => Features.Allows(Feature.ArchiveRests);
 
     /// <summary>The newest rest that the shard has proven here, without its branch.</summary>
     internal Func<ArchiveRest?> Rest { get; init; } = static () => null;
 
     /// <summary>The end of the log, committed or not.</summary>
-    internal Lsn Last => store.LastLsn;
+    internal Lsn Last => _store.LastLsn;
 
     /// <summary>The branch of the archive that this log continues. Set by the takeover, before any upload.</summary>
     internal int Branch { get; set; }
 
     /// <summary>The oldest record that is still here.</summary>
-    public Lsn First => store.FirstLsn;
+    public Lsn First => _store.FirstLsn;
 
     /// <summary>Whether the record after <paramref name="last"/> has been released or lost. False for a closed log.</summary>
-    internal bool HasReleasedAfter(Lsn last) => (store.Log.Segments is [var oldest, ..] && oldest.First > last.Next) || IsLost(last.Next);
+    internal bool HasReleasedAfter(Lsn last) => (_store.Log.Segments is [var oldest, ..] && oldest.First > last.Next) || IsLost(last.Next);
 
     /// <summary>The end of the segment after that LSN if it can never be uploaded, because no replica has it intact.</summary>
-    internal Lsn? LostThrough(Lsn after) => store.Log.Segments switch
+    internal Lsn? LostThrough(Lsn after) => _store.Log.Segments switch
     {
         [var oldest, ..] when oldest.First > after.Next => oldest.First - 1,
         var all => Array.Find(all, segment => segment.Last > after) is { IsSealed: true, Checked.IsDamaged: true } next
@@ -64,18 +61,18 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     };
 
     /// <summary>The LSN after which the archive slot retains log; null if there is no valid slot.</summary>
-    public Lsn? RetainedAfter => store.ReplicationSlots.Committed.Find(SlotName) is { IsValid: true } slot ? slot.Restart - 1 : null;
+    public Lsn? RetainedAfter => _store.ReplicationSlots.Committed.Find(SlotName) is { IsValid: true } slot ? slot.Restart - 1 : null;
 
     /// <summary>
     /// The LSN up to which any leader has archived whole segments, according to the slot; None if unknown. Survives damage to the archive.
     /// A new slot starts at the beginning of the retained log, so only progress past its creation record counts.
     /// </summary>
-    public Lsn ArchivedOnce => store.ReplicationSlots.Committed.Find(SlotName) is { } slot && slot.Confirmed.Flushed >= slot.Created
+    public Lsn ArchivedOnce => _store.ReplicationSlots.Committed.Find(SlotName) is { } slot && slot.Confirmed.Flushed >= slot.Created
         ? slot.Confirmed.Flushed
         : Lsn.None;
 
     /// <summary>Whether this source still represents the current leadership.</summary>
-    public bool Is(ShardStore other, Term otherTerm) => ReferenceEquals(store, other) && Term == otherTerm;
+    public bool Is(ShardStore other, Term otherTerm) => ReferenceEquals(_store, other) && Term == otherTerm;
 
     /// <summary>
     /// True once a record of this term is committed. This node then knows all records that earlier leaders committed and may have archived.
@@ -89,10 +86,10 @@ public sealed class ArchiveSource(ShardStore store, Term term)
             return First == Lsn.First ? default(LogPoint) : null;
         if (lsn > Committed)
             return null;
-        if (store.Log.Segments is [var oldest, ..] && oldest.First.Value == lsn.Value + 1)
+        if (_store.Log.Segments is [var oldest, ..] && oldest.First.Value == lsn.Value + 1)
             return new LogPoint(lsn, oldest.Header.DigestBefore, oldest.Header.TermBefore);
-        if (store.Log.LossAt(lsn)?.Rest is { } rest && rest.First == lsn.Next)
-            return new LogPoint(lsn, rest.DigestBefore, store.Manifest!.Timeline().TermAt(lsn));
+        if (_store.Log.LossAt(lsn)?.Rest is { } rest && rest.First == lsn.Next)
+            return new LogPoint(lsn, rest.DigestBefore, _store.Manifest!.Timeline().TermAt(lsn));
         if (lsn < First || IsLost(lsn))
             return null;
         using var slice = Read(lsn - 1, 1);
@@ -100,7 +97,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     }
 
     /// <summary>A released record has left no digest here, but its term. False if either term is unknown.</summary>
-    internal bool HadOtherTerm(Lsn lsn, Term other) => store.Manifest is { } merged && lsn <= merged.MergedThrough
+    internal bool HadOtherTerm(Lsn lsn, Term other) => _store.Manifest is { } merged && lsn <= merged.MergedThrough
         && merged.Timeline().TermAt(lsn) is var own && own != Term.None && other != Term.None && own != other;
 
     /// <summary>
@@ -109,11 +106,11 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// </summary>
     internal LogSlice? Read(Lsn after, int bytesMax)
     {
-        var outcome = store.Log.TryRead(after, bytesMax, out var slice);
+        var outcome = _store.Log.TryRead(after, bytesMax, out var slice);
         if (outcome == LogReadOutcome.NotInBuffer)
-            outcome = store.Log.ReadFromDisk(after, bytesMax, out slice);
+            outcome = _store.Log.ReadFromDisk(after, bytesMax, out slice);
         if (outcome == LogReadOutcome.Released)
-            throw new LogReleasedException(after.Next, store.Log.FirstAfter(after));
+            throw new LogReleasedException(after.Next, _store.Log.FirstAfter(after));
         return slice;
     }
 
@@ -157,7 +154,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
 
         writer.Finish();
         end = new LogPoint(writer.Last, writer.Digest, writer.Term);
-        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch, IsSteady = IsSteady() };
+        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch, IsSteady = IsSteady };
     }
 
     /// <summary>
@@ -165,7 +162,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     /// </summary>
     internal SealedSource? OpenSealed(Lsn after)
     {
-        if (store.Log.AcquireSealed(after) is not { } segment)
+        if (_store.Log.AcquireSealed(after) is not { } segment)
             return null;
         if (segment.Last <= Committed)
             return new SealedSource(segment);
@@ -177,7 +174,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     public long BytesAfter(Lsn after)
     {
         double bytes = 0;
-        foreach (var segment in store.Log.Segments)
+        foreach (var segment in _store.Log.Segments)
         {
             var (first, last) = (segment.First, segment.Last);
             if (last > after && last >= first)
@@ -242,7 +239,7 @@ public sealed class ArchiveSource(ShardStore store, Term term)
     {
         try
         {
-            if (store.Log.LossAt(record) is not null)
+            if (_store.Log.LossAt(record) is not null)
                 Read(record - 1, 1)?.Dispose();
             return false;
         }

@@ -315,7 +315,8 @@ public sealed class NodeArchiver : IAsyncDisposable
 
         var heals = led.Healing == Healing.Wanted;
         var offset = start.ExpiryOffsetAt(end.Lsn);
-        long? layerBytes = _options.LayersSnapshots && led.Source.AllowsLevel8() ? SnapshotUploader.LayerBytes : null;
+        bool isLayered = _options.LayersSnapshots && led.Source.Features.Allows(Feature.LayeredSnapshots);
+        long? layerBytes = isLayered ? SnapshotUploader.LayerBytes : null;
         var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, layerBytes, cancellation)
             .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
@@ -439,7 +440,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             _requests = (store as RetryingObjectStore)?.Requests;
             if (store is RetryingObjectStore { Protections.DeniesDeletes: true } keeping)
                 store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries,
-                    () => Select(static _ => true).Exists(static led => led.Source.AllowsLevel8()));
+                    () => Select(static _ => true).Exists(static led => led.Source.Features.Allows(Feature.TailSkips)));
             var ended = PreviousProcesses.Read(_options.SpoolFolder);
             var context = new UploadContext
             {

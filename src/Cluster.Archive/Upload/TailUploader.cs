@@ -41,7 +41,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
         var (file, content, path) = Encode(plain, name);
         file = file with
         {
-            IsInline = file.Bytes <= InlineContent.BytesMax && parts.TrueForAll(static part => part.Shard.Source.AllowsInlineTails()),
+            IsInline = file.Bytes <= InlineContent.BytesMax
+                && parts.TrueForAll(static part => part.Shard.Source.Features.Allows(Feature.InlineTails)),
         };
         var value = context.Describe(ArchiveObjectKind.Tail, name, [file], parts.ConvertAll(static part => part.Range));
         using var packed = new PackedObject(value, content, path);

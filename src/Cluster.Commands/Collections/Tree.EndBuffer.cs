@@ -38,7 +38,7 @@ public sealed partial class Tree
     private bool TryBuffer(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool isFirst)
     {
         if (isFirst != _isBufferFirst) Spill();
-        if (!HasBuffer && (_height == 0 || !_keys.AllowsEndBuffers())) return false;
+        if (!HasBuffer && (_height == 0 || !_keys.Features.Allows(Feature.EndBuffers))) return false;
         _keys.Spend(2);
         var encoded = Encode(key, value);
         _buffer.Splice(isFirst ? 0 : _buffer.Length, 0, encoded);

@@ -12,7 +12,7 @@ namespace Cluster.Commands;
 /// Invariant: every page belongs to the head of exactly one key, or to a garbage marker.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Keyspace
+public sealed partial class Keyspace
 {
     /// <summary>A step is about 100 ns of work.</summary>
     public const int StepsPerCheckpoint = 4096;
@@ -39,10 +39,11 @@ public sealed class Keyspace
     private long _entryBytes;
     private volatile ScriptKind _runningScript;
 
-    public Keyspace(IStagedKeys staged, IShardCommands commands)
+    internal Keyspace(IStagedKeys staged, IShardCommands commands, IFeatures features)
     {
         Staged = staged;
         Commands = commands;
+        Features = features;
         Note = new RecordNote(this);
     }
 
@@ -50,16 +51,15 @@ public sealed class Keyspace
 
     public IShardCommands Commands { get; }
 
-    /// <summary>Whether every node can read a head with an end buffer (C30).</summary>
-    public Func<bool> AllowsEndBuffers { get; set; } = static () => true;
-
     public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
 
-    /// <summary>Whether every node can read the formats of feature level 7.</summary>
-    internal Func<bool> AllowsLevel7 { get; set; } = static () => true;
+    internal IFeatures Features { get; set; }
 
     /// <summary>Whether large strings are written in pages (C35).</summary>
-    internal Func<bool> PagesStrings { get; set; } = static () => true;
+    internal bool PagesStrings => Features.Allows(Feature.PagedStrings) && !KeepsStringsWhole();
+
+    /// <summary>Whether a reader of the shard's log needs each string in one piece.</summary>
+    internal Func<bool> KeepsStringsWhole { get; set; } = static () => false;
 
     /// <summary>Whether a string gets a head when its expiry is renewed (C38).</summary>
     internal Func<bool> SplitsRenewed { get; set; } = static () => true;
@@ -355,7 +355,7 @@ public sealed class Keyspace
     /// <summary>Returns false if the key has a head that can be used as it is.</summary>
     private bool TryCopyString(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, StoredKey stored, bool deletes)
     {
-        if (stored.Type != KeyType.String || (stored.Tag == StringHead.Tag && PagesStrings())) return false;
+        if (stored.Type != KeyType.String || (stored.Tag == StringHead.Tag && PagesStrings)) return false;
         var value = ReadString(from);
         Release(to);
         if (deletes) Delete(from);

@@ -64,8 +64,8 @@ internal sealed class FieldExpiries
             return;
         }
 
-        if (!_keys.AllowsLevel7())
-            throw new CommandLimitException("ERR expiring fields need feature level 7: upgrade all nodes and run `cluster level raise`");
+        if (!_keys.Features.Allows(Feature.ExpiringFields))
+            throw new CommandLimitException($"ERR expiring fields need {Features.Lacking(Feature.ExpiringFields)}");
 
         // I2: the leader that set the horizon may have had a faster clock.
         var key = KeyOf(Hidden > 0 ? Math.Max(at, _horizon + 1) : at, field);

@@ -16,7 +16,7 @@ internal static class JournalCommands
 
     private const CommandTraits Administers = Writes | CommandTraits.Dangerous;
 
-    private static readonly DataCommand[] OfLevel8 =
+    private static readonly DataCommand[] Upkeep =
     [
         Of("journal.trim", 4, Writes | CommandTraits.Removes, OneKey, "key id last", "Hides events, and deletes the oldest of them.",
             Changing(EventChanges.Trim)),
@@ -57,12 +57,13 @@ internal static class JournalCommands
             Changing(SnapshotCommands.Drop, claimAt: 5)),
         Of("journal.lease", 5, Writes, OneKey, "key name holder milliseconds", "Takes or renews a lease; 0 releases it.", Lease),
         Of("journal.shard", 2, Reads, OneKey, "key", "Returns the shard of a partition.", Shard),
-        .. OfLevel8,
+        .. Upkeep,
     ];
 
-    private static readonly HashSet<string> NamesOfLevel8 = [.. OfLevel8.Select(command => command.Name)];
+    private static readonly HashSet<string> UpkeepNames = [.. Upkeep.Select(command => command.Name)];
 
-    public static bool NeedsLevel8(DataCommand command) => command.Group == CommandGroup.Journal && NamesOfLevel8.Contains(command.Name);
+    /// <summary>Whether it needs <see cref="Feature.JournalUpkeep"/>.</summary>
+    public static bool IsUpkeep(DataCommand command) => command.Group == CommandGroup.Journal && UpkeepNames.Contains(command.Name);
 
     /// <summary>Its reply has keys that no argument names, so the shard needs the caller's permissions.</summary>
     public static bool FindsKeys(DataCommand command) => command is { Group: CommandGroup.Journal, Name: "journal.partitions" };

@@ -123,7 +123,7 @@ internal static class GenericCommands
     }
 
     private static bool Exists(Keyspace keys, long database) =>
-        database == 0 || (database is > 0 and < Databases.Count && keys.AllowsLevel7());
+        database == 0 || (database is > 0 and < Databases.Count && keys.Features.Allows(Feature.Databases));
 
     private static void SwapDatabases(ref CommandCall call)
     {

@@ -14,7 +14,7 @@ internal static class ElementChecksum
     /// <summary>Empty if the element gets none.</summary>
     public static ReadOnlySpan<byte> KeyOf(Keyspace keys, scoped ReadOnlySpan<byte> element, Span<byte> room)
     {
-        if (element.Length <= Entry.InlineValueBytesMax || !keys.AllowsLevel7()) return default;
+        if (element.Length <= Entry.InlineValueBytesMax || !keys.Features.Allows(Feature.ElementChecksums)) return default;
         BinaryPrimitives.WriteUInt16LittleEndian(room, Of(element));
         return room;
     }

@@ -48,7 +48,7 @@ internal ref struct StoredString
 
     /// <summary>System keys share no record with pages, and outlive a FLUSHALL.</summary>
     public static bool GetsPages(Keyspace keys, ReadOnlySpan<byte> key, int length, int pagesMax) =>
-        length > pagesMax << keys.StringPageBits && !SystemKeys.Contains(key) && keys.PagesStrings();
+        length > pagesMax << keys.StringPageBits && !SystemKeys.Contains(key) && keys.PagesStrings;
 
     /// <summary>The key must have no pages. The value ends the record, where replicas expect one that was sent ahead.</summary>
     public static void Put(Keyspace keys, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, int pagesMax)

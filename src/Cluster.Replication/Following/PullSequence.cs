@@ -32,7 +32,7 @@ internal sealed class PullSequence(ReplicaSettings settings, ulong run)
     /// <summary>Begins the next pull. Returns whether it continues the one before it.</summary>
     public bool Begin(long now)
     {
-        bool continues = MayContinue && settings.AllowsLevel7();
+        bool continues = MayContinue && settings.Features.Allows(Feature.PullWindow);
         Number++;
         IsOutstanding = true;
         ExpiresAt = now + settings.PullTimeoutMicros;

@@ -245,7 +245,8 @@ internal sealed class LeaderState
         switch (transfer.Advance(ref _repliesWait, now))
         {
             case OutgoingTransfer.Step.OrderElection:
-                bool leaseReturns = _replica.Settings.Reads == ReadMode.Lease && _replica.Settings.AllowsLevel9();
+                ReplicaSettings settings = _replica.Settings;
+                bool leaseReturns = settings.Reads == ReadMode.Lease && settings.Features.Allows(Feature.TransferDeadlines);
                 OrderElection(transfer.Target, voidFrom: leaseReturns ? transfer.Deadline : 0);
                 break;
             case OutgoingTransfer.Step.GiveUp when transfer.LossOnFailure != LeadershipLoss.None:

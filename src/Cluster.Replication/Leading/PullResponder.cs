@@ -159,7 +159,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         member.PullDueAt = now + Math.Clamp(pull.WaitMicros, 0, _settings.HeartbeatMicros);
 
         // The round trip counts as a part of the wait. Otherwise check-quorum would see it twice.
-        if (_settings.AllowsLevel7())
+        if (_settings.Features.Allows(Feature.PullWindow))
             member.PullDueAt = Math.Min(member.PullDueAt, member.SentAt + _settings.HeartbeatMicros);
     }
 
@@ -213,8 +213,8 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         Oldest = _log.First,
         Head = _log.Last,
         SentAt = stamps.Next(now),
-        HasNoLease = _settings.Reads == ReadMode.Quorum && _settings.AllowsLevel7(),
-        HasShortLease = _settings.Reads == ReadMode.Lease && _settings.AllowsLevel9(),
+        HasNoLease = _settings.Reads == ReadMode.Quorum && _settings.Features.Allows(Feature.NoLeaseNotice),
+        HasShortLease = _settings.Reads == ReadMode.Lease && _settings.Features.Allows(Feature.ShortLeaseNotice),
     };
 
     private void Send(MemberProgress member, in PullAnswer answer, long now)

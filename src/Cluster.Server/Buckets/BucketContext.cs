@@ -27,8 +27,7 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>The one that all copies on this node share.</summary>
     public PageCache? Cache { get; init; }
 
-    /// <summary>Whether every node reads the second version of index keys, and deltas with copies.</summary>
-    public Func<bool> AllowsNewFormats { get; init; } = () => true;
+    public required IFeatures Features { get; init; }
 
     /// <summary>The latest time of a request that a deleted bucket of this name may have run; 0 if there is none.</summary>
     public Func<Task<long>> ReadHorizonAsync { get; init; } = () => Task.FromResult(0L);

@@ -151,8 +151,8 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         var options = new BucketOptions
         {
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
-            NewIndexes = () => context.AllowsNewFormats() ? KeyVersion.Second : KeyVersion.First,
-            AllowsCopies = context.AllowsNewFormats, ChangeBytes = context.ChangeBytes, Time = context.Time,
+            NewIndexes = () => context.Features.Allows(Feature.SecondIndexKeys) ? KeyVersion.Second : KeyVersion.First,
+            AllowsCopies = () => context.Features.Allows(Feature.DeltaCopies), ChangeBytes = context.ChangeBytes, Time = context.Time,
             ChangeDocumentBytes = context.ChangeDocumentBytes,
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,

@@ -30,7 +30,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
     private ClusterBuckets Buckets =>
         self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
 
-    private bool KeepsState => self.Topology.Level >= FeatureLevels.ClusterState;
+    private bool KeepsState => self.Topology.Features.Allows(Feature.BucketState);
 
     private CancellationToken Aborted => context.RequestAborted;
 
@@ -175,9 +175,9 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
     {
         var (write, mayCreate, steps) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
-        if (steps.Contains(ClusterMapping.ConvertStep)) Require(FeatureLevels.ClusterState, "a conversion");
-        if (request.UsesCollections) Require(FeatureLevels.DocumentCollections, "a collection");
-        if (write.Request is not null) Require(FeatureLevels.PeerRequests, $"a write with a {RequestStamp.Parameter}");
+        if (steps.Contains(ClusterMapping.ConvertStep)) Require(Feature.BucketState, "a conversion");
+        if (request.UsesCollections) Require(Feature.DocumentCollections, "a collection");
+        if (write.Request is not null) Require(Feature.BucketReceipts, $"a write with a {RequestStamp.Parameter}");
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
         if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);
         return request.Mapping is not { } client ? write : write with
@@ -191,11 +191,10 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         };
     }
 
-    private void Require(int level, string what)
+    private void Require(Feature feature, string what)
     {
-        if (self.Topology.Level >= level) return;
-        throw new BucketException(
-            BucketError.Unavailable, $"{what} needs feature level {level}; upgrade all nodes and run `cluster level raise`");
+        if (!self.Topology.Features.Allows(feature))
+            throw new BucketException(BucketError.Unavailable, $"{what} needs {Features.Lacking(feature, ';')}");
     }
 
     private async Task ReadAsync(BucketRequest request, BucketCommand command)

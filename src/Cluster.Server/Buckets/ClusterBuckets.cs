@@ -51,14 +51,17 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ExpiryClock _expiryClock;
     private readonly NodeHandle _self;
+    private readonly IFeatures _features;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
     private readonly Task _following;
     private readonly int _openMax;
     private volatile string? _sweepProblem;
 
-    public ClusterBuckets(ClusterSettings settings, NodeHandle self, PeerClient peers, TimeProvider time, ILoggerFactory logs)
+    public ClusterBuckets(
+        ClusterSettings settings, NodeHandle self, IFeatures features, PeerClient peers, TimeProvider time, ILoggerFactory logs)
     {
+        _features = features;
         (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
         _openMax = (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax);
@@ -147,8 +150,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
     public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
     {
-        if (_self.Topology.Level < FeatureLevels.SystemKeys)
-            throw Unavailable($"buckets need feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        if (!_self.Topology.Features.Allows(Feature.SystemKeys))
+            throw Unavailable($"buckets need {Features.Lacking(Feature.SystemKeys, ';')}");
         long start = Environment.TickCount64;
         for (int attempt = 1; ; attempt++)
         {
@@ -186,7 +189,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private ClusterBucket Create(string name) => new(new BucketContext(
         LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
     {
-        AllowsNewFormats = () => _self.Topology.Level >= FeatureLevels.PeerRequests, ChangeBytes = _settings.ChangeBytes, Time = _time,
+        Features = _features, ChangeBytes = _settings.ChangeBytes, Time = _time,
         ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock,
             Cache = _cache,
         ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>

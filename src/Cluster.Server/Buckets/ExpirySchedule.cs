@@ -26,7 +26,7 @@ internal sealed class ExpirySchedule : IAsyncDisposable
         using var stopping = _stop.Token.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            if (self.Backend is not { } backend || self.Topology.Level < FeatureLevels.PeerRequests) continue;
+            if (self.Backend is not { } backend || !self.Topology.Features.Allows(Feature.BucketExpiry)) continue;
             try
             {
                 var head = await BucketLog.Of(backend.Router, BucketExpiry.Names).Local.ReadHeadAsync(_stop.Token).ConfigureAwait(false);

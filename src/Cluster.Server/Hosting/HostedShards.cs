@@ -89,10 +89,7 @@ internal sealed class HostedShards : NodeShards
             storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
     }
 
-    /// <summary>The level of the newest topology that this node has adopted. Thread-safe.</summary>
-    public required Func<int> FeatureLevel { get; init; }
-
-    public required Func<int> RequiredLevel { get; init; }
+    public required IFeatures Features { get; init; }
 
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
@@ -120,7 +117,7 @@ internal sealed class HostedShards : NodeShards
 
     public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers)
     {
-        var services = new ShardServices
+        var services = new ShardServices(Features)
         {
             NodeId = _storage.State.NodeId,
             Settings = _shardSettings,
@@ -139,12 +136,6 @@ internal sealed class HostedShards : NodeShards
             Clocks = _clocks,
             Time = _time,
             SlotPolicies = SlotPolicies,
-            AllowsPages = () => FeatureLevel() >= FeatureLevels.Collections,
-            AllowsEndBuffers = () => FeatureLevel() >= FeatureLevels.EndBuffers,
-            AllowsLevel7 = () => FeatureLevel() >= FeatureLevels.PeerRequests,
-            AllowsLevel8 = () => FeatureLevel() >= FeatureLevels.ClusterState,
-            AllowsLevel9 = () => FeatureLevel() >= FeatureLevels.FastReads,
-            ExpectsLevel8 = () => RequiredLevel() >= FeatureLevels.ClusterState,
             Regions = NodeRegions.Of(topology.Nodes),
         };
         return ShardActor.Props(services, LocalShardOf(shard, topology)).WithDispatcher(ShardExecutor.DispatcherId);

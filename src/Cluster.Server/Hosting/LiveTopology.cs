@@ -35,10 +35,11 @@ internal sealed class LiveTopology : ITopologyView
         }
     }
 
-    public int Level => _node is { Shards: not null, Topology: { } topology } ? topology.Content.Level : TopologyView.Empty.Level;
+    public int Level => Features.Level;
 
-    int ITopologyView.RequiredLevel =>
-        _node is { Shards: not null, Topology: { } topology } ? topology.Content.RequiredLevel : TopologyView.Empty.RequiredLevel;
+    public Features Features => _node is { Shards: not null, Topology: { } topology } ? topology.Content.Features : Features.None;
+
+    Features ITopologyView.Features => Features;
 
     /// <summary>What the topology says. The value that is set holds until it says something.</summary>
     public bool? IsStandalone { get => _node?.Topology?.Content.IsStandalone ?? field; set; }

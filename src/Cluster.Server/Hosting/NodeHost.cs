@@ -52,6 +52,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
     private readonly NodeSettings _configuration;
+    private readonly CurrentFeatures _features = new();
     private readonly ClusterSettings _settings;
     private readonly TextWriter _output;
     private readonly ILoggerFactory _logs;
@@ -213,7 +214,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
         _health.SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue;
-        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _features, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         bool hasBuckets = Directory.Exists(ClusterBuckets.FolderOf(_settings));
         _health.Rebuilding = () =>
@@ -354,6 +355,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         return new NodeContext
         {
             Links = _peers.Links,
+            Features = _features,
             Contact = new DiscoverySettings
             {
                 Self = new NodeEntry(
@@ -410,10 +412,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogWarning("cluster.role and reader-databases have no effect: this node has joined, and is a {Role}. "
                 + "`cluster role` changes that",
                 databases is { } some ? $"reader of databases {Reader.TextOf(some) ?? "0 to 15"}" : "voter");
+        _features.Adopt(topology.Features);
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
-            FeatureLevel = () => _node!.Topology?.Content.Level ?? topology.Level,
-            RequiredLevel = () => (_node!.Topology?.Content ?? topology).RequiredLevel,
+            Features = _features,
             HasSuccessor = () => !_stopping,
             IsMoveForced = () => _node!.Topology?.Content.Layout is { IsForced: true, Map.IsMoving: true },
             ReportedEpoch = _node!.Members.EpochOf,
@@ -432,8 +434,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         shards.Router.VotersOf = shard => (_node.Topology?.Content ?? topology).Placements is var all && shard < all.Length
             ? all[shard].Length
             : 0;
-        _storage.SharedWal.IsAllowed = () => shards.FeatureLevel() >= FeatureLevels.PeerRequests;
-        _node.Replicas.IsRebuilding = () => shards.FeatureLevel() >= FeatureLevels.RebuildReports && _health.Rebuilding() is not null;
+        _storage.SharedWal.Features = _features;
+        _node.Replicas.IsRebuilding = () => _features.Allows(Feature.RebuildReports) && _health.Rebuilding() is not null;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;
         return shards;

@@ -209,10 +209,10 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     internal int? StoredLevel { get; init; }
 
     /// <summary>No node has a second database (M9). A client that ignores a refused SELECT has always had its keys in the first.</summary>
-    internal bool PredatesDatabases =>
-        (Backend is null ? StoredLevel : Math.Max(Topology.Level, Topology.RequiredLevel)) is > 0 and < FeatureLevels.PeerRequests;
+    internal bool PredatesDatabases => KnownFeatures is { RequiredLevel: > 0 } features && !features.Expects(Feature.Databases);
 
     /// <summary>How many a client can select. A starting node may not know its level yet, and libraries never repeat a SELECT.</summary>
-    internal int Databases =>
-        (Backend is null ? StoredLevel : Topology.Level) < FeatureLevels.PeerRequests ? 1 : Cluster.Commands.Keys.Databases.Count;
+    internal int Databases => KnownFeatures?.Allows(Feature.Databases) == false ? 1 : Cluster.Commands.Keys.Databases.Count;
+
+    private Features? KnownFeatures => Backend is not null ? Topology.Features : StoredLevel is { } level ? Features.At(level) : null;
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Server.Sqlite;
 
 /// <summary>What a database needs to know of its node.</summary>
-internal sealed record DatabaseNode(Guid Id, Func<int> FeatureLevel, Func<Guid, bool> CanReach)
+internal sealed record DatabaseNode(Guid Id, IFeatures Features, Func<Guid, bool> CanReach)
 {
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
@@ -131,7 +131,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// It could not yet serve reads, or become the writer. Neither waiting nor a restart helps with a loss or a low feature level.
     /// </summary>
     public bool IsRebuilding =>
-        !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null && _node.FeatureLevel() >= FeatureLevels.SystemKeys;
+        !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null && _node.Features.Allows(Feature.SystemKeys);
 
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
@@ -213,8 +213,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>Returns when to run again. Null while only a change of the log, the node's role or the writer gives it work.</summary>
     private TimeSpan? Step()
     {
-        if (_node.FeatureLevel() < FeatureLevels.SystemKeys)
-            throw new IOException($"it needs feature level {FeatureLevels.SystemKeys}; upgrade all nodes and run `cluster level raise`");
+        if (!_node.Features.Allows(Feature.SystemKeys))
+            throw new IOException($"it needs {Features.Lacking(Feature.SystemKeys, ';')}");
         if (_writer is not { } writer)
         {
             if (!_node.IsReader() || Leads) return StandBy();

@@ -67,8 +67,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>Why it can neither run SQL nor change a catalog. Null if it can.</summary>
     public string? Unavailability => _stop.IsCancellationRequested ? "the node is stopping"
         : _node is null ? "the node is starting"
-        : _node.Self.FeatureLevel() >= FeatureLevels.PeerRequests ? null
-        : $"this needs feature level {FeatureLevels.PeerRequests}; upgrade all nodes and run `cluster level raise`";
+        : _node.Self.Features.Allows(Feature.SqlCatalog) ? null
+        : $"this needs {Features.Lacking(Feature.SqlCatalog, ';')}";
 
     /// <summary>Empty until the shards run.</summary>
     public IReadOnlyList<ClusterDatabase> All => _all;
@@ -82,7 +82,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     {
         get
         {
-            if (_awaitsCatalogs && !(_node?.Self.FeatureLevel() < FeatureLevels.PeerRequests)) return "its SQLite databases";
+            if (_awaitsCatalogs && _node?.Self.Features.Allows(Feature.SqlCatalog) != false) return "its SQLite databases";
             var awaited = Array.Find(_all, database => database.IsRebuilding && (!_wasWhole || database.Head.Position > 0));
             _wasWhole |= awaited is null;
             return awaited is null ? null : $"the SQLite database {awaited.Name}";
@@ -98,7 +98,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         var clock = new MonotonicClock(context.Time);
         double patience = 3 * context.Membership.LinkHeartbeat.TotalMicroseconds;
         var node = new DatabaseNode(
-            context.Contact.Self.Id, () => context.Topology?.Content.Level ?? 0,
+            context.Contact.Self.Id, context.Features,
             other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience))
         {
             IsReader = () => context.Topology?.Content.IsReader(context.Contact.Self.Id) == true,

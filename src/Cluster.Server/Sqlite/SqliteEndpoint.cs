@@ -149,7 +149,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
             throw new BadHttpRequestException(AnonymousRoutes.Advice, Status403Forbidden);
         bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != self.NodeId && context.Query("force") != "true";
         if (isHeld || databases.IsConfigured(_name)) throw InUse();
-        if (entry is null && self.Topology.Level < FeatureLevels.PeerRequests)
+        if (entry is null && !self.Topology.Features.Allows(Feature.SqlCatalog))
         {
             // Older nodes would not heed the mark.
             if (!await DatabaseCatalog.TryClearAsync(log, head, self.NodeId, _timeout).ConfigureAwait(false)) throw InUse();

@@ -13,7 +13,7 @@ namespace Cluster.Shards.Batches;
 /// Flag bits: 0 read only, 1 a stamp follows the count, 2 an earlier attempt may have appended it, 3 the client named the write,
 /// 4 each command's lengths are followed by `u8 database`, 6 its reads touch no key.
 /// Only the first command has the <see cref="ReplyAllowance"/>; the others have 0. A node that predates it defers nothing.
-/// Before the commands come the context of a trace with flag bit 7 (feature level 7), then a <see cref="ClientLabel"/> with bit 5.
+/// Before the commands come the context of a trace with flag bit 7, then a <see cref="ClientLabel"/> with bit 5.
 /// Replies: i32 count, then per reply `u8 kind, u8 0, u16 0, i32 length, i64 integer`, then the reply bytes in order.
 /// </summary>
 internal readonly struct BatchCodec(CommandBatch batch)

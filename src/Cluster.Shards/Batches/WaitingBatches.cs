@@ -10,7 +10,7 @@ namespace Cluster.Shards.Batches;
 /// The timeout follows progress: it starts again whenever the commit that the oldest batch waits for comes closer. That ends, because only
 /// so many bytes are before that record. A batch that is committed and waits for its policy gains nothing from later commits.
 /// </summary>
-internal sealed class WaitingBatches(int shard, ShardSettings settings)
+internal sealed class WaitingBatches(int shard, ShardSettings settings, IFeatures features)
 {
     private readonly ReleaseQueue<long> _release = new();
     private readonly RingDeque<(CommandBatch? Batch, Lsn Commit)> _waiting = new();
@@ -21,9 +21,6 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
 
     /// <summary>The progress that the forwarding nodes were last told of, and when.</summary>
     private (long ProgressAt, long At) _told;
-
-    /// <summary>Whether every node can read <see cref="ForwardOutcome.Pending"/>.</summary>
-    public Func<bool> AllowsPending { get; init; } = static () => true;
 
     /// <summary>Upper bound: those that left out of order are counted until older ones have left.</summary>
     public int Count => _waiting.Count;
@@ -150,7 +147,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings)
     private void TellForwarders(long now)
     {
         _told = (_progressAt, now);
-        if (!AllowsPending()) return;
+        if (!features.Allows(Feature.PendingForwards)) return;
         var told = new HashSet<ForwardOrigin>();
         for (int i = 0; i < _waiting.Count; i++)
             if (_waiting[i].Batch is { Owner: ForwardOrigin origin } batch && told.Add(origin)) origin.ReportPending(batch);

@@ -51,14 +51,14 @@ internal sealed class BatchAppender
     private bool _hasStagedWrites;
 
     public BatchAppender(
-        ShardStore store, HybridClock clock, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null, ShardCell? cell = null,
-        DataGate? data = null)
+        ShardStore store, HybridClock clock, IFeatures features, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null,
+        ShardCell? cell = null, DataGate? data = null)
     {
         (_store, _clock, _defaultPolicy, _gate) = (store, clock, defaultPolicy, new MemoryGate(store, cell));
-        _staged = new StagedKeys(store, clock) { Gate = _gate };
+        _staged = new StagedKeys(store, clock, features) { Gate = _gate };
         if (cell is not null) _staged.Accesses.Traffic = cell.Traffic;
         _watched = new WatchedKeys(store.Databases);
-        _sessions = new SessionRecords(store, clock, _staged, _gate);
+        _sessions = new SessionRecords(store, clock, _staged, _gate, features);
         (_runs, _watches) = (new CommandRuns(this, _staged, clock), new TransactionWatches(this, store, _staged));
         Limiter = new ReplyLimiter(store, replyMemory ?? new ReplyMemory(TimeProvider.System));
         Stager = new CommandStager(_staged, Limiter, fault =>
@@ -92,15 +92,6 @@ internal sealed class BatchAppender
 
     /// <inheritdoc cref="ShardSettings.ActorStepsMax"/>
     public long StepsMax { get => _staged.StepsMax; init => _staged.StepsMax = value; }
-
-    /// <inheritdoc cref="Keyspace.AllowsEndBuffers"/>
-    public Func<bool> AllowsEndBuffers { get => Keyspace.AllowsEndBuffers; init => Keyspace.AllowsEndBuffers = value; }
-
-    /// <inheritdoc cref="ShardServices.AllowsPages"/>
-    public Func<bool> AllowsPages { get => _sessions.AllowsPages; init => _sessions.AllowsPages = value; }
-
-    /// <inheritdoc cref="SessionRecords.AllowsQuotes"/>
-    public Func<bool> AllowsQuotes { init => _sessions.AllowsQuotes = value; }
 
     public CodeReader? Code { get; init => field = _staged.Nested.Code = value; }
 
@@ -222,14 +213,13 @@ internal sealed class BatchAppender
     public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox, RunBeside? beside, ScriptHost scripts)
     {
         Invariant.Check(beside is not null || _store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var keys = new StagedKeys(_store, _clock)
+        var keys = new StagedKeys(_store, _clock, Keyspace.Features)
         {
             Router = Router, Beside = beside, Events = { Broker = Events?.Broker }, Nested = { Move = Move, Code = Code },
         };
-        (keys.Keyspace.Scripts, keys.Keyspace.AllowsEndBuffers) = (scripts, AllowsEndBuffers);
-        (keys.Keyspace.AllowsLevel7, keys.Keyspace.RemovedAtOnceMax) = (Keyspace.AllowsLevel7, Keyspace.RemovedAtOnceMax);
-        var (pagesStrings, splitsRenewed) = (Keyspace.PagesStrings(), Keyspace.SplitsRenewed());
-        (keys.Keyspace.PagesStrings, keys.Keyspace.SplitsRenewed) = (() => pagesStrings, () => splitsRenewed);
+        (keys.Keyspace.Scripts, keys.Keyspace.RemovedAtOnceMax) = (scripts, Keyspace.RemovedAtOnceMax);
+        var (keepsWhole, splitsRenewed) = (!Keyspace.PagesStrings, Keyspace.SplitsRenewed());
+        (keys.Keyspace.KeepsStringsWhole, keys.Keyspace.SplitsRenewed) = (() => keepsWhole, () => splitsRenewed);
         keys.Keyspace.StringPageBits = Keyspace.StringPageBits;
         keys.Accesses.Traffic = _staged.Accesses.Traffic;
         var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store, mailbox);
@@ -263,7 +253,7 @@ internal sealed class BatchAppender
         // A removal from a collection rewrites pages, so it has to leave room for the merges.
         bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
             || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
-        bool takesReplies = (from.HasCalled || AllowsPages()) && !isSystem;
+        bool takesReplies = (from.HasCalled || Keyspace.Features.Allows(Feature.Pages)) && !isSystem;
         var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
         from.Staged.StageNote(isSystem);
         var result = writes.Operations.IsEmpty

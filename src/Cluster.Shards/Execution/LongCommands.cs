@@ -46,7 +46,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     public bool HasWritten => _begun.Exists(static held => !held.Batch.Attempt.NewestRecord.IsNone);
 
     /// <summary>Older nodes cannot be told to wait. A command then runs once, alone, within a limit below their timeout.</summary>
-    private bool MayOutlastTimeout => context.AllowsLevel8;
+    private bool MayOutlastTimeout => context.Features.Allows(Feature.PendingForwards);
 
     private long LimitMicros => MayOutlastTimeout && context.Settings.CommandTimeLimit is { } limit
         ? (long)limit.TotalMicroseconds

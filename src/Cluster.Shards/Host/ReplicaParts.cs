@@ -33,12 +33,12 @@ internal sealed class ReplicaParts
         Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
         Throttle = new WriteThrottle(context, new WriteCredit(services.Settings, services.Transfers.BacklogShares), options.WalKeepBytes);
         var gate = new DataGate(store, shard, services.Directory.Shares);
-        MoveGate = new MoveGate(shard, store, services.Router)
+        MoveGate = new MoveGate(shard, store, services.Router, services.Features)
         {
-            NamesKeys = services.AllowsLevel8, AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
+            AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
         };
         var appender = new BatchAppender(
-            store, services.Hybrid, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
+            store, services.Hybrid, services.Features, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
         {
             Logger = logger,
             Events = Events,
@@ -47,20 +47,17 @@ internal sealed class ReplicaParts
             Router = services.Router,
             Move = MoveGate,
             StepsMax = services.Settings.ActorStepsMax,
-            AllowsPages = services.AllowsPages,
-            AllowsEndBuffers = services.AllowsEndBuffers,
-            AllowsQuotes = services.AllowsLevel8,
             Code = shard == ShardId.Meta || services.Router.Map[shard].Keys.Owns(0, 0) ? null : new CodeReader(services, mailbox),
         };
-        (appender.Keyspace.AllowsLevel7, appender.Keyspace.StringPageBits) = (services.AllowsLevel7, services.Settings.StringPageBits);
+        appender.Keyspace.StringPageBits = services.Settings.StringPageBits;
         appender.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
-        appender.Keyspace.PagesStrings = () => services.AllowsLevel7() && !store.ReplicationSlots.Newest.WantsElements
-            && !(services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
+        appender.Keyspace.KeepsStringsWhole = () =>
+            store.ReplicationSlots.Newest.WantsElements || (services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
         appender.Keyspace.SplitsRenewed = () => !PagedStrings.HasFeed(store);
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
-        Waiting = new WaitingBatches(shard, services.Settings) { AllowsPending = services.AllowsLevel8 };
+        Waiting = new WaitingBatches(shard, services.Settings, services.Features);
         Bookmarks = new Bookmarks(shard, store);
         Readers = new RecordReaders(context);
         Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
@@ -197,15 +194,13 @@ internal sealed class ReplicaParts
             Last = store.LastLsn,
             Flushed = store.FlushedLsn,
             Commit = store.CommitLsn,
-            Settings = new ReplicaSettings
+            Settings = new ReplicaSettings(services.Features)
             {
                 ElectionTimeoutMicros = (long)services.Settings.ElectionTimeout.TotalMicroseconds,
                 AnswerBytesMax = services.Settings.AnswerBytesMax,
                 WindowBytesMax = MemoryBudget.Scale(16 << 20),
                 Reads = services.Settings.Reads,
                 ClockDriftPercent = services.Settings.ClockDriftPercent,
-                AllowsLevel7 = services.AllowsLevel7,
-                AllowsLevel9 = services.AllowsLevel9,
                 PrefersFirstVoter = true,
             }.Validated(),
             Seed = services.NextSeed(),

@@ -11,11 +11,8 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     private readonly ShardCell _cell = services.Directory[local.Shard];
     private readonly ShardQueue? _queue = services.QueueOf(local.Shard);
 
-    public ForwardSender Sender { get; } =
-        new(local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time)
-        {
-            AllowsLanes = services.AllowsLevel9,
-        };
+    public ForwardSender Sender { get; } = new(
+        local.Shard, services.NodeId, services.Peers, services.Settings, services.Features, services.FirstForwardStream(), services.Time);
 
     public ForwardReceiver Receiver { get; } = new();
 

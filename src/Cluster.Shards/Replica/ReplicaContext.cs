@@ -16,9 +16,7 @@ internal sealed class ReplicaContext(
 
     public ShardSettings Settings => services.Settings;
 
-    public bool AllowsLevel8 => services.AllowsLevel8();
-
-    public bool AllowsLevel9 => services.AllowsLevel9();
+    public IFeatures Features => services.Features;
 
     public HybridClock Hybrid => services.Hybrid;
 

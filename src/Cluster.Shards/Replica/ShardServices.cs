@@ -9,8 +9,10 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>What all shards of a node share. A rebuilt ActorSystem gets the same services with new peers.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardServices
+public sealed partial record ShardServices
 {
+    internal ShardServices(IFeatures features) => Features = features;
+
     public required Guid NodeId { get; init; }
 
     /// <summary>Whether an actor that stops now gets a successor, in a new ActorSystem.</summary>
@@ -47,23 +49,7 @@ public sealed record ShardServices
     /// <summary>Compares this node's clock with those of its peers. Null if there are no peers.</summary>
     public NodeClocks? Clocks { get; init; }
 
-    /// <summary>Whether the cluster's feature level allows pages. Thread-safe.</summary>
-    public Func<bool> AllowsPages { get; init; } = static () => true;
-
-    /// <summary>Whether the cluster's feature level allows end buffers in lists and streams. Thread-safe.</summary>
-    public Func<bool> AllowsEndBuffers { get; init; } = static () => true;
-
-    /// <summary>Whether every node can read the formats of feature level 7. Thread-safe.</summary>
-    internal Func<bool> AllowsLevel7 { get; init; } = static () => true;
-
-    /// <summary>Likewise for level 8.</summary>
-    internal Func<bool> AllowsLevel8 { get; init; } = static () => true;
-
-    /// <summary>Likewise for level 9.</summary>
-    internal Func<bool> AllowsLevel9 { get; init; } = static () => true;
-
-    /// <summary>Whether some node may be at level 8 already, although this one has not learned that (M9). Thread-safe.</summary>
-    internal Func<bool> ExpectsLevel8 { get; init; } = static () => true;
+    internal IFeatures Features { get; init; }
 
     /// <summary>Whether the move under way ignores objections. Thread-safe.</summary>
     internal Func<bool> IsMoveForced { get; init; } = static () => false;

@@ -18,10 +18,10 @@ internal enum MoveStep : byte
     /// <summary>Asks a child whether the archive has its log, and whether all its voters have the copy.</summary>
     AskArchive = 4,
 
-    /// <summary>Like <see cref="Mark"/>, but the child leaves out the keys and pages that it has. From feature level 8.</summary>
+    /// <summary>Like <see cref="Mark"/>, but the child leaves out the keys and pages that it has. Only if moves resume.</summary>
     AddMissing = 5,
 
-    /// <summary>Returns any <see cref="CopyPositions"/> as a scan would, and the shard's history as the number. From level 8.</summary>
+    /// <summary>Returns any <see cref="CopyPositions"/> as a scan would, and the shard's history as the number. Likewise.</summary>
     ReadPositions = 6,
 }
 

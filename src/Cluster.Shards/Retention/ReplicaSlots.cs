@@ -72,10 +72,10 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        if (command.SlotKind == ReplicationSlotKind.Elements && (!context.AllowsLevel9 || !command.Lsn.IsNone))
+        if (command.SlotKind == ReplicationSlotKind.Elements && (!context.Features.Allows(Feature.ElementSlots) || !command.Lsn.IsNone))
         {
             batch.Reject(command.Lsn.IsNone
-                ? "ERR a slot of elements needs feature level 9: upgrade all nodes and run `cluster level raise`"u8
+                ? Encoding.UTF8.GetBytes($"ERR a slot of elements needs {Features.Lacking(Feature.ElementSlots)}")
                 : "ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
             return;
         }

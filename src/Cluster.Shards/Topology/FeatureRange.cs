@@ -9,13 +9,11 @@ namespace Cluster.Actors.Topology;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FeatureRange(int Lowest, int Highest)
 {
-    /// <summary>
-    /// Raise the highest with each new entry in <see cref="FeatureLevels"/>, and the lowest when support for a level is dropped.
-    /// </summary>
-    public static readonly FeatureRange OfThisBuild = new(FeatureLevels.First, FeatureLevels.StoredSettings);
+    /// <summary>Raise the lowest when support for a level is dropped.</summary>
+    public static readonly FeatureRange OfThisBuild = new(Features.FirstLevel, Features.HighestLevel);
 
     /// <summary>The range of a node that reports no levels.</summary>
-    public static readonly FeatureRange Unsaid = new(FeatureLevels.First, FeatureLevels.First);
+    public static readonly FeatureRange Unsaid = new(Features.FirstLevel, Features.FirstLevel);
 
     /// <summary>Makes a process act as an older build, such as 1-1, for tests of mixed clusters.</summary>
     public const string Variable = "CLUSTER_FEATURE_LEVELS";
@@ -33,6 +31,9 @@ public sealed record FeatureRange(int Lowest, int Highest)
             : throw new FormatException(
                 $"{Variable}: expected two levels within {OfThisBuild}, like {OfThisBuild.Lowest}-{OfThisBuild.Lowest}, got '{text}'");
     }
+
+    /// <summary>Whether a build with this range knows the feature.</summary>
+    internal bool Knows(Feature feature) => Highest >= Features.LevelOf(feature);
 
     public bool Contains(int level) => level >= Lowest && level <= Highest;
 

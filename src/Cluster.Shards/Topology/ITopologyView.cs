@@ -103,8 +103,8 @@ public interface ITopologyView
     /// <summary>The level of <see cref="Current"/>. Cheap enough for every command.</summary>
     int Level => Current.Level;
 
-    /// <summary>The required level of <see cref="Current"/>, and as cheap.</summary>
-    internal int RequiredLevel => Current.RequiredLevel;
+    /// <summary>What <see cref="Current"/> allows, and as cheap.</summary>
+    internal Features Features => new(Level, Math.Max(Level, Current.RequiredLevel));
 
     /// <summary>Whether the node presents itself as a single server. Null if the view does not know. As cheap.</summary>
     internal bool? IsStandalone => null;

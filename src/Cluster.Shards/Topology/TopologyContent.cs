@@ -25,7 +25,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="RecoveryGeneration">The number of unsafe recoveries so far.</param>
 /// <param name="Recovery">The id of the last unsafe recovery, or empty.</param>
 /// <param name="Life">Changes since bootstrap; null if nodes have only joined.</param>
-/// <param name="Level">The entry of <see cref="FeatureLevels"/> that nodes may use.</param>
+/// <param name="Level">The feature level that nodes may use.</param>
 /// <param name="RequiredLevel">The level that nodes must support. It exceeds <paramref name="Level"/> during a raise.</param>
 /// <param name="SlotDefaults">Null while all nodes follow the same `cluster.slots`.</param>
 /// <param name="SharedConfig">Null while users and settings belong to each node.</param>
@@ -40,8 +40,8 @@ public sealed partial record TopologyContent(
     long RecoveryGeneration = 0,
     Guid Recovery = default,
     MembershipHistory? Life = null,
-    int Level = FeatureLevels.First,
-    int RequiredLevel = FeatureLevels.First,
+    int Level = Features.FirstLevel,
+    int RequiredLevel = Features.FirstLevel,
     SlotDefaults? SlotDefaults = null,
     SharedConfig? SharedConfig = null)
 {
@@ -53,10 +53,10 @@ public sealed partial record TopologyContent(
     /// <summary>The recovery fields, even for generation 0, plus <see cref="Life"/>.</summary>
     private const byte LifeFormat = 3;
 
-    /// <summary>Adds the levels. Written only from <see cref="FeatureLevels.NamedInTopology"/> on, when every node can read it.</summary>
+    /// <summary>Adds the levels. Written only with <see cref="Feature.LevelInTopology"/>, when every node can read it.</summary>
     private const byte LevelFormat = 4;
 
-    /// <summary>Adds the slot limits and the nodes' presence. Neither exists below <see cref="FeatureLevels.PeerRequests"/>.</summary>
+    /// <summary>Adds <see cref="Feature.SharedSlotLimits"/> and <see cref="Feature.Presence"/>.</summary>
     private const byte PresenceFormat = 5;
 
     /// <summary>Adds users and settings, which need the same level.</summary>
@@ -65,7 +65,7 @@ public sealed partial record TopologyContent(
     /// <summary>Adds the map of the shards, which needs the same level.</summary>
     private const byte LayoutFormat = 7;
 
-    /// <summary>Adds the fields that need <see cref="FeatureLevels.ClusterState"/>.</summary>
+    /// <summary>Adds <see cref="Feature.SharedIdentity"/>, and the other fields of its level.</summary>
     private const byte StateFormat = 8;
 
     /// <summary>Adds the readers, which need the same level.</summary>
@@ -108,7 +108,10 @@ public sealed partial record TopologyContent(
 
     public ClusterLineage Lineage => new(ClusterId, RecoveryGeneration, Recovery);
 
-    public bool IsBeingRaised => RequiredLevel > Level;
+    /// <summary>What this topology allows. Every other <see cref="IFeatures"/> of a running node comes from here.</summary>
+    internal Features Features => new(Level, RequiredLevel);
+
+    public bool IsBeingRaised => Features.IsBeingRaised;
 
     /// <summary>
     /// Compares epochs within one lineage only, because given-up nodes may have continued counting. A build that predates levels strips
@@ -123,7 +126,7 @@ public sealed partial record TopologyContent(
     /// All nodes must support <paramref name="level"/>.
     /// </summary>
     public static TopologyContent Initial(
-        Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = FeatureLevels.First)
+        Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = Features.FirstLevel)
     {
         var ordered = nodes.OrderBy(n => n.Id).ToImmutableArray();
         int copies = Math.Min(replicas, ordered.Length);
@@ -165,7 +168,7 @@ public sealed partial record TopologyContent(
 
     internal void Write(WireWriter to)
     {
-        byte format = RequiredLevel >= FeatureLevels.NamedInTopology ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0
+        byte format = Features.Expects(Feature.LevelInTopology) ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0
             ? FirstFormat
             : RecoveredFormat;
         if (SlotDefaults is not null || Life?.Marks.Any(mark => mark.Presence != NodePresence.Up) == true) format = PresenceFormat;
@@ -239,7 +242,7 @@ public sealed partial record TopologyContent(
         if (version >= LevelFormat)
         {
             content = content with { Level = from.I32(), RequiredLevel = from.I32() };
-            if (content.Level < FeatureLevels.First || content.RequiredLevel < content.Level)
+            if (content.Level < Features.FirstLevel || content.RequiredLevel < content.Level)
                 throw new WireFormatException($"a topology of level {content.Level} that requires {content.RequiredLevel}");
             hasLife = from.Bool();
         }

@@ -11,7 +11,7 @@ internal sealed class OfflineCopy(TopologyContent content, ShardStore child, Act
 {
     private readonly CopySorter _sorter = new(
         content.Map.During(content.Map[child.Log.Shard].BornIn), isForced: true, MoveSettings.Default.PartBytes,
-        copiesCode: content.Level < FeatureLevels.ClusterState);
+        copiesCode: !content.Features.Allows(Feature.SharedCode));
 
     public void Wipe()
     {

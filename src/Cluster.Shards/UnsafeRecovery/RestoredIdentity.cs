@@ -94,7 +94,8 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
         first = first with { SharedConfig = _sharedConfig, IsStandalone = _isStandalone };
-        if (_level >= FeatureLevels.ClusterState) first = first with { RestoredFrom = ArchiveInfo.RestoredFrom(cluster.Settings) };
+        if (Features.At(_level).Allows(Feature.RestoreOrigin))
+            first = first with { RestoredFrom = ArchiveInfo.RestoredFrom(cluster.Settings) };
         if (cluster.History is null) return first;
 
         // The map is the restore's own. The meta shard's log may have been cut on the other side of a move.

@@ -1,4 +1,5 @@
 using Cluster.Commands.Tests.Support;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -70,7 +71,7 @@ public sealed class TrashTests
 
     private static TestKeys AtOnce(TestKeys keys)
     {
-        keys.Keyspace.AllowsLevel7 = static () => false;
+        keys.Keyspace.Features = Features.At(6);
         return keys;
     }
 

@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -148,7 +149,7 @@ public sealed class FieldExpiryTests
     [Fact]
     public void Below_level_7_no_field_gets_a_time()
     {
-        _keys.Keyspace.AllowsLevel7 = () => false;
+        _keys.Keyspace.Features = Features.At(6);
         Assert.Contains("feature level 7", Assert.Throws<CommandLimitException>(() => _keys.Run("HEXPIRE h 9 FIELDS 1 stays")).Message);
     }
 

@@ -9,7 +9,7 @@ public sealed class PagedStringTests
     {
         var random = new Random(seed);
         bool hasPages = true;
-        var paged = new TestKeys { Keyspace = { StringPageBits = pageBits, PagesStrings = () => hasPages } };
+        var paged = new TestKeys { Keyspace = { StringPageBits = pageBits, KeepsStringsWhole = () => !hasPages } };
         var whole = Whole();
         for (int step = 0; step < Loops.Of(6000); step++)
         {
@@ -105,7 +105,7 @@ public sealed class PagedStringTests
         Assert.InRange(paged.WrittenBytes, 1, 500 * 2200);
     }
 
-    private static TestKeys Whole() => new() { Keyspace = { PagesStrings = static () => false } };
+    private static TestKeys Whole() => new() { Keyspace = { KeepsStringsWhole = static () => true } };
 
     private static string Letters(Random random, int lengthMax) => random.GetString("abcdefgh", 1 + random.Next(lengthMax));
 

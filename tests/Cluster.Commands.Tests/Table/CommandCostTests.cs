@@ -1,4 +1,5 @@
 using Cluster.Commands.Tests.Support;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests.Table;
 
@@ -64,9 +65,14 @@ public sealed class CommandCostTests
     [Fact]
     public void A_search_passes_long_elements_unread_unless_an_earlier_level_wrote_them()
     {
-        int pushed = 0;
-        var keys = new TestKeys { Keyspace = { AllowsLevel7 = () => pushed >= 100 } };
-        for (; pushed < 2000; pushed++) keys.Run($"RPUSH k {pushed:D300}");
+        var features = new CurrentFeatures();
+        var keys = new TestKeys(features: features);
+        for (int pushed = 0; pushed < 2000; pushed++)
+        {
+            features.Adopt(Features.At(pushed < 100 ? 6 : 7));
+            keys.Run($"RPUSH k {pushed:D300}");
+        }
+
         keys.Run($"LSET k 1500 {7:D300}");
         Assert.Equal("*2 :7 :1500", (keys = keys.Copy()).Run($"LPOS k {7:D300} COUNT 0"));
         Assert.InRange(keys.PagesRead, 100, 150);

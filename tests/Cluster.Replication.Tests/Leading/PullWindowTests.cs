@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests.Leading;
@@ -90,7 +91,7 @@ public sealed class PullWindowTests
     [Fact]
     public void Below_level_7_a_follower_gets_one_reply_per_pull()
     {
-        Start(50_000, 12_500_000, Defaults with { AllowsLevel7 = static () => false });
+        Start(50_000, 12_500_000, Defaults with { Features = Features.At(6) });
         Lead(core => core.LeaderAppended(core.Last + 5_000, _leader.Now));
 
         Run(2_000_000);

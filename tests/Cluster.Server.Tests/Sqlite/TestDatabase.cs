@@ -4,6 +4,7 @@ using Cluster.Actors.Topology;
 using Cluster.Node.SqliteCluster;
 using Cluster.Server.Sqlite;
 using Cluster.Sqlite.Capture;
+using Cluster.Storage.Levels;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -31,7 +32,7 @@ internal sealed class TestDatabase : IAsyncDisposable
         folder.ResetWork();
         Database = new ClusterDatabase(
             new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance),
-            new DatabaseNode(Guid.NewGuid(), () => level, other => reachesOthers && other != Guid.Empty)
+            new DatabaseNode(Guid.NewGuid(), Features.At(level), other => reachesOthers && other != Guid.Empty)
             {
                 ReleaseTimeout = 2 * Patience,
                 TransactionTimeout = transactionTimeout ?? 2 * Patience,

@@ -4,6 +4,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Node.Resp;
 using Cluster.Shards.Batches;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Memory;
 using Cluster.Storage.State;
@@ -27,7 +28,7 @@ internal sealed class LiveShards : IAsyncDisposable
     public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null, bool copiesCode = false)
     {
         var settings = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(200), WriteTimeout = TimeSpan.FromSeconds(30) };
-        _services = new ShardServices
+        _services = new ShardServices(new Features(Features.HighestLevel, RequiredLevel: copiesCode ? 7 : Features.HighestLevel))
         {
             NodeId = Guid.NewGuid(),
             Settings = settings,
@@ -39,7 +40,6 @@ internal sealed class LiveShards : IAsyncDisposable
             Transfers = new NodeTransfers(TimeProvider.System),
             Hybrid = new HybridClock(TimeProvider.System),
             Time = TimeProvider.System,
-            ExpectsLevel8 = () => !copiesCode,
         };
         Directory.CreateDirectory(Path.Combine(_folder.Path, "shards"));
         var environment = StorageEnvironment.ForProcess(_writers);

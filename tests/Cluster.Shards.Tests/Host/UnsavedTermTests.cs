@@ -1,4 +1,5 @@
 using Cluster.Actors.Shards;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host;
@@ -12,7 +13,8 @@ public sealed class UnsavedTermTests : IShardPeers
     public void Commands_go_to_the_last_leader_again_but_to_no_earlier_one(long term, bool isFollowed)
     {
         var leader = Guid.NewGuid();
-        var sender = new ForwardSender(shard: 0, Guid.NewGuid(), this, new ShardSettings(), firstStream: 1, TimeProvider.System);
+        var sender = new ForwardSender(
+            shard: 0, Guid.NewGuid(), this, new ShardSettings(), Features.At(8), firstStream: 1, TimeProvider.System);
         sender.LeaderIs(leader, term: 2, now: 0);
         sender.NoLeader(term: 3);
         sender.ForgetElections();

@@ -6,6 +6,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -86,7 +87,7 @@ internal sealed class TestShardNode : IDisposable
         }));
         Clocks = new NodeClocks(new HybridClock(TimeProvider.System), process: 1);
         Clocks.SetNodes(Id, [Id], [Id], recordsAllowed: true);
-        _services = new ShardServices
+        _services = new ShardServices(Features.All)
         {
             NodeId = Id,
             Settings = _owner.Settings,

@@ -7,6 +7,7 @@ using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage.Integrity.Scrubbing;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -89,7 +90,7 @@ internal sealed class NodeProcess
         Links = new SimulatedLinks(_world, this);
         Gossip = new SimulatedGossip(_world, Node);
         _slots = new SimulatedSlotManager(_world, this, _directory);
-        _services = new ShardServices
+        _services = new ShardServices(Features.All)
         {
             NodeId = Node.Id,
             Settings = _world.Settings.Shards,
@@ -230,7 +231,7 @@ internal sealed class NodeProcess
     private SharedWal NewSharedWal(StorageEnvironment environment) =>
         new(environment, SimulatedDisk.Folder, StateFile, SimulatedDisk.FolderOf)
         {
-            IsAllowed = static () => true,
+            Features = Features.All,
             FileBytes = 1 << (int)_world.Random.Between(9, 13),
             FilesMax = (int)_world.Random.Between(2, 8),
             LogsMin = _world.Random.Chance(0.7) ? 1 : 2,

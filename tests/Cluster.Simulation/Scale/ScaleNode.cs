@@ -11,6 +11,7 @@ using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -70,7 +71,7 @@ internal sealed class ScaleNode(ScaleWorld world, int index) : IShardPeers, IDis
         _state = NodeStateFile.Open(SimulatedDisk.Folder, _storage, Id);
         var (settings, hybrid) = (new ShardSettings(), new HybridClock(Machine));
         Parking = new NodeParking(Machine);
-        _services = new ShardServices
+        _services = new ShardServices(Features.All)
         {
             NodeId = Id,
             Settings = settings,

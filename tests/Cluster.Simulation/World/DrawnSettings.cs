@@ -6,6 +6,7 @@ using Cluster.Commands.Strings;
 using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.World;
@@ -121,8 +122,7 @@ internal sealed class DrawnSettings
             : Timeouts.GetValueOrDefault(node, core.ElectionTimeoutMicros),
         TimelineEntriesMax = _timelineEntriesMax,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
-        AllowsLevel7 = () => _electsEarly,
-        AllowsLevel9 = !_electsEarly || (_mixesLevels && _random.Chance(0.5)) ? static () => false : core.AllowsLevel9,
+        Features = !_electsEarly ? Features.At(6) : _mixesLevels && _random.Chance(0.5) ? Features.At(8) : core.Features,
         PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
     };
 

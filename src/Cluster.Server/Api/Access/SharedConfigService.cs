@@ -50,7 +50,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
         _node = node;
         Refresh();
         // A raise needs every node, so the cluster cannot have come to keep users while this one was away (M9).
-        if (first.RequiredLevel < FeatureLevels.PeerRequests) _resp.Access.IsBehind = false;
+        if (!first.Features.Expects(Feature.SharedConfig)) _resp.Access.IsBehind = false;
     }
 
     /// <summary>Called once the node has its backend, which some settings need.</summary>
@@ -100,7 +100,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
             if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
             Refresh();
             isBounded = isBounded || TryPublishBound(node);
-            if (_resp.Share is not null && _resp.Topology.Level >= FeatureLevels.PeerRequests)
+            if (_resp.Share is not null && _resp.Topology.Features.Allows(Feature.SharedConfig))
             {
                 // A cluster with a set of defaults keeps that user itself.
                 string? own = access.OwnDefault is { IsUnprotected: false } rules && _copy.Document.Config is null ? $"{rules}" : null;

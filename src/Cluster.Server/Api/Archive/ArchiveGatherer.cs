@@ -32,7 +32,7 @@ internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
     /// <summary>So that it outlasts the present leaders. They get it directly too, and need no meta shard. Returns a warning.</summary>
     private async Task<string?> CommitOrderAsync()
     {
-        if (resp.Backend is not { Archive: not null } backend || resp.Topology.Level < FeatureLevels.ClusterState) return null;
+        if (resp.Backend is not { Archive: not null } backend || !resp.Topology.Features.Allows(Feature.SnapshotOrders)) return null;
         var batch = CommandBatch.Rent();
         AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
         var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);

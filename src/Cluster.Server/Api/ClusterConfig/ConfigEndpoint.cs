@@ -85,8 +85,8 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
         var (own, settings, set) = (Own, resp.Settings!, request.Text("defaults"));
         if (settings.Stored.AreKept) throw Invalid($"the cluster has the defaults {settings.Stored.Values[DefaultSets.Key]} already");
         if (set != DefaultSets.Newest) throw Invalid($"there is no set of defaults '{set}': expected {DefaultSets.Newest}");
-        if (resp.Topology.Level < FeatureLevels.StoredSettings)
-            throw Invalid($"this needs feature level {FeatureLevels.StoredSettings}: upgrade all nodes and run `cluster level raise`");
+        if (!resp.Topology.Features.Allows(Feature.StoredSettings))
+            throw Invalid($"this needs {Features.Lacking(Feature.StoredSettings)}");
         NodeValues[] nodes = [own, .. await watch!.AskOthersAsync().ConfigureAwait(false)];
         RefuseWeakening(own, nodes);
         var stored = StoredSettings.Of(Adopted(settings.Own, own, set));

@@ -51,7 +51,7 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
         ? SetLimitsAsync(records, bytes, idle)
         : InvalidAsync("expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
 
-    /// <summary>Below feature level 7 it sets the limits here and, unless a node sent the request, on all other nodes.</summary>
+    /// <summary>Until limits are shared, it sets the limits here and, unless a node sent the request, on all other nodes.</summary>
     private async Task SetLimitsAsync(long records, long bytes, long idle)
     {
         var limits = new SetSlotLimits(records, bytes, idle * 1_000_000);

@@ -14,7 +14,7 @@ internal static class ReshardAdvice
     {
         if (topology.Move is { Children.IsEmpty: false }) return [];
         ShardView[] shards = [.. topology.Serving];
-        string first = topology.Level < FeatureLevels.PeerRequests ? "after `cluster level raise`, " : "";
+        string first = !Features.At(topology.Level).Allows(Feature.Moves) ? "after `cluster level raise`, " : "";
         List<string> advice = [];
         int nodes = topology.Placement.Nodes.Count(node =>
             node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 } && topology.Find(node.Node)?.IsReader != true);

@@ -104,7 +104,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
 
     public bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
         || ((router.Map.Serving.Length == 1 || (router.OnlyShard is not null && spec.Name != "flushall"))
-            && Services.Topology.Level >= FeatureLevels.Collections);
+            && Services.Topology.Features.Allows(Feature.DataCommands));
 
     private void FailArity(CommandSpec spec)
     {

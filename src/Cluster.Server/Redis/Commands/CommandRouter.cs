@@ -285,10 +285,10 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     }
 
     /// <summary>Replies with an error and returns false while older nodes may be part of the cluster.</summary>
-    public bool TryLevel(int level)
+    public bool TryUse(Feature feature)
     {
-        if (services.Topology.Level >= level) return true;
-        Fail($"ERR this command needs feature level {level}: upgrade all nodes and run `cluster level raise`");
+        if (services.Topology.Features.Allows(feature)) return true;
+        Fail($"ERR this command needs {Features.Lacking(feature)}");
         return false;
     }
 
@@ -407,7 +407,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);
         _round.Batch(batch).Session = session.Repeatable;
-        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Level >= FeatureLevels.PeerRequests;
+        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Features.Allows(Feature.UntouchedReads);
         session.HasUsedShards = true;
         if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
         return batch;

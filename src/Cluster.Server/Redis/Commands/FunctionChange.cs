@@ -10,7 +10,7 @@ namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
 /// FUNCTION LOAD, DELETE, RESTORE and FLUSH. The first shard of database 0 runs the command, and the others read it there
-/// (<see cref="SharedCode"/>). Older releases cannot, so below feature level 8 the libraries are then copied to each other shard
+/// (<see cref="SharedCode"/>). Older releases cannot, so at their feature levels the libraries are then copied to each other shard
 /// (docs/design/scripts.md#below-feature-level-8).
 /// Invariant: a copy is stored only if it was read after the shard's previous copy was stored. So no shard goes back to older libraries.
 /// </summary>
@@ -27,7 +27,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
 
     public static void Begin(CommandRouter router, CommandArguments arguments)
     {
-        if (!router.TryLevel(FeatureLevels.Collections)) return;
+        if (!router.TryUse(Feature.DataCommands)) return;
         if (router.IsCollecting)
         {
             router.FailWhole("ERR Command not allowed inside a transaction");
@@ -37,7 +37,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
         var (shards, session, command) = (router.Backend!.Router, router.Session, CommandBatch.Rent());
         foreach (int shard in router.Map.Serving) session.Writes(shard);
         var topology = router.Services.Topology;
-        bool mayEcho = topology.Level >= FeatureLevels.ClusterState && router.Services.Identity == Identity.Cluster;
+        bool mayEcho = topology.Features.Allows(Feature.SharedCode) && router.Services.Identity == Identity.Cluster;
         command.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
         var change = new FunctionChange(shards, session.Policy.OrQuorum(shards.VotersOf(router.Map.First)), topology);
@@ -59,9 +59,9 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy, ITo
     {
         var reply = await AskAsync(shards.Map.First, command, new ConnectionSession()).ConfigureAwait(false);
         if (reply.IsRefused || shards.Map is { Serving.Length: 1, IsMoving: false }) return reply.Resp;
-        string? failure = topology.Level < FeatureLevels.ClusterState ? await CopyToAllAsync().ConfigureAwait(false) : null;
+        string? failure = !topology.Features.Allows(Feature.SharedCode) ? await CopyToAllAsync().ConfigureAwait(false) : null;
         // A quarter more covers clocks of different speeds.
-        if (Math.Max(topology.Level, topology.RequiredLevel) >= FeatureLevels.ClusterState)
+        if (topology.Features.Expects(Feature.SharedCode))
             await Deadline.DelayAsync(SharedCode.Lease * 1.25).ConfigureAwait(false);
         return failure is null ? reply.Resp : ErrorOf(Encoding.UTF8.GetBytes(failure));
     }

@@ -49,9 +49,13 @@ internal sealed class KeyRouter(CommandRouter router)
     /// <summary>Sends a data command to the shard of its keys. Without keys it goes to the first shard, or to its transaction's.</summary>
     public void Call(DataCommand command, CommandArguments arguments)
     {
-        bool isOwn = command.Group is CommandGroup.Journal or CommandGroup.Import;
-        if (!router.TryLevel(isOwn ? FeatureLevels.PeerRequests : FeatureLevels.Collections)) return;
-        if (JournalCommands.NeedsLevel8(command) && !router.TryLevel(FeatureLevels.ClusterState)) return;
+        var feature = command.Group switch
+        {
+            CommandGroup.Journal => Feature.Journals,
+            CommandGroup.Import => Feature.Imports,
+            _ => Feature.DataCommands,
+        };
+        if (!router.TryUse(feature) || (JournalCommands.IsUpkeep(command) && !router.TryUse(Feature.JournalUpkeep))) return;
         if (command.Group == CommandGroup.Journal && router.Database != 0)
         {
             router.Fail("ERR the journal is reached only through database 0"u8);
@@ -94,7 +98,7 @@ internal sealed class KeyRouter(CommandRouter router)
     /// <param name="needsAll">Whether it fails if any shard fails. Otherwise one success is the reply.</param>
     public bool CallShards(ImmutableArray<int> shards, CommandArguments arguments, bool writes, bool needsAll)
     {
-        if (!router.TryLevel(FeatureLevels.Collections)) return false;
+        if (!router.TryUse(Feature.DataCommands)) return false;
         long bytes = 0;
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
         if (router.IsCollecting || bytes * shards.Length > 4L * RespLimits.CommandBytesMax)
@@ -123,7 +127,7 @@ internal sealed class KeyRouter(CommandRouter router)
     /// <summary>For a leader that may object to a move because of this batch, or deny a call of its script.</summary>
     public void NameClient(CommandBatch batch, bool withText, bool mayBeDenied)
     {
-        if ((withText || mayBeDenied) && !router.IsCollecting && router.Services.Topology.Level >= FeatureLevels.ClusterState)
+        if ((withText || mayBeDenied) && !router.IsCollecting && router.Services.Topology.Features.Allows(Feature.ClientLabels))
             batch.Client = new ClientLabel(router.Services.NodeId, router.Session.Id, withText ? router.Session.Description : null);
     }
 
@@ -148,7 +152,7 @@ internal sealed class KeyRouter(CommandRouter router)
         bool read = !Command.Writes(kind);
         if (router.RedirectedAll(arguments, read)) return;
         if (kind != CommandKind.Get && arguments.Count > 2 && !router.IsCollecting && !(read && router.Session.ReadOnly)
-            && router.Services.Topology.Level >= FeatureLevels.Collections)
+            && router.Services.Topology.Features.Allows(Feature.DataCommands))
         {
             CountAtomically(kind, options, arguments);
             return;

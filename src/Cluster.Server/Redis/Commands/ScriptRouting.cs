@@ -31,7 +31,7 @@ internal static class ScriptRouting
 
     private static void EvalSha(CommandRouter router, DataCommand byHash, DataCommand bySource, CommandArguments arguments)
     {
-        if (!router.TryLevel(FeatureLevels.Collections)) return;
+        if (!router.TryUse(Feature.DataCommands)) return;
         var script = Find(router.Services, arguments[1]);
         if (script is null || IsStored(router, script, HasOneCopy(router) ? router.Map.First : router.Keys.ShardOfCall(byHash, arguments)))
         {
@@ -45,7 +45,7 @@ internal static class ScriptRouting
         CallRewritten(router, bySource);
     }
 
-    private static bool HasOneCopy(CommandRouter router) => router.Services.Topology.Level >= FeatureLevels.ClusterState;
+    private static bool HasOneCopy(CommandRouter router) => router.Services.Topology.Features.Allows(Feature.SharedCode);
 
     /// <summary>
     /// While that shard has no leader, the source travels with the call. So it does during a raise of the feature level, when leaders
@@ -54,7 +54,7 @@ internal static class ScriptRouting
     private static bool IsStored(CommandRouter router, NodeScript script, int shard) =>
         script.IsStoredIn(shard, router.Backend!.Router, router.Session.Policy)
         && router.Backend.Directory[shard].Leadership.Leader is not null
-        && router.Services.Topology.RequiredLevel <= router.Services.Topology.Level;
+        && !router.Services.Topology.Features.IsBeingRaised;
 
     private static bool Store(CommandRouter router, CommandArguments arguments, bool needsAll) =>
         router.Keys.CallShards(HasOneCopy(router) ? [router.Map.First] : router.Map.Serving, arguments, writes: true, needsAll);
@@ -75,7 +75,7 @@ internal static class ScriptRouting
     private static void FlushNodes(CommandRouter router)
     {
         router.Services.Scripts.Clear();
-        if (router.Services.Topology.Level < FeatureLevels.PeerRequests) return;
+        if (!router.Services.Topology.Features.Allows(Feature.SharedScriptFlush)) return;
         var shards = router.Backend!.Router;
         // After the commit, or a node could read a script again and keep it.
         router.Round.EndWith(() =>

@@ -76,7 +76,7 @@ internal static class TopologyCommands
         int? databases = arguments.Count == 4 && arguments.Is(3, "VOTER"u8) ? 0
             : arguments.Count >= 4 && arguments.Is(3, "READER"u8) ? Reader.DatabasesOf(listed) : null;
         if (databases is null) router.Fail("ERR expected CLUSTER ROLE node VOTER, or CLUSTER ROLE node READER [database 0 to 15 ...]"u8);
-        else if (TryFind(router, arguments.Text(2), out var node) && router.TryLevel(FeatureLevels.ClusterState))
+        else if (TryFind(router, arguments.Text(2), out var node) && router.TryUse(Feature.Readers))
             Give(router, AdminOperation.Role, node.Id, databases.Value);
     }
 
@@ -84,7 +84,7 @@ internal static class TopologyCommands
     {
         if (arguments.Count != 3 || !(arguments.Is(2, "STANDALONE"u8) || arguments.Is(2, "CLUSTER"u8)))
             router.Fail("ERR expected CLUSTER IDENTITY STANDALONE, or CLUSTER IDENTITY CLUSTER"u8);
-        else if (router.Backend is null || router.TryLevel(FeatureLevels.ClusterState))
+        else if (router.Backend is null || router.TryUse(Feature.SharedIdentity))
             Give(router, AdminOperation.Identity, Guid.Empty, arguments.Is(2, "STANDALONE"u8) ? 1 : 0);
     }
 

@@ -42,7 +42,7 @@ internal static class StoredSettingCommands
 
         // The check reads files.
         SharedCommands.Commit(
-            router, FeatureLevels.StoredSettings, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
+            router, Feature.StoredSettings, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
         return null;
     }
 

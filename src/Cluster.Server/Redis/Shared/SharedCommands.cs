@@ -39,13 +39,14 @@ internal static class SharedCommands
     }
 
     public static void Commit(CommandRouter router, SharedChange change) =>
-        Commit(router, FeatureLevels.PeerRequests, () => router.Services.Share!(change), repliesWithCount: change.Deleted.Length > 0);
+        Commit(router, Feature.SharedConfig, () => router.Services.Share!(change), repliesWithCount: change.Deleted.Length > 0);
 
-    public static void Commit(CommandRouter router, int level, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
+    public static void Commit(
+        CommandRouter router, Feature feature, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
     {
         if (router.IsCollecting) router.Fail("ERR the cluster's users and settings cannot be changed inside a transaction"u8);
         else if (router.Backend is null) router.Fail(router.Services.Loading);
-        else if (router.TryLevel(level)) router.Round.EndWithReplyOf(() => CommitAsync(router.Session, commit, repliesWithCount));
+        else if (router.TryUse(feature)) router.Round.EndWithReplyOf(() => CommitAsync(router.Session, commit, repliesWithCount));
     }
 
     private static async Task<byte[]> CommitAsync(

@@ -40,7 +40,7 @@ internal sealed class ClientRoles(RespServices services)
 
     private static ReadOnlySpan<byte> ConfigurationChannel => "__Booksleeve_MasterChanged"u8;
 
-    private bool Applies => services.Identity == Identity.Standalone && services.Topology.Level >= FeatureLevels.ClientTopics
+    private bool Applies => services.Identity == Identity.Standalone && services.Topology.Features.Allows(Feature.ClientTopics)
         && RoleReplies.OwnReader(services) is null;
 
     /// <summary>Called for CLIENT ID, which precedes the handshake's INFO.</summary>

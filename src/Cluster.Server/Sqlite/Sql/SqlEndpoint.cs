@@ -31,7 +31,7 @@ internal sealed class SqlEndpoint(NodeHandle self, PeerClient peers, ClusterData
     private readonly string _name = context.RouteValue("database");
     private readonly CancellationToken _aborted = context.RequestAborted;
 
-    private bool MayBeLarge => self.Topology.Level >= FeatureLevels.ClusterState;
+    private bool MayBeLarge => self.Topology.Features.Allows(Feature.LargeSqlMessages);
 
     public static Task RefuseAsync(HttpContext context, SqlCallException e) => context.ReplyAsync(
         e.Status, JsonSerializer.SerializeToUtf8Bytes(new { message = e.Message, code = e.Code, error = e.Message }), JsonType);

@@ -35,7 +35,7 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// <summary>R22: the incarnation of the sender's replica, which was in <see cref="Term"/> after this read began. 0: none.</summary>
     internal long Endorsement { get; init; }
 
-    /// <summary>C6: the batches of one connection have the same number. 0 for all batches of a stream below feature level 9.</summary>
+    /// <summary>C6: the batches of one connection have the same number. 0 without <see cref="Feature.ForwardedLanes"/>.</summary>
     internal int Lane { get; init; }
 
     /// <summary>Sending side: where its bytes count until it is released.</summary>
@@ -69,7 +69,7 @@ public enum ForwardOutcome : byte
 
     /// <summary>
     /// The batch of that number waits for a commit that comes closer, or for a long command. Its timeout and those of later ones start
-    /// again. Feature level 8.
+    /// again. Needs <see cref="Feature.PendingForwards"/>.
     /// </summary>
     Pending = 5,
 }

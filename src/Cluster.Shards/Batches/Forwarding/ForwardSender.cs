@@ -21,7 +21,8 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// F6 All batches of a stream name their lanes, or none does. Otherwise a connection could overtake itself.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
-internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
+internal sealed class ForwardSender(
+    int shard, Guid self, IShardPeers peers, ShardSettings settings, IFeatures features, long firstStream, TimeProvider time)
 {
     /// <summary>How long a former leader may still reply before its batches are abandoned.</summary>
     private const long DoubtGraceMicros = 500_000;
@@ -82,9 +83,6 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
 
     /// <summary>Its clients go on at other nodes. A write that waited here could overwrite their later ones, so none waits.</summary>
     public Func<bool> IsWithdrawn { get; set; } = static () => false;
-
-    /// <summary>Whether every node can read <see cref="ForwardRequest.Lane"/>.</summary>
-    public Func<bool> AllowsLanes { get; init; } = static () => false;
 
     public int QueuedCount => _queued.Count;
 
@@ -284,7 +282,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     private void Pump()
     {
         if (IsDraining && _inFlight.Count == 0) EndStream();
-        if (!_namesLanes && _inFlight.Count == 0 && AllowsLanes())
+        if (!_namesLanes && _inFlight.Count == 0 && features.Allows(Feature.ForwardedLanes))
         {
             if (_nextNumber > 1) EndStream();
             _namesLanes = true;

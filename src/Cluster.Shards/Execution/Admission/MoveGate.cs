@@ -29,12 +29,14 @@ internal sealed class MoveGate
 {
     private readonly ShardStore _store;
     private readonly ShardRouter _router;
+    private readonly IFeatures _features;
     private readonly KeyHash _mark;
     private readonly int _shard;
     private bool _hasBegunReview;
 
-    public MoveGate(int shard, ShardStore store, ShardRouter router)
+    public MoveGate(int shard, ShardStore store, ShardRouter router, IFeatures features)
     {
+        _features = features;
         (_shard, _store, _router, _mark) = (shard, store, router, store.HashOf(MoveMark.Key));
         BornIn = shard == ShardId.Meta ? 0 : router.Map[shard].BornIn;
         CommitAdvanced();
@@ -55,9 +57,6 @@ internal sealed class MoveGate
 
     /// <summary>The first command of this leadership that would fail after the move, or empty.</summary>
     public string Objection { get; private set; } = "";
-
-    /// <summary>False while older nodes may run, which would show those keys to any caller.</summary>
-    public required Func<bool> NamesKeys { get; init; }
 
     /// <summary>False in a forced move, and without a leader, because the next one begins its review again.</summary>
     public required Func<bool> AsksLeader { get; init; }
@@ -139,7 +138,8 @@ internal sealed class MoveGate
             + Details(batch, index, map, key);
     }
 
-    private string Details(CommandBatch batch, int index, ShardMap map, ReadOnlySpan<byte> key = default) => !NamesKeys() ? ""
+    private string Details(CommandBatch batch, int index, ShardMap map, ReadOnlySpan<byte> key = default) =>
+        !_features.Allows(Feature.KeysInObjections) ? ""
         : (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}")
         + (CommandHome.SampleOf(batch, index, map) is [_, ..] keys ? $"; its keys include {string.Join<SampleKey>(", ", keys)}" : "")
         + (batch.Client.Text is { } client ? $"; the client is {client}" : "");

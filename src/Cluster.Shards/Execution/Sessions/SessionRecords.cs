@@ -23,7 +23,7 @@ namespace Cluster.Shards.Execution.Sessions;
 /// earlier attempt.
 /// Replies that a stamp cannot hold go into a page (C20), which is never later in the log than the stamp that refers to it.
 /// </summary>
-internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate)
+internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate, IFeatures features)
 {
     private readonly PooledBytes _items = new();
     private readonly ByteBuffer _shortened = new();
@@ -35,12 +35,6 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private WritePolicy _policy;
 
     public LongReplies RecentReplies { get; } = new();
-
-    /// <inheritdoc cref="ShardServices.AllowsPages"/>
-    public Func<bool> AllowsPages { get; set; } = static () => true;
-
-    /// <summary>Whether every node can read <see cref="ReplyQuotes"/>.</summary>
-    public Func<bool> AllowsQuotes { get; set; } = static () => true;
 
     /// <summary>Before each evaluation.</summary>
     public void Begin(Term term, WritePolicy policy) => (_term, _policy) = (term, policy);
@@ -260,7 +254,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     {
         int bytes = 0;
         for (int i = batch.Attempt.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
-        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !AllowsPages())) return;
+        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !features.Allows(Feature.Pages))) return;
         var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
         // The client repeats a named write whenever it likes, so that reply must not depend on old values.
@@ -277,7 +271,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
     private bool TryQuote(StagedKeys? keys)
     {
-        if (keys is null || !AllowsQuotes() || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
+        if (keys is null || !features.Allows(Feature.ReplyQuotes) || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
         _items.Truncate(0);
         _items.Append(_shortened.Span);
         _shortened.Reset();

@@ -54,7 +54,7 @@ internal sealed class StagedKeys : IStagedKeys
     private long _openedAt;
     private long _expiryBase;
 
-    public StagedKeys(ShardStore store, HybridClock clock)
+    public StagedKeys(ShardStore store, HybridClock clock, IFeatures features)
     {
         (_store, _clock) = (store, clock);
         Writes = new StagedWrites(store);
@@ -62,7 +62,7 @@ internal sealed class StagedKeys : IStagedKeys
         Table = new StagedDatabases(store.Databases, Writes);
         Nested = new NestedCommands(this);
         Quotes = new ReplyQuotes(store, this);
-        Keyspace = new Keyspace(this, Nested);
+        Keyspace = new Keyspace(this, Nested, features);
     }
 
     public StagedWrites Writes { get; }

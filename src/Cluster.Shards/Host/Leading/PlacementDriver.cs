@@ -85,7 +85,8 @@ internal sealed class PlacementDriver(
     {
         var store = context.Store;
         store.Appender.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
-        bool isFull = store.Appender.IsShortOfSpace, lacksHeadroom = !store.Appender.HasOwnHeadroom && context.AllowsLevel8;
+        bool isFull = store.Appender.IsShortOfSpace;
+        bool lacksHeadroom = !store.Appender.HasOwnHeadroom && context.Features.Allows(Feature.HeadroomReports);
         if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
         (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, DueAt) = (isFull, lacksHeadroom, now);
         return true;

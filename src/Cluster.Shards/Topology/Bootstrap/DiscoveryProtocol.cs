@@ -36,7 +36,7 @@ public sealed record ContactInfo(
     long RecoveryGeneration = 0,
     Guid Recovery = default,
     FeatureRange? Levels = null,
-    int RequiredLevel = FeatureLevels.First) : IControlMessage
+    int RequiredLevel = Features.FirstLevel) : IControlMessage
 {
     /// <summary>Null until the node has a cluster.</summary>
     public ClusterLineage? Lineage => ClusterId == Guid.Empty ? null : new ClusterLineage(ClusterId, RecoveryGeneration, Recovery);
@@ -96,7 +96,7 @@ public sealed record TopologyCommitted(TopologyContent Content) : IControlMessag
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage
 {
-    /// <summary>A new node asks to be a <see cref="Reader"/> of these. An older build would ignore that, so it needs level 8.</summary>
+    /// <summary>A new node asks to be a <see cref="Reader"/> of these. Needs <see cref="Feature.Readers"/>.</summary>
     [AddedField]
     internal int? ReadDatabases { get; init; }
 }

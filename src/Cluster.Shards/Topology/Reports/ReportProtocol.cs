@@ -27,7 +27,7 @@ public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<G
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
-    FeatureRange? Levels = null, int StoredLevel = FeatureLevels.First, int Penalty = -1, ImmutableArray<Guid> Unheard = default,
+    FeatureRange? Levels = null, int StoredLevel = Features.FirstLevel, int Penalty = -1, ImmutableArray<Guid> Unheard = default,
     MemoryReport? Memory = null, SlotSummary? Slots = null)
     : IControlMessage
 {

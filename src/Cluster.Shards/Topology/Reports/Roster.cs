@@ -10,7 +10,7 @@ internal sealed record Roster(ImmutableArray<Guid> All, IEnumerable<Guid> Callab
     public static Roster Of(TopologySnapshot topology)
     {
         ImmutableArray<Guid> all = [.. topology.Content.Nodes.Select(node => node.Id)];
-        var callable = all.Zip(topology.Levels).Where(node => node.Second?.Highest >= FeatureLevels.PeerRequests);
+        var callable = all.Zip(topology.Levels).Where(node => node.Second?.Knows(Feature.PeerRequests) == true);
         return new Roster(all, callable.Select(node => node.First), node => topology.Content.Find(node)?.Name ?? node.ToString());
     }
 }

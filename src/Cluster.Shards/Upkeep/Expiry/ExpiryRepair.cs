@@ -91,7 +91,7 @@ internal sealed class ExpiryRepair(
     /// <summary>A hash that ends with its fields is stored with their time, which is not the key's own.</summary>
     private AppendResult AppendNoted(FutureExpiry found, byte[] head, byte tag)
     {
-        var keys = new StagedKeys(store, clock);
+        var keys = new StagedKeys(store, clock, Features.None);
         keys.Open(KeyView.Newest, shard: 0, clock.Now);
         keys.Writes.IsAccepted = true;
         // The keys of one space have no header, and would count as names in the selected database.

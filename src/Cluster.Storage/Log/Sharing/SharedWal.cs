@@ -1,4 +1,5 @@
 using Cluster.Storage.Files;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Memory;
 using Cluster.Storage.State;
 
@@ -42,8 +43,8 @@ internal sealed class SharedWal : IDisposable
             _kept.Add(path, new KeptFile([.. waiting]));
     }
 
-    /// <summary>False while the cluster may go back to a release that would not read these files.</summary>
-    public Func<bool> IsAllowed { get; set; } = static () => false;
+    /// <summary>The files are opened before the topology is known, and nothing is written to them until it is.</summary>
+    public IFeatures Features { get; set; } = Levels.Features.None;
 
     /// <summary>A lane begins another file when one has this size.</summary>
     public int FileBytes { get; init; } = 4 << 20;

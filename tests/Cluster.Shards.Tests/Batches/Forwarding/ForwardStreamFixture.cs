@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Actors.Shards;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Time;
 using Xunit;
 
@@ -24,7 +25,7 @@ public abstract class ForwardStreamFixture
 
     protected ForwardStreamFixture()
     {
-        Sender = new ForwardSender(3, Client, Link, new ShardSettings(), firstStream: 100, TimeProvider.System);
+        Sender = new ForwardSender(3, Client, Link, new ShardSettings(), Features.At(8), firstStream: 100, TimeProvider.System);
         Sender.SetReplicas([Client, Leader, Other]);
     }
 

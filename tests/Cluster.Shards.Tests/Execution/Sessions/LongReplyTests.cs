@@ -4,6 +4,7 @@ using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Sessions;
 using Xunit;
 using static Cluster.Shards.Tests.Support.TestClient;
@@ -126,7 +127,7 @@ public sealed class LongReplyTests : PartTestKit
     public void No_reply_gets_a_page_below_the_feature_level_of_pages()
     {
         var batch = Stamped(Neighbours["SET GET"] + Neighbours["many replies that each fit"], 2);
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum) { AllowsPages = () => false };
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.At(4), WritePolicy.Quorum);
         Assert.Equal(batch.Count, appender.Evaluate(batch, Core.Term).Next);
         Assert.False(Store.MayHavePages);
     }
@@ -192,7 +193,7 @@ public sealed class LongReplyTests : PartTestKit
     {
         var batch = Stamped(fill, _sequence);
         batch.Attempt.MayBeAppended = true;
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
         for (var held = new HeldBatch(batch); appender.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
         {
             held.Advance(evaluation);

@@ -1,3 +1,4 @@
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -25,7 +26,7 @@ internal sealed class SharedBench
         _state = NodeStateFile.Open(LogBench.Root, Machine.Environment, Guid.Empty);
         Wal = new SharedWal(Machine.Environment, LogBench.Root, _state, FolderOf)
         {
-            IsAllowed = static () => true, FileBytes = fileBytes, FilesMax = 4,
+            Features = Features.All, FileBytes = fileBytes, FilesMax = 4,
         };
         Shards = [.. Enumerable.Range(0, shards).Select(shard => new Shard(this, shard))];
     }

@@ -1,6 +1,7 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
@@ -31,7 +32,7 @@ public sealed class SharedWalTests
     public void A_lone_log_a_large_write_and_an_older_level_use_no_shared_file(int shards, int length, bool isAllowed)
     {
         var bench = new SharedBench(shards).Open();
-        bench.Wal.IsAllowed = () => isAllowed;
+        bench.Wal.Features = Features.At(isAllowed ? 7 : 6);
 
         bench.Write(rounds: 3, length);
 

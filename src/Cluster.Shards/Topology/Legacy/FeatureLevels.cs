@@ -1,10 +1,6 @@
 namespace Cluster.Actors.Topology;
 
-/// <summary>
-/// The cumulative levels of formats and messages that a cluster may use. Append only. Anything that an older build cannot read needs a new
-/// level, and its writer must check <see cref="TopologyContent.Level"/>. So a mixed cluster writes only what its oldest build reads
-/// (docs/design/membership.md#feature-levels).
-/// </summary>
+/// <summary>The feature levels of release 0.5.0 and before. The engine names each <see cref="Feature"/> instead.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FeatureLevels
 {

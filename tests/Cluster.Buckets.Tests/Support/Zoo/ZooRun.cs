@@ -23,7 +23,7 @@ internal static class ZooRun
         Assert.Equal(pets.Count(pet => pet is Cat { Age: > 0 }), await bucket.DeleteAsync(bucket.Where<Cat>(cat => cat.Age > 0)));
     }
 
-    private static Species<Order> Orders(IBucket bucket, Random random) => new(bucket, random)
+    public static Species<Order> Orders(IBucket bucket, Random random) => new(bucket, random)
     {
         Create = Models.Order,
         Id = o => o.Id,
@@ -108,7 +108,7 @@ internal static class ZooRun
         return new() { [name] = new BsonDocument("$literal", order.Note), ["$unset"] = removed };
     }
 
-    private static Species<Pet> Pets(IBucket bucket, Random random) => new(bucket, random)
+    public static Species<Pet> Pets(IBucket bucket, Random random) => new(bucket, random)
     {
         Create = Models.Pet,
         Id = p => p.Id,
@@ -123,7 +123,7 @@ internal static class ZooRun
         Indexes = [p => p.Age],
     };
 
-    private static Species<Account> Accounts(IBucket bucket, Random random) => new(bucket, random)
+    public static Species<Account> Accounts(IBucket bucket, Random random) => new(bucket, random)
     {
         Create = Models.Account,
         Id = a => a.Id,

@@ -1,3 +1,4 @@
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Replication;
 
 namespace Cluster.Buckets;

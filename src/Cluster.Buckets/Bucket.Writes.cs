@@ -40,7 +40,7 @@ public sealed partial class Bucket
     /// <inheritdoc cref="BucketTransaction.Delete"/>
     public long Delete(BucketQuery query) => Write(transaction => transaction.Delete(query));
 
-    /// <inheritdoc cref="BucketTransaction.EnsureIndex"/>
+    /// <inheritdoc cref="BucketTransaction.EnsureIndex(string, bool, bool)"/>
     public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
         ReadOnlyIndex(fields)?.HasOptions(unique, sparse) != true && Write(transaction => transaction.EnsureIndex(fields, unique, sparse));
 
@@ -112,7 +112,7 @@ public sealed partial class Bucket
             var writer = new DocumentWriter(pages, catalog, _options, cancellation);
             if (_options.CommitLog is null)
             {
-                var used = Types.Mapping.IsStrict ? Types.Mapping : Typed.Mapping.Of(catalog, _options);
+                var used = Types.Mapping.IsStrict ? Types.Mapping : Legacy.Mapping.Of(catalog, _options);
                 writer.UseMapping(used.Mark, used.LabelOf(catalog));
             }
 

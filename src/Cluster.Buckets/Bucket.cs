@@ -1,3 +1,4 @@
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Replication;
 using Cluster.Storage.Platform;
 using MongoDB.Bson;
@@ -155,8 +156,8 @@ public sealed partial class Bucket : IDisposable
     private TypedDocuments ReadTypes() => new(_options.Json, () =>
     {
         var catalog = ReadCatalog();
-        var mapping = Typed.Mapping.Of(catalog, _options);
-        if (mapping.IsStrict && Typed.Mapping.Read(catalog.Recorded).Version != mapping.Version)
+        var mapping = Legacy.Mapping.Of(catalog, _options);
+        if (mapping.IsStrict && Legacy.Mapping.Read(catalog.Recorded).Version != mapping.Version)
             mapping = mapping with { WithGeneratedIds = WithGeneratedIds() };
         return Enum.IsDefined(mapping.Version)
             ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = PastAndPresent() }
@@ -186,5 +187,5 @@ public sealed partial class Bucket : IDisposable
 
     /// <summary>In a cluster, only clients record a mapping.</summary>
     private Catalog Mapped(Catalog read) =>
-        _options.CommitLog is null ? read with { Mapping = Typed.Mapping.Of(read, _options).Mark } : read;
+        _options.CommitLog is null ? read with { Mapping = Legacy.Mapping.Of(read, _options).Mark } : read;
 }

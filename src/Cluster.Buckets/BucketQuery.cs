@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;

@@ -1,3 +1,4 @@
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
@@ -98,7 +99,10 @@ public sealed class BucketTransaction : IDisposable
     /// <param name="fields">Such as "email" or "city,-age".</param>
     /// <param name="sparse">Leave out documents that have none of the fields.</param>
     public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
-        Write(writer => writer.EnsureIndex(fields, unique, sparse));
+        EnsureIndex(fields, unique, sparse, loadRules: null);
+
+    internal bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules) =>
+        Write(writer => writer.EnsureIndex(fields, unique, sparse, loadRules));
 
     /// <summary>Lets documents expire after the date in a field, which it indexes if needed. Returns whether that is a change.</summary>
     /// <param name="after">Whole seconds, from zero. Null ends the expiry and keeps the index.</param>
@@ -201,7 +205,7 @@ public sealed class BucketTransaction : IDisposable
             if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
             bool isNew = loadedId == Replacement.New;
             var stored = Get(isNew ? id : loadedId) ?? new BsonDocument(RawBson.IdName, id);
-            StoredTypes.Restore(replacement, stored);
+            Typed.StoredTypes.Restore(replacement, stored);
             if (isNew && stored.Any(field => field.Name != RawBson.IdName && field.Value != replacement.GetValue(field.Name, null))
                 && !(id.IsNumeric && IsNumberedFromZero()))
                 throw BucketException.Invalid(IdMember.Overwrite);

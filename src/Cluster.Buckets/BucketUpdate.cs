@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using System.Numerics;
+using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;

@@ -13,12 +13,9 @@ namespace Cluster.Buckets.Bson;
 internal sealed class KeyBuffer
 {
     public const byte NullRank = 0x14;
-    public const byte ArrayRank = 0x50;
+    public const byte NumberRank = 0x20, StringRank = 0x30, DocumentRank = 0x40, ArrayRank = 0x50, BinaryRank = 0x60, ObjectIdRank = 0x70;
+    public const byte BooleanRank = 0x80, DateRank = 0x90, TimestampRank = 0xA0, PatternRank = 0xB0, CodeRank = 0xC0;
     public const int TerminatorSize = 2;
-
-    private const byte NumberRank = 0x20;
-    private const byte StringRank = 0x30;
-    private const byte DocumentRank = 0x40;
 
     /// <summary>A decimal of so few digits is the shortest text of its nearest double.</summary>
     private const int DoubleDigits = 15;
@@ -88,13 +85,13 @@ internal sealed class KeyBuffer
             case BsonType.Decimal128: AppendDecimal(bytes); break;
             case BsonType.String: AppendText(StringRank, value.Text); break;
             case BsonType.Document or BsonType.Array: AppendContainer(value); break;
-            case BsonType.Binary: AppendText(0x60, bytes[sizeof(int)..]); break;
-            case BsonType.ObjectId: Add(0x70); Add(bytes); break;
-            case BsonType.Boolean: Add(0x80, bytes[0]); break;
-            case BsonType.DateTime: AppendWord(0x90, BitConverter.ToInt64(bytes) ^ long.MinValue); break;
-            case BsonType.Timestamp: AppendWord(0xA0, BitConverter.ToInt64(bytes)); break;
-            case BsonType.RegularExpression: AppendText(0xB0, bytes); break;
-            case BsonType.JavaScript: AppendText(0xC0, value.Text); break;
+            case BsonType.Binary: AppendText(BinaryRank, bytes[sizeof(int)..]); break;
+            case BsonType.ObjectId: Add(ObjectIdRank); Add(bytes); break;
+            case BsonType.Boolean: Add(BooleanRank, bytes[0]); break;
+            case BsonType.DateTime: AppendWord(DateRank, BitConverter.ToInt64(bytes) ^ long.MinValue); break;
+            case BsonType.Timestamp: AppendWord(TimestampRank, BitConverter.ToInt64(bytes)); break;
+            case BsonType.RegularExpression: AppendText(PatternRank, bytes); break;
+            case BsonType.JavaScript: AppendText(CodeRank, value.Text); break;
             case BsonType.MaxKey: Add(0xE0); break;
             default: throw RawValue.Malformed();
         }

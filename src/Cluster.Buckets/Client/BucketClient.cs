@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Legacy;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
 using static Cluster.Buckets.Client.CommandArguments;

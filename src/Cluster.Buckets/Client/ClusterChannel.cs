@@ -5,7 +5,9 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
+using Cluster.Storage.Checksums;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;
@@ -56,12 +58,54 @@ internal sealed class ClusterChannel : IBucketChannel
 
     private long Now => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
+    /// <summary>
+    /// A reply that breaks off is asked for again. If the new one begins with the documents that were yielded, the rest follows, and all
+    /// of them are the matches of its state.
+    /// </summary>
     public async IAsyncEnumerable<byte[]> ReadAsync(
         string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        using var reply = await SendAsync(command, arguments, isWrite: false, cancellation).ConfigureAwait(false);
-        for (; reply?.Current is { } document; await reply.MoveAsync(cancellation).ConfigureAwait(false))
-            yield return RawBson.Encode(document);
+        (long Count, int Hash) yielded = default;
+        for (long? failedAt = null; ;)
+        {
+            using var reply = await SendAsync(command, arguments, isWrite: false, cancellation).ConfigureAwait(false);
+            (long Count, int Hash) read = default;
+            BucketException? cut = null;
+            for (; cut is null && reply?.Current is { } document; cut = await reply.TryMoveAsync(cancellation).ConfigureAwait(false))
+            {
+                byte[] bson = RawBson.Encode(document);
+                read = (read.Count + 1, HashCode.Combine(read.Hash, Crc32C.Compute(bson)));
+                if (read.Count == yielded.Count && read != yielded) break;
+                if (read.Count <= yielded.Count) continue;
+                yielded = read;
+                failedAt = null;
+                yield return bson;
+            }
+
+            if (cut is null && read == yielded) yield break;
+            if (cut is null) throw new BucketException(BucketError.Unavailable, "the reply broke off, and has changed") { IsCutOff = true };
+            if (HasRetryEnded(failedAt ??= Stopwatch.GetTimestamp())) throw cut;
+            await Task.Delay(PauseMax * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
+
+            // A node also breaks off when it refuses a query after its first documents. A command with one line gives the reason.
+            var query = new BsonDocument(arguments.Where(own => own.Name != "versions"));
+            if (command == "find") (await SendAsync("explain", query, isWrite: false, cancellation).ConfigureAwait(false))?.Dispose();
+        }
+    }
+
+    public async Task<List<byte[]>> ReadAllAsync(string command, BsonDocument arguments, CancellationToken cancellation)
+    {
+        for (long? failedAt = null; ;)
+        {
+            try
+            {
+                return await ReadAsync(command, arguments, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
+            }
+            catch (BucketException e) when (e.IsCutOff && !HasRetryEnded(failedAt ?? Stopwatch.GetTimestamp()))
+            {
+                failedAt ??= Stopwatch.GetTimestamp();
+            }
+        }
     }
 
     public async Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation)
@@ -142,7 +186,7 @@ internal sealed class ClusterChannel : IBucketChannel
             if (needsNewId) query = NewWriteQuery(); // I1
             if (needsNewId && attempt == 0) continue;
             bool mayRepeat = failure.IsTransient || needsNewId;
-            if (!mayRepeat || Stopwatch.GetElapsedTime(failedAt ??= Stopwatch.GetTimestamp()) >= _options.RetryFor)
+            if (!mayRepeat || HasRetryEnded(failedAt ??= Stopwatch.GetTimestamp()))
             {
                 throw isInDoubt ? new(BucketError.UnknownOutcome, $"the write may have been committed: {cause.Message}", cause) // I2
                     : mayRepeat ? new(BucketError.Unavailable, cause.Message, cause) : cause;
@@ -151,6 +195,8 @@ internal sealed class ClusterChannel : IBucketChannel
             await Task.Delay(PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
         }
     }
+
+    private bool HasRetryEnded(long failedAt) => Stopwatch.GetElapsedTime(failedAt) >= _options.RetryFor;
 
     private static bool IsUnknownToNode(Exception cause) =>
         cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;

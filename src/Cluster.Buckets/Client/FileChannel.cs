@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
@@ -26,6 +27,9 @@ internal sealed class FileChannel(Bucket bucket, bool ownsBucket) : IBucketChann
                 yield return result;
         }
     }
+
+    public Task<List<byte[]>> ReadAllAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
+        ReadAsync(command, arguments, cancellation).ToListAsync(cancellation).AsTask();
 
     public async Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation) => RawBson.Decode(
         await _writes.RunAsync(new BucketWrite(BucketCommands.ParseWrite(command, arguments), null, cancellation)).ConfigureAwait(false));

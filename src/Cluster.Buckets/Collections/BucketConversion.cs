@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Collections;
@@ -19,7 +20,7 @@ internal sealed class BucketConversion(
     private const int BytesPerStep = 2 << 20;
 
     /// <summary>These contracts load whatever any release has stored.</summary>
-    private readonly Contracts _old = new(json ?? JsonSerializerOptions.Web, new(BucketMapping.Version2, IsNative: true));
+    private readonly Legacy.Contracts _old = new(json ?? JsonSerializerOptions.Web, new(BucketMapping.Version2, IsNative: true));
 
     private readonly string _prefix = $"{CollectionList.StagedMark}{Guid.NewGuid():N}";
     private readonly Dictionary<Type, Target> _targets = [];
@@ -52,16 +53,34 @@ internal sealed class BucketConversion(
     }
 
     /// <summary>The place of a field of an old index in a type; null if the type has no such member.</summary>
-    private static StoredMember? PlaceOf(StoredMember owner, StoredMember old, string[] names)
+    private static StoredMember? PlaceOf(StoredMember owner, Legacy.StoredMember old, string[] names)
     {
         if (names is not [var name, .. var rest]) return Places.Indexed(owner);
-        if (owner.Kind == JsonTypeInfoKind.Enumerable && old.Kind == owner.Kind) return PlaceOf(owner.Element(), old.Element(), names);
+        if (owner.Kind == JsonTypeInfoKind.Enumerable && old.Kind == owner.Kind) return PlaceOf(owner.Element, old.Element(), names);
         if (owner.Kind == JsonTypeInfoKind.Dictionary && old.Kind == owner.Kind) return PlaceOf(owner.Item(name)!, old.Element(), rest);
         var before = old.Members.FirstOrDefault(member => member.Name == name || member.OtherName == name);
-        var after = owner.Members.FirstOrDefault(member => before is not null && NameOf(member) == NameOf(before));
+        var after = owner.Members.FirstOrDefault(member => before is not null && NameOf(member.Property) == NameOf(before.Property));
         return after is null ? null : PlaceOf(after, before!, rest);
 
-        static string? NameOf(StoredMember member) => MemberRules.NameOf(member.Property!);
+        static string? NameOf(JsonPropertyInfo? member) => MemberRules.NameOf(member!);
+    }
+
+    /// <summary>Copies the fields that the classes lack from an old document to the one that was written for its object.</summary>
+    private static void KeepUnknown(Type declared, BsonValue stored, BsonValue written)
+    {
+        var type = Contracts.ContractOf(declared, written);
+        if (stored is BsonArray old && written is BsonArray items && type.ElementType is not null)
+            foreach (var (before, after) in old.Zip(items)) KeepUnknown(type.ElementType, before, after);
+        if (stored is not BsonDocument source || written is not BsonDocument target || source.Contains("$ref")) return;
+        foreach (var field in target)
+        {
+            var member = type.Properties.FirstOrDefault(own => own.Name == field.Name && own.CustomConverter is null);
+            if ((type.ElementType ?? member?.PropertyType) is { } part && source.TryGetValue(field.Name, out var before))
+                KeepUnknown(part, before, field.Value);
+        }
+
+        if (type.Kind == JsonTypeInfoKind.Object && !type.Properties.Any(member => member.IsExtensionData))
+            Legacy.UnknownFields.Add(target, source, name => type.Properties.All(member => member.Name != name));
     }
 
     private Task EndAsync(BsonDocument arguments, CancellationToken cancellation) =>
@@ -116,7 +135,7 @@ internal sealed class BucketConversion(
             () => $"the document {oldId} does not load as a {type.Name}", () => _old.MapOf(type).Read(bson, out _));
         var id = IdOf(form, value, oldId);
         var document = form.Write(value);
-        new UnknownFields(ObjectForm.Contracts, isConversion: true).Collect(value, stored).Restore(value, document);
+        KeepUnknown(form.Root.Type, stored, document);
         document.Remove(RawBson.IdName);
         if (id is not null) document.InsertAt(0, new BsonElement(RawBson.IdName, id));
         return (target, document);
@@ -145,11 +164,11 @@ internal sealed class BucketConversion(
     /// <summary>A collection gets each index of the bucket whose fields are all members of its type.</summary>
     private IEnumerable<(string Fields, CollectionWrite Write)> IndexesOf(Target target)
     {
-        var map = target.Staged.Form.Map;
+        var root = target.Staged.Form.Root;
         foreach (var index in status.Indexes.Where(index => index.Fields != RawBson.IdName))
         {
             var fields = OrderedField.ReadList(index.Fields).Select(field => field.Path.Text == RawBson.IdName ? $"{field}"
-                : PlaceOf(map.Root, _old.MapOf(map.Type).Root, field.Path.Names) is { } place
+                : PlaceOf(root, _old.MapOf(root.Type).Root, field.Path.Names) is { } place
                     ? (field.IsDescending ? "-" : "") + place.FullPath
                     : null).ToList();
             if (fields.Contains(null)) continue;

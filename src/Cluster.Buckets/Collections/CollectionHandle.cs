@@ -10,9 +10,13 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
     public IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
         Channel.ReadAsync(command, arguments.Add(CollectionCommands.Argument, Name), cancellation);
 
+    public Task<List<byte[]>> FindAllAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        Channel.ReadAllAsync("find", arguments.Add(CollectionCommands.Argument, Name), cancellation);
+
     /// <summary>Null if there is no result, or the cluster has no such store yet.</summary>
     public async Task<byte[]?> ReadOneAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
-        await ReadAsync(command, arguments, cancellation).SingleOrDefaultAsync(cancellation).ConfigureAwait(false);
+        (await Channel.ReadAllAsync(command, arguments.Add(CollectionCommands.Argument, Name), cancellation).ConfigureAwait(false))
+            .SingleOrDefault();
 
     public CollectionWrite Write(string command, BsonDocument arguments, Action<BsonDocument>? complete = null) =>
         new(command, arguments.Add(CollectionCommands.Argument, Name), complete);
@@ -28,7 +32,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         {
             ArgumentNullException.ThrowIfNull(value, "document");
             if (Form.Key is not null && !seen.Add(value))
-                throw BucketException.Invalid($"one {Form.Map.Type.Name} is among the objects twice, but it can have only one id");
+                throw BucketException.Invalid($"one {Form.Root.Type.Name} is among the objects twice, but it can have only one id");
             bool needsNumber = Form.Key?.IsUnset(value) == true && !TryGiveId(value);
             var document = Form.Write(value);
             if (needsNumber)
@@ -63,7 +67,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
     private BsonDocument Replacement(object value)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
-        if (Form.RequiredKey.Get(value) is null) throw BucketException.Invalid($"the {Form.Map.Type.Name} has no id yet; insert it");
+        if (Form.RequiredKey.Get(value) is null) throw BucketException.Invalid($"the {Form.Root.Type.Name} has no id yet; insert it");
         var document = Form.Write(value);
         return new() { ["id"] = document[RawBson.IdName], ["document"] = document };
     }
@@ -74,7 +78,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         var key = Form.Key!;
         object? id = key.Generate();
         if (key.Setter is null || key.Property.CustomConverter is not null || (id is null && key.NumberMax is null))
-            throw BucketException.Invalid($"the id of a {Form.Map.Type.Name} cannot be generated; give the object one");
+            throw BucketException.Invalid($"the id of a {Form.Root.Type.Name} cannot be generated; give the object one");
         if (id is not null) key.Setter(value, id);
         return id is not null;
     }

@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -25,16 +26,34 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     }
 
     /// <summary>Null if no object has that id.</summary>
-    public Task<T?> GetAsync(object id, CancellationToken cancellation = default) =>
-        FindAsync(Handle.ById(id), cancellation).SingleOrDefaultAsync(cancellation).AsTask();
+    public Task<T?> GetAsync(object id, CancellationToken cancellation = default) => FindOneAsync(Handle.ById(id), cancellation);
 
     /// <summary>The object with its version, which a later write can require. Null if no object has that id.</summary>
-    public async Task<Versioned<T>?> GetVersionedAsync(object id, CancellationToken cancellation = default)
+    public async Task<Versioned<T>?> GetVersionedAsync(object id, CancellationToken cancellation = default) =>
+        await GetRawAsync(id, cancellation).ConfigureAwait(false) is var (document, version)
+            ? new(Load(RawBson.Encode(document)), version)
+            : null;
+
+    /// <summary>The document as it is stored, such as one that does not load. Null if none has that id.</summary>
+    /// <param name="id">As everywhere, it may be the <see cref="BucketException.DocumentId"/> of an error.</param>
+    public async Task<Versioned<BsonDocument>?> GetRawAsync(object id, CancellationToken cancellation = default)
     {
         if (await Handle.ReadOneAsync("find", Handle.ById(id).Add("versions", true), cancellation).ConfigureAwait(false) is not { } bson)
             return null;
         var reply = RawBson.Decode(bson);
-        return new((T)Handle.Form.Read(RawBson.Encode(reply["document"].AsBsonDocument)), reply["version"].AsString);
+        return new(reply["document"].AsBsonDocument, reply["version"].AsString);
+    }
+
+    /// <summary>Stores a mended document as it is, in place of the one with its _id. It must load.</summary>
+    /// <inheritdoc cref="ReplaceAsync"/>
+    public async Task ReplaceRawAsync(BsonDocument document, string? ifVersion = null, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(document);
+        var id = document.GetValue(RawBson.IdName, null) ?? throw BucketException.Invalid("the document has no _id");
+        Load(RawBson.Encode(document));
+        var arguments = new BsonDocument { ["id"] = id, ["document"] = document };
+        arguments[DocumentVersion.Argument] = ifVersion ?? DocumentVersion.Any;
+        await RunAsync(Handle.Write("replace", arguments), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Replaces the whole document with the object's id. Fails with <see cref="BucketError.Conflict"/> if there is none.</summary>
@@ -62,11 +81,28 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
 
     /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
     /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
-    /// <param name="unique">Refuse two objects with equal values. As in SQL, a null equals nothing.</param>
+    /// <param name="unique">
+    /// Refuse two objects with equal values. As in SQL, a null equals nothing. Documents that are older than a member may share its value.
+    /// </param>
     public async Task<bool> EnsureIndexAsync(
-        Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default) =>
-        (await RunAsync(Handle.Write("index", Fields(members).Add("unique", unique)), cancellation).ConfigureAwait(false))["created"]
-            .AsBoolean;
+        Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default)
+    {
+        var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
+        try
+        {
+            return await SendAsync(rules.ElementCount > 0).ConfigureAwait(false);
+        }
+        catch (BucketException e) when (e.Message.StartsWith($"unknown argument \"{LoadedKeys.Argument}\"", StringComparison.Ordinal))
+        {
+            return await SendAsync(hasRules: false).ConfigureAwait(false); // A node of 0.5.0 compares only the stored keys.
+        }
+
+        async Task<bool> SendAsync(bool hasRules)
+        {
+            var write = Handle.Write("index", Fields(members).Add("unique", unique).Add(LoadedKeys.Argument, rules, hasRules));
+            return (await RunAsync(write, cancellation).ConfigureAwait(false))["created"].AsBoolean;
+        }
+    }
 
     /// <summary>Returns whether the index existed.</summary>
     public async Task<bool> DropIndexAsync(Expression<Func<T, object?>> members, CancellationToken cancellation = default) =>
@@ -90,9 +126,24 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     private Task<BsonDocument> RunAsync(CollectionWrite write, CancellationToken cancellation) =>
         write.RunAsync(Handle.Channel, cancellation);
 
-    private BsonDocument Fields(Expression<Func<T, object?>> members)
+    private BsonDocument Fields(Expression<Func<T, object?>> members) =>
+        new("fields", string.Join(',', IndexedBy(members).Select(member => FieldPath.Parse(member.FullPath).Text)));
+
+    private StoredMember[] IndexedBy(Expression<Func<T, object?>> members)
     {
         ArgumentNullException.ThrowIfNull(members);
-        return new("fields", string.Join(',', new Places(members, Handle.Form.Map.Root).PathsOf(members.Body)));
+        return [.. new Places(members, Handle.Form.Root).IndexedBy(members.Body)];
+    }
+
+    private async Task<BsonDocument> ReadLoadRulesAsync(StoredMember[] members, CancellationToken cancellation)
+    {
+        var renamed = new List<StoredMember>();
+        foreach (var step in members.SelectMany(member => member.FullSteps).Where(step => step.FormerName is not null))
+        {
+            var query = new BsonDocument { ["filter"] = LoadRules.HasFormerName(step), ["limit"] = 1 };
+            if (await Handle.ReadOneAsync("find", query, cancellation).ConfigureAwait(false) is not null) renamed.Add(step);
+        }
+
+        return LoadRules.Of(members, renamed);
     }
 }

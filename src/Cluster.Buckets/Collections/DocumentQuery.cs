@@ -3,6 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -23,11 +24,11 @@ public class DocumentQuery<T> where T : class
 
     internal CollectionHandle Handle { get; }
 
-    private ClassMap Map => Handle.Form.Map;
+    private StoredMember Root => Handle.Form.Root;
 
     public DocumentQuery<T> Where(Expression<Func<T, bool>> filter) => new(Handle, _steps.Where(filter));
 
-    /// <summary>Objects with equal keys come in no particular order, as do those of a query without a sort.</summary>
+    /// <summary>Objects with equal keys come in the order of their insertion. A query without a sort has no particular order.</summary>
     public DocumentQuery<T> OrderBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, false, isFirst: true));
 
     public DocumentQuery<T> OrderByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, true, isFirst: true));
@@ -41,13 +42,12 @@ public class DocumentQuery<T> where T : class
     public DocumentQuery<T> Take(int count) => new(Handle, _steps.Take(count));
 
     /// <summary>Streams the matches of one committed state. The collection may be written meanwhile.</summary>
-    public IAsyncEnumerable<T> AsAsyncEnumerable() => FindAsync(Arguments(_steps), CancellationToken.None);
+    public IAsyncEnumerable<T> AsAsyncEnumerable() =>
+        Handle.ReadAsync("find", Arguments(_steps), CancellationToken.None).Select(Load);
 
-    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) =>
-        FindAsync(Arguments(_steps), cancellation).ToListAsync(cancellation).AsTask();
+    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) => FindAllAsync(Arguments(_steps), cancellation);
 
-    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) =>
-        FindAsync(Arguments(_steps.Take(1)), cancellation).SingleOrDefaultAsync(cancellation).AsTask();
+    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) => FindOneAsync(Arguments(_steps.Take(1)), cancellation);
 
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
@@ -63,22 +63,17 @@ public class DocumentQuery<T> where T : class
     {
         ArgumentNullException.ThrowIfNull(member);
         if (_steps.IsCut) throw BucketException.Invalid("DistinctAsync cannot follow Skip or Take");
-        var place = new Places(member, Map.Root).Locate(member.Body);
+        var place = new Places(member, Root).Locate(member.Body);
         if (place.Kind != JsonTypeInfoKind.None || place.HasOwnConverter || place.Type != typeof(TValue)
             || (TypedComputation.NameOf(place.Type) is null && place.ValueType != typeof(TimeOnly)))
             throw ExpressionValues.Refuse(member.Body, "expected a member with a number, a string, a date or another single value");
-        var query = (_steps with { Order = [] }).Translate(Map).And(place.CheckCasts());
+        var query = (_steps with { Order = [] }).Translate(Root).And(place.CheckCasts());
 
         // Documents that lack the member come first. One that is saved between the two reads is then seen by the second.
         var values = await ReadDefaultsAsync(query, member, place, cancellation).ConfigureAwait(false);
         var arguments = CommandArguments.Query(query).Add("field", place.Path).Add("by", place.Compared.Path);
         if (await Handle.ReadOneAsync("distinct", arguments, cancellation).ConfigureAwait(false) is not { } reply) return values;
-        foreach (var stored in RawBson.Decode(reply)["values"].AsBsonArray)
-        {
-            values.Add((TValue)ObjectForm.Checked(
-                () => $"a value of {place.Path} does not load", () => ObjectForm.Contracts.Load(place.Type, null, stored))!);
-        }
-
+        values.AddRange(RawBson.Decode(reply)["values"].AsBsonArray.Select(stored => LoadValue<TValue>(place, stored)));
         return [.. values.Distinct()];
     }
 
@@ -93,37 +88,66 @@ public class DocumentQuery<T> where T : class
         (await Update(update, expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["matched"].ToInt64();
 
     /// <summary>Changes the first match, and returns it as it is now. Null if nothing matches.</summary>
+    /// <exception cref="BucketException">UnknownOutcome with a DocumentId: the document was changed, but does not load.</exception>
     public async Task<T?> UpdateFirstAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default)
     {
-        var write = Handle.Write("find-and-modify", Arguments(update).Add("new", true));
+        var write = Update("find-and-modify", update, _steps.Take(1));
+        write.Arguments.Add("new", true);
         var reply = await write.RunAsync(Handle.Channel, cancellation).ConfigureAwait(false);
-        return reply["document"] is BsonDocument document ? (T)Handle.Form.Read(RawBson.Encode(document)) : null;
+        return reply["document"] is BsonDocument document ? CollectionWrite.AfterCommit(() => Load(RawBson.Encode(document))) : null;
     }
 
     /// <summary>Deletes every match, in one transaction. Returns their number.</summary>
     public async Task<long> DeleteAllAsync(CancellationToken cancellation = default) =>
         (await Delete(expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["deleted"].ToInt64();
 
-    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) =>
-        Handle.Write("update", Arguments(update).Add("expect", expect));
+    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect)
+    {
+        var write = Update("update", update, _steps);
+        write.Arguments.Add("expect", expect);
+        return write;
+    }
 
     internal CollectionWrite Delete(long? expect) => Handle.Write("delete", Arguments(_steps).Add("expect", expect));
 
-    private protected IAsyncEnumerable<T> FindAsync(BsonDocument arguments, CancellationToken cancellation) =>
-        Handle.ReadAsync("find", arguments, cancellation).Select(bson => (T)Handle.Form.Read(bson));
+    private protected async Task<T?> FindOneAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        await Handle.ReadOneAsync("find", arguments, cancellation).ConfigureAwait(false) is { } bson ? Load(bson) : null;
 
-    private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Map));
+    private protected T Load(byte[] bson) => (T)Handle.Form.Read(bson);
 
-    private BsonDocument Arguments(Action<UpdateBuilder<T>> fill)
+    private static TValue LoadValue<TValue>(StoredMember place, BsonValue stored) =>
+        (TValue)ObjectForm.Checked(() => $"a value of {place.Path} does not load", () => place.Load(stored))!;
+
+    private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Root));
+
+    private async Task<List<T>> FindAllAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        (await Handle.FindAllAsync(arguments, cancellation).ConfigureAwait(false)).ConvertAll(Load);
+
+    private CollectionWrite Update(string command, Action<UpdateBuilder<T>> fill, QuerySteps steps)
     {
         ArgumentNullException.ThrowIfNull(fill, "update");
-        return ObjectForm.Checked(() => "a value of the update cannot be saved", () =>
+        var update = new TypedUpdate(Root);
+        var change = ObjectForm.Checked(() => "a value of the update cannot be saved", () =>
         {
-            var update = new TypedUpdate(Map.Root);
             fill(new UpdateBuilder<T>(update));
-            if (update.Close() is not { ElementCount: > 0 } steps) throw BucketException.Invalid("the update names no member");
-            return CommandArguments.Query(_steps.Translate(Map).And(update.CastChecks)).Add("update", steps);
+            return update.Close();
         });
+        if (change.ElementCount == 0) throw BucketException.Invalid("the update names no member");
+        var query = (_steps.Translate(Root) with { Limit = steps.Limit }).And(update.CastChecks);
+        var matches = CommandArguments.Query(query).Add(CollectionCommands.Argument, Handle.Name);
+        return Handle.Write(command, CommandArguments.Query(query).Add("update", change)) with
+        {
+            Guard = update.RandomValue is { } random && query.Limit is null or > 1 ? RefuseSecondMatch(query, random) : null,
+            Check = update.Unproven is [] ? null : new ResultCheck(Handle.Form, matches, change, update.Unproven),
+        };
+    }
+
+    /// <summary>An update of the second match that cannot succeed.</summary>
+    private CollectionWrite RefuseSecondMatch(BucketQuery query, Expression random)
+    {
+        string reason = ExpressionValues.Refuse(random, "all matches would get the same value; update each by its id").Message;
+        var change = new BsonDocument("any", new BsonDocument(Computation.Operator, TypedComputation.Refusal(reason)));
+        return Handle.Write("update", CommandArguments.Query(query with { Offset = query.Offset + 1, Limit = 1 }).Add("update", change));
     }
 
     /// <summary>The values with which the member loads in matches that lack a part of its path.</summary>
@@ -133,12 +157,15 @@ public class DocumentQuery<T> where T : class
         var values = new List<TValue>();
         foreach (var step in place.Steps.Where(step => !step.IsKey))
         {
-            var lacking = query.And(MemberConditions.Lacks(step, place.Compared)) with { Limit = 1 };
-            if (await Handle.ReadOneAsync("find", CommandArguments.Query(lacking), cancellation).ConfigureAwait(false) is not { } bson)
-                continue;
-            var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));
-            if (stored.IsBsonNull && default(TValue) is not null) throw ExpressionValues.Refuse(member.Body, "an object lacks it");
-            values.Add((TValue)ObjectForm.Contracts.Load(place.Type, null, stored)!);
+            // All have the same default, but each its own value under a former name.
+            long? limit = Array.Exists(place.Steps, own => own.FormerName is not null) ? null : 1;
+            var lacking = query.And(MemberConditions.Lacks(step, place.Compared)) with { Limit = limit };
+            foreach (byte[] bson in await Handle.FindAllAsync(CommandArguments.Query(lacking), cancellation).ConfigureAwait(false))
+            {
+                var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));
+                if (stored.IsBsonNull && default(TValue) is not null) throw ExpressionValues.Refuse(member.Body, "an object lacks it");
+                values.Add(LoadValue<TValue>(place, stored));
+            }
         }
 
         return values;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
 
@@ -92,7 +93,7 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
 
         // A collection of the subclass would write no type, and load its siblings as its own.
         static bool Lists(Type parent, Type child) =>
-            child.IsSubclassOf(parent) && ObjectForm.Contracts.Writing.GetTypeInfo(parent).PolymorphismOptions is not null;
+            child.IsSubclassOf(parent) && Contracts.Writing.GetTypeInfo(parent).PolymorphismOptions is not null;
     }
 
     private ValueTask<BucketStatus?> ReadStatusAsync(CancellationToken cancellation) => _channel

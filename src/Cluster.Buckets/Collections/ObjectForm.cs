@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Collections;
@@ -10,31 +11,28 @@ namespace Cluster.Buckets.Collections;
 /// <summary>Turns the objects of one type into the documents of a collection, and back. It remembers nothing of either.</summary>
 internal sealed class ObjectForm
 {
-    public static readonly Contracts Contracts =
-        new(ExactConverters.Options(), new Mapping(BucketMapping.Version3, IsNative: true) { IsExact = true });
-
     private readonly byte[] _keyName;
     private readonly StoredMember? _storedKey;
 
     public ObjectForm(Type type)
     {
-        Map = Contracts.MapOf(type);
-        if (!Map.IsModel) throw BucketException.Invalid($"a collection needs a class or record with members, not {type.Name}");
+        if (!Contracts.IsModel(type)) throw BucketException.Invalid($"a collection needs a class or record with members, not {type.Name}");
+        Root = new StoredMember(type) { Key = KeyMember.Of(Contracts.Writing.GetTypeInfo(type)) };
         if (Key is null && type.GetMember("Id", MemberTypes.Property, BindingFlags.Instance | BindingFlags.Public) is not [])
             throw BucketException.Invalid($"{type.Name}.Id is not stored; give it a setter, or mark another member with [Key]");
         if (Key is { HasRival: true })
             throw BucketException.Invalid($"{type.Name} marks several members as its id; use one id, and a unique index on those members");
         _keyName = Encoding.UTF8.GetBytes(Key?.Name ?? RawBson.IdName);
-        _storedKey = Map.Root.Members.FirstOrDefault(member => member.IsKey);
+        _storedKey = Root.Members.FirstOrDefault(member => member.IsKey);
         if (_storedKey?.Compared.IsTimeField == true)
             throw BucketException.Invalid($"the id of {type.Name} cannot be a {Key!.Type.Name}; give that member a unique index instead");
     }
 
-    public ClassMap Map { get; }
+    public StoredMember Root { get; }
 
-    public KeyMember? Key => Map.Key;
+    public KeyMember? Key => Root.Key;
 
-    public KeyMember RequiredKey => Key ?? throw BucketException.Invalid($"{Map.Type.Name} has no id; give it a member Id");
+    public KeyMember RequiredKey => Key ?? throw BucketException.Invalid($"{Root.Type.Name} has no id; give it a member Id");
 
     /// <summary>Runs the serializer, whose errors become those of a bucket.</summary>
     public static TResult Checked<TResult>(Func<string> describe, Func<TResult> serialize)
@@ -45,8 +43,7 @@ internal sealed class ObjectForm
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
-            string place = e is JsonException { Path: ['$', _, ..] path } && !e.Message.Contains(path) ? $" (at {path[1..]})" : "";
-            throw new BucketException(BucketError.InvalidInput, $"{describe()}: {e.Message}{place}", e);
+            throw new BucketException(BucketError.InvalidInput, $"{describe()}: {Describe(e)}", e);
         }
     }
 
@@ -54,34 +51,51 @@ internal sealed class ObjectForm
     public BsonDocument Write(object value)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
-        var document = Checked(
-            () => $"a {Map.Type.Name} cannot be saved", () => Contracts.Write(value, Contracts.Writing.GetTypeInfo(Map.Type)));
-        if (Key is null) return document;
-        var id = document[Key.Name];
-        document.Remove(Key.Name);
-        document.InsertAt(0, new BsonElement(RawBson.IdName, id));
-        return document;
+        return WithStoredId(Checked(() => $"a {Root.Type.Name} cannot be saved", () => Contracts.Write(value, Root.Contract)));
     }
 
-    public object Read(byte[] bson) => Checked(
-        () => $"the document {JsonText.Of(RawBson.IdOf(bson))} does not load as a {Map.Type.Name}",
-        () => Contracts.Read(WithOwnIdName(bson), Map.Type)!);
+    /// <summary>The same for an object that was just loaded, without a trial.</summary>
+    public BsonDocument Serialize(object value) =>
+        WithStoredId(Checked(() => $"a {Root.Type.Name} cannot be saved", () => Contracts.Serialize(value, Root.Contract)));
 
-    /// <summary>The _id for a value of the id member. A number may have another size.</summary>
+    /// <summary>Whatever fails the load, also a setter or a constructor, the error names the document.</summary>
+    public object Read(byte[] bson)
+    {
+        try
+        {
+            return Contracts.Read(WithOwnIdName(bson), Root.Type)!;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            var id = RawBson.IdOf(bson);
+            string message = $"the document {JsonText.Of(id)} does not load as a {Root.Type.Name}: {Describe(e)}";
+            throw new BucketException(BucketError.InvalidInput, message, e) { DocumentId = RawBson.Decode(id) };
+        }
+    }
+
+    /// <summary>The _id for a value of the id member. A number may have another size, and a BsonValue is the _id itself.</summary>
     public BsonValue StoreId(object id)
     {
         ArgumentNullException.ThrowIfNull(id);
+        if (id is BsonValue stored) return stored;
         var type = RequiredKey.Type;
         object? narrow = id;
         if (!type.IsInstanceOfType(id) && !(id.GetType().IsPrimitive && type.IsPrimitive && ExpressionValues.TryNarrow(ref narrow, type)))
-            throw BucketException.Invalid($"the ids of {Map.Type.Name} have the type {type.Name}, but {id} is a {id.GetType().Name}");
-        return Checked(() => "the id cannot be stored", () => _storedKey!.Store([narrow])[0]);
+            throw BucketException.Invalid($"the ids of {Root.Type.Name} have the type {type.Name}, but {id} is a {id.GetType().Name}");
+        return Checked(() => "the id cannot be stored", () => _storedKey!.StoreOne(narrow));
     }
 
     /// <summary>An _id as the id member has it, or as a plain value if there is none.</summary>
     public object LoadId(BsonValue id) => Key is null
         ? BsonTypeMapper.MapToDotNetValue(id)
-        : Checked(() => $"the id {id} does not load", () => Contracts.Load(Key.Type, Key.Property.CustomConverter, id)!);
+        : Checked(() => $"the id {id} does not load", () => _storedKey!.Load(id)!);
+
+    private static string Describe(Exception e) => e switch
+    {
+        JsonException { Path: ['$', _, ..] path } when !e.Message.Contains(path) => $"{e.Message} (at {path[1..]})",
+        TargetInvocationException { InnerException: { } inner } => inner.Message,
+        _ => e.Message,
+    };
 
     private static void Append(ArrayBufferWriter<byte> target, RawValue value, ReadOnlySpan<byte> name)
     {
@@ -89,6 +103,15 @@ internal sealed class ObjectForm
         target.Write(name);
         target.Write([(byte)0]);
         target.Write(value.Bytes);
+    }
+
+    private BsonDocument WithStoredId(BsonDocument document)
+    {
+        if (Key is null) return document;
+        var id = document[Key.Name];
+        document.Remove(Key.Name);
+        document.InsertAt(0, new BsonElement(RawBson.IdName, id));
+        return document;
     }
 
     private byte[] WithOwnIdName(byte[] bson)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Linq.Expressions;
+using Cluster.Buckets.Typed;
 
 namespace Cluster.Buckets.Collections;
 
@@ -35,12 +36,12 @@ internal sealed record QuerySteps(ImmutableArray<LambdaExpression> Filters, Immu
 
     public QuerySteps Take(int count) => this with { Limit = Math.Min(Limit ?? long.MaxValue, Math.Max(0, count)) };
 
-    public BucketQuery Translate(ClassMap map) => ObjectForm.Checked(() => "a value of the query cannot be stored", () =>
+    public BucketQuery Translate(StoredMember root) => ObjectForm.Checked(() => "a value of the query cannot be stored", () =>
     {
-        var query = new BucketQuery { Class = map, Offset = Offset, Limit = Limit }
-            .And([.. Filters.Select(filter => TypedFilter.Of(map, filter).Filter)]);
+        var query = new BucketQuery { Offset = Offset, Limit = Limit }
+            .And([.. Filters.Select(filter => TypedFilter.Of(root, filter))]);
         // The index of the ids skips documents without reading them.
         if (Filters.IsEmpty && Order.IsEmpty && IsCut) return query with { Sort = RawBson.IdName };
-        return Order.Aggregate(query, (sorted, step) => TypedSort.Add(sorted, step.Key, step.IsDescending));
+        return Order.Aggregate(query, (sorted, step) => TypedSort.Add(sorted, root, step.Key, step.IsDescending));
     });
 }

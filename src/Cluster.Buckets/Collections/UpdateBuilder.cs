@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using Cluster.Buckets.Typed;
 
 namespace Cluster.Buckets;
 

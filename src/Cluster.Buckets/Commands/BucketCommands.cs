@@ -1,4 +1,5 @@
 using Cluster.Buckets.Client;
+using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Commands;
@@ -133,7 +134,10 @@ internal static class BucketCommands
             catch (BucketException e) when (e.IsFinal)
             {
                 string message = $"command {position + 1} ({step.GetValue("command", "unnamed")}): {e.Message}";
-                throw new BucketException(e.Error, message, e) { CommandIndex = position, DocumentIndex = e.DocumentIndex };
+                throw new BucketException(e.Error, message, e)
+                {
+                    CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                };
             }
         }
     }
@@ -184,7 +188,8 @@ internal static class BucketCommands
                 return transaction => new("deleted", transaction.DeleteExpired(limit));
             case "index":
                 var (fields, unique, sparse) = (arguments.Text("fields"), arguments.Flag("unique"), arguments.Flag("sparse"));
-                return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse));
+                var rules = arguments.Optional(LoadedKeys.Argument) is null ? null : arguments.Document(LoadedKeys.Argument);
+                return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse, rules));
             case "drop-index":
                 string index = arguments.Text("fields");
                 return transaction => new("existed", transaction.DropIndex(index));

@@ -117,7 +117,7 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
     {
         BsonDocument fields => fields.GetValue($"{names[0]}", null) ?? fields.GetValue($"{names[^1]}", null)
             ?? fields.LastOrDefault(own => anyCase && own.Name.Equals($"{names[0]}", StringComparison.OrdinalIgnoreCase)).Value
-            ?? (Initializers.IsUnknown(missing, out string? reason) ? throw BucketException.Invalid(reason) : missing),
+            ?? (missing is BsonJavaScript reason ? throw BucketException.Invalid(reason.Code) : missing),
         _ => DocumentUpdate.Child(owner as BsonArray, $"{names[0]}"),
     };
 

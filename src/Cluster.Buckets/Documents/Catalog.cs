@@ -29,6 +29,9 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
     private const int DefinitionHeaderSize = 7;
 
+    /// <summary>An empty BSON document.</summary>
+    private static readonly byte[] NoRules = [5, 0, 0, 0, 0];
+
     /// <summary>Takes the place of an index. Earlier releases, whose vacuum would drop the collections, refuse it.</summary>
     private const string CollectionsMark = "$collections";
 
@@ -112,6 +115,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             rest = rest[end..];
         }
 
+        if (name is not null && rest.Length > sizeof(int)) ReadLoadRules(rest[sizeof(int)..], indexes);
         return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes]) { Name = name, Collections = collections };
     }
 
@@ -136,6 +140,23 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
         if (Collections.Root == 0) return length;
         return WriteDefinition(target, length, Collections.Root, Collections.IsPublished ? (byte)1 : (byte)0, CollectionsMark);
+    }
+
+    /// <summary>What follows a collection's definitions. It begins with the root 0, at which earlier releases stop reading.</summary>
+    public byte[] EncodeLoadRules()
+    {
+        if (Array.TrueForAll(Indexes, index => index.LoadRules is null)) return [];
+        return [.. new byte[sizeof(int)], .. Indexes.SelectMany(index => index.LoadRules ?? NoRules)];
+    }
+
+    private static void ReadLoadRules(ReadOnlySpan<byte> documents, List<StoredIndex> indexes)
+    {
+        for (int i = 0; i < indexes.Count; i++)
+        {
+            int length = BinaryPrimitives.ReadInt32LittleEndian(documents);
+            if (length > NoRules.Length) indexes[i] = indexes[i] with { LoadRules = documents[..length].ToArray() };
+            documents = documents[length..];
+        }
     }
 
     private static StoredIndex ReadIndex(string name, IndexTraits traits, int root)

@@ -4,7 +4,8 @@ using Cluster.Storage.Checksums;
 namespace Cluster.Buckets.Documents;
 
 /// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
-internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now)
+/// <param name="tally">Set for a collection, which keeps all changes of a transaction, however many they are.</param>
+internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now, ChangeTally? tally)
 {
     private const int HeaderSize = 10;
 
@@ -67,7 +68,7 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int docume
             return;
         }
 
-        bool isWhole = kind != BucketChangeKind.Delete && document.Length <= documentBytesMax;
+        bool isWhole = kind != BucketChangeKind.Delete && document.Length <= documentBytesMax && !(tally?.Added > retainedBytes);
         if (!isWhole) document = RawBson.OnlyId(RawBson.IdOf(document));
         int size = HeaderSize + document.Length;
         if (_entry.Length < size) _entry = new byte[size];
@@ -76,11 +77,13 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int docume
         document.CopyTo(_entry.AsSpan(HeaderSize));
         trees.Put(counters.ChangeRoot, key, _entry.AsSpan(0, size));
         counters.ChangeBytes += size;
-        while (counters.ChangeBytes > retainedBytes)
+        tally?.Added += size;
+        while (counters.ChangeBytes > retainedBytes && tally?.MayRemove != false)
         {
             var oldest = new NumberKey(++counters.TrimmedChange);
             int removed = trees.Remove(counters.ChangeRoot, oldest);
             counters.ChangeBytes -= removed >= 0 ? removed : throw BucketException.Corrupt($"change {counters.TrimmedChange} is missing");
+            tally?.Removed += removed;
         }
     }
 }

@@ -35,7 +35,7 @@ internal readonly record struct CollectionList(int Root, bool IsPublished)
         int length = collection.DocumentRoot == 0
             ? (collection with { Indexes = [] }).Write(entry[sizeof(long)..])
             : collection.Write(entry[sizeof(long)..]);
-        return entry[..(sizeof(long) + length)].ToArray();
+        return [.. entry[..(sizeof(long) + length)], .. collection.EncodeLoadRules()];
     }
 
     /// <summary>A collection that was never written is empty.</summary>

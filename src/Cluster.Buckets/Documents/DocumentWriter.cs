@@ -13,6 +13,7 @@ internal sealed class DocumentWriter
     private readonly ChangeLog _changes;
     private readonly List<StoredIndex> _indexes;
     private readonly List<byte[]> _oldKeys = [], _newKeys = [];
+    private readonly Dictionary<byte[], LoadedKeys> _loadedKeys = [];
     private readonly CancellationToken _cancellation;
     private readonly KeyVersion _newIndexes;
     private readonly BucketOptions _options;
@@ -34,7 +35,9 @@ internal sealed class DocumentWriter
         _recorded = catalog.Recorded;
         Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
-        _changes = new ChangeLog(_trees, options.ChangeBytes, options.ChangeDocumentBytes, Now);
+        bool isWatched = _collection is not null && !CollectionList.IsStaged(_collection) && options.ChangeBytes > 0;
+        var tally = isWatched ? ChangeTally.Of(pages, _collection!, _counters.ChangeBytes - options.ChangeBytes) : null;
+        _changes = new ChangeLog(_trees, options.ChangeBytes, options.ChangeDocumentBytes, Now, tally);
     }
 
     public DateTimeOffset Now { get; }
@@ -113,21 +116,26 @@ internal sealed class DocumentWriter
         return records.Count;
     }
 
-    public bool EnsureIndex(string fields, bool unique, bool sparse)
+    public bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules = null)
     {
+        if (loadRules is not null && (_collection is null || !unique || sparse))
+            throw BucketException.Invalid($"\"{LoadedKeys.Argument}\" is for a unique index of a collection, which is not sparse");
         Catalog.CheckHasNoCollections();
         var traits = (unique ? IndexTraits.Unique : 0) | (sparse ? IndexTraits.Sparse : 0);
         if (StoredIndex.Find(_indexes, fields) is { } existing)
         {
-            if (existing.HasOptions(unique, sparse)) return false;
-            throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
+            if (!existing.HasOptions(unique, sparse))
+                throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
+            int position = _indexes.IndexOf(existing);
+            if (position > 0) _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules) };
+            return false;
         }
 
         QueryCursor.CheckDirections(_pages, Catalog, OrderedField.ParseList(fields), _cancellation);
         Initialize();
         _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes)
         {
-            RepeatsNulls = _collection is not null,
+            RepeatsNulls = _collection is not null, LoadRules = LoadedKeys.Merge(null, loadRules),
         });
         CheckDefinitions();
         Fill(_indexes.Count - 1);
@@ -310,6 +318,8 @@ internal sealed class DocumentWriter
                 _pending?[i].Apply(_trees, index); // An earlier document may have given up this key.
                 AddEntry(index, key, record);
             }
+
+            if (index.LoadRules is not null && !after.IsEmpty) CheckLoadedKeys(i, record, before, after);
         }
 
         var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty
@@ -317,6 +327,15 @@ internal sealed class DocumentWriter
             : (BucketChangeKind.Update, 0);
         _counters.Documents += growth;
         _changes.Append(ref _counters, kind, after.IsEmpty ? before : after);
+    }
+
+    private void CheckLoadedKeys(int position, long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    {
+        var index = _indexes[position];
+        if (!_loadedKeys.TryGetValue(index.LoadRules!, out var keys))
+            keys = _loadedKeys[index.LoadRules!] = new LoadedKeys(index, RawBson.Decode(index.LoadRules!));
+        _pending?[position].Apply(_trees, index);
+        if (keys.IsDuplicate(_pages, record, before, after, Load)) throw Duplicate(index, record);
     }
 
     private void ApplyPending()
@@ -333,7 +352,11 @@ internal sealed class DocumentWriter
     private void AddEntry(StoredIndex index, byte[] key, long record)
     {
         var number = new NumberKey(record);
-        if (_trees.Put(index.Root, key, index.IsUnique ? number : ReadOnlySpan<byte>.Empty)) return;
+        if (!_trees.Put(index.Root, key, index.IsUnique ? number : ReadOnlySpan<byte>.Empty)) throw Duplicate(index, record);
+    }
+
+    private BucketException Duplicate(StoredIndex index, long record)
+    {
         byte[] fields = Projection.Of([.. index.Fields.Select(field => field.Path.Text)], [RawBson.IdName])!.Apply(Load(record));
         string shown = JsonText.Of(RawValue.Document(fields)) switch
         {
@@ -342,7 +365,7 @@ internal sealed class DocumentWriter
             var text => text,
         };
         string owner = _collection is null || CollectionList.IsStaged(_collection) ? "" : $" of {_collection}";
-        throw new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name}{owner} already has {shown}{index.Hint}");
+        return new BucketException(BucketError.DuplicateKey, $"the unique index {index.Name}{owner} already has {shown}{index.Hint}");
     }
 
     /// <summary>Keys for an index, from a record on. Adding them in order visits each page of the index once per run.</summary>

@@ -42,6 +42,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     /// <summary>As in every collection: a key with a null is followed by its record number, so it never counts as a duplicate.</summary>
     public bool RepeatsNulls { get; init; }
 
+    /// <summary>For a unique index of a collection: the BSON of <see cref="LoadedKeys"/>, if it has any.</summary>
+    public byte[]? LoadRules { get; init; }
+
     public bool IsUnique => Traits.HasFlag(IndexTraits.Unique);
 
     public bool IsSparse => Traits.HasFlag(IndexTraits.Sparse);
@@ -72,6 +75,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         for (int i = 0; i < keys.Count; i++) keys[i] = Shorten(keys[i]);
         KeyOrder.SortDistinct(keys);
     }
+
+    /// <summary>The start of the entries for one key of each field.</summary>
+    public static byte[] KeyOf(byte[]?[] row) => row is [var only] ? only! : Shorten(Join(row));
 
     public bool HasArraysIn(int column) => Version == KeyVersion.First ? HasArrays : Traits.HasFlag(ArraysIn(column));
 
@@ -113,6 +119,13 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
 
     private static byte[] Shorten(byte[] key) => key.Length <= KeySizeMax ? key : [.. key.AsSpan(0, KeySizeMax), .. SHA256.HashData(key)];
 
+    private static byte[] Join(byte[]?[] row)
+    {
+        byte[] joined = [.. row[0]!, .. row[1]!];
+        foreach (byte[]? next in row.AsSpan(2)) joined = [.. Shorten(joined), .. next!];
+        return joined;
+    }
+
     /// <summary>Returns whether a key was left out because the index is sparse.</summary>
     /// <param name="withNulls">Gets those of the keys that have a null.</param>
     private bool Collect(RawValue document, List<byte[]> keys, HashSet<byte[]>? withNulls, ref IndexTraits traits)
@@ -130,8 +143,7 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
             for (int column = 0; row != rows[0] && column < row.Length; column++)
                 if (!row[column].AsSpan().SequenceEqual(rows[0][column])) traits |= ArraysIn(column);
             if (IsSparse && Array.TrueForAll(row, key => OrderedField.IsMissing(key!))) continue;
-            byte[] joined = [.. row[0]!, .. row[1]!];
-            foreach (byte[]? next in row.AsSpan(2)) joined = [.. Shorten(joined), .. next!];
+            byte[] joined = Join(row);
             keys.Add(joined);
             if (withNulls is not null && Array.Exists(row, key => OrderedField.IsNull(key!))) withNulls.Add(joined);
         }

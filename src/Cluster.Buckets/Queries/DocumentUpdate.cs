@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 

@@ -8,6 +8,7 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
 {
     private const int CombinationsMax = 4096;
     private const int LeadingConditionsMax = 8;
+    private const int FormsMax = 8;
 
     public void AddScans(List<IndexScan[]> plans)
     {
@@ -65,8 +66,8 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
             var others = isPoints || index.HasArraysIn(columns) ? [] : conditions[1..];
             applied.AddRange([condition, .. others.Where(other => other.IntervalsIn(KeyVersion.Second).Length == 1)]);
             ranges = Extend(ranges, intervals, others, index.Fields[columns]);
-            // An index seldom holds both forms, and only a single range gives the order of the next fields.
-            if (condition.IsTwoForms && ranges.FindIndex(IsEmpty) is >= 0 and var unused) ranges.RemoveAt(unused);
+            // An index seldom holds several forms of a value, and only a single range gives the order of the next fields.
+            if (isPoints && ranges.Count is > 1 and <= FormsMax && (condition.IsTwoForms || sort.Length > 0)) KeepUsed(ranges);
             if (isPoints && ranges is [var only]) constantBytes.Add(only.Start.Length);
             if (++columns == index.Fields.Length || !isPoints || SharesElements(columns)) break;
             conditions = ConditionsOn(columns);
@@ -83,6 +84,12 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
         int boundBytes = applied.Sum(condition => condition.IntervalsIn(KeyVersion.Second)
             .Select(interval => Math.Max(interval.Low.Length, interval.High.Length)).DefaultIfEmpty().Max());
         return boundBytes > StoredIndex.KeySizeMax ? [] : applied.FindAll(condition => !condition.MatchesNull);
+    }
+
+    private void KeepUsed(List<KeyRange> ranges)
+    {
+        for (int i = ranges.Count - 1; i >= 0 && ranges.Count > 1; i--)
+            if (IsEmpty(ranges[i])) ranges.RemoveAt(i);
     }
 
     private bool IsEmpty(KeyRange range)
@@ -138,7 +145,8 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
             for (int i = 0; i < sort.Length && Orders(scan, skip + i, sort[i]); i++)
                 sum += sort[i].IsDescending == index.Fields[skip + i].IsDescending ? 1 : -1;
             int? ordered = index.HasLongKeys ? StoredIndex.KeySizeMax - constantBytes[skip] : null;
-            if (Math.Abs(sum) == sort.Length) return scan with { Direction = Math.Sign(sum), OrderedBytes = ordered };
+            if (Math.Abs(sum) == sort.Length)
+                return scan with { Direction = Math.Sign(sum), OrderedColumns = skip + sort.Length, OrderedBytes = ordered };
         }
 
         return scan;

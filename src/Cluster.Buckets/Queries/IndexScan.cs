@@ -8,6 +8,9 @@ internal sealed record IndexScan(StoredIndex Index, List<KeyRange> Ranges, bool 
     /// <summary>1 or -1 if reading in that direction yields the requested order, else 0.</summary>
     public int Direction { get; init; }
 
+    /// <summary>With a direction: the leading fields, up to the last of the sort.</summary>
+    public int OrderedColumns { get; init; }
+
     /// <summary>How much of a sort key the index orders, if it has truncated keys.</summary>
     public int? OrderedBytes { get; init; }
 

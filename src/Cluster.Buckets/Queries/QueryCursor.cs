@@ -1,3 +1,4 @@
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Patterns;
 using Cluster.Storage.Memory;
 
@@ -19,6 +20,9 @@ internal sealed class QueryCursor : IDisposable
     private double _examinedMax = double.PositiveInfinity;
     private long _examined;
     private long _position;
+
+    /// <summary>The filter or a key of the sort runs on the current document, so a refusal is about that document.</summary>
+    private bool _isTesting;
 
     /// <summary>The current match while its document has not been read; otherwise 0.</summary>
     private long _unread;
@@ -77,9 +81,17 @@ internal sealed class QueryCursor : IDisposable
 
     public bool MoveNext()
     {
-        while (_position - _query.Offset < _query.Limit && _matches.MoveNext())
-            if (++_position > _query.Offset) return true;
-        return false;
+        try
+        {
+            while (_position - _query.Offset < _query.Limit && _matches.MoveNext())
+                if (++_position > _query.Offset) return true;
+            return false;
+        }
+        catch (BucketException e) when (e.Error == BucketError.InvalidInput && _isTesting && _catalog.Name is not null)
+        {
+            var id = RawBson.IdOf(Document.Value);
+            throw new BucketException(e.Error, $"{e.Message} (document {JsonText.Of(id)})", e) { DocumentId = RawBson.Decode(id) };
+        }
     }
 
     public byte[] CopyDocument() => _query.Projection?.Apply(Document.Value) ?? Document.Value.ToArray();
@@ -150,26 +162,18 @@ internal sealed class QueryCursor : IDisposable
         foreach (var scan in _scans)
         {
             using var entries = new TreeCursor(_pages, scan.Index.Root);
-            bool forward = scan.Direction >= 0;
             bool isProven = scan.Answers(_filter);
             bool skipsRuns = _scans.Length == 1 && _query.IsDistinctIn(scan.Index);
             byte[]? run = null;
-            for (int i = 0; i < scan.Ranges.Count; i++)
+            foreach (long record in new IndexRecords(scan, entries, _cancellation).Read())
             {
-                var (start, end) = scan.Ranges[forward ? i : ^(i + 1)];
-                for (bool more = forward ? entries.Seek(start) : entries.SeekBefore(end); more; more = entries.Move(forward ? 1 : -1))
-                {
-                    if (forward ? entries.Key.SequenceCompareTo(end) >= 0 : entries.Key.SequenceCompareTo(start) < 0) break;
-                    if (_examined >= _examinedMax) yield break;
-                    _cancellation.ThrowIfCancellationRequested();
-                    if (run is not null && entries.Key.StartsWith(run)) continue;
-                    long record = scan.Index.RecordAt(entries);
-                    if (seen?.Add(record) == false) continue;
-                    _unread = record;
-                    if (!Examine(isProven)) continue;
-                    if (skipsRuns) run = RunOf(scan.Index.Fields[0]);
-                    yield return record;
-                }
+                if (_examined >= _examinedMax) yield break;
+                if (run is not null && entries.Key.StartsWith(run)) continue;
+                if (seen?.Add(record) == false) continue;
+                _unread = record;
+                if (!Examine(isProven)) continue;
+                if (skipsRuns) run = RunOf(scan.Index.Fields[0]);
+                yield return record;
             }
         }
     }
@@ -224,7 +228,10 @@ internal sealed class QueryCursor : IDisposable
         _cancellation.ThrowIfCancellationRequested();
         _examined++;
         Pattern.BeginDocument();
-        return isProven || _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(Document.Value));
+        _isTesting = true;
+        bool matches = isProven || _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(Document.Value));
+        _isTesting = false;
+        return matches;
     }
 
     private IEnumerable<long> Sort(IEnumerable<long> matches)
@@ -237,6 +244,7 @@ internal sealed class QueryCursor : IDisposable
         {
             byte[] key = [];
             var row = keys.Of(RawValue.Document(Document.Value));
+            _isTesting = true;
             for (int i = 0; i < row.Length; i++)
             {
                 if (OrderedField.IsMissing(row[i]!) && _query.SortDefaults[i]?.Of(RawBson.Decode(Document.Value.ToArray())) is { } value)
@@ -244,6 +252,7 @@ internal sealed class QueryCursor : IDisposable
                 key = [.. key, .. row[i]!];
             }
 
+            _isTesting = false;
             key = [.. key, .. Document.Key];
             bytes += BytesPerSortEntry + key.Length;
             if (first.Count - _query.Offset < _query.Limit) first.Enqueue(key, key);

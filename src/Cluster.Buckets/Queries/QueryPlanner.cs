@@ -60,14 +60,17 @@ internal static class QueryPlanner
         {
             if (filter.Parts[i] is not OrFilter { Branches: [var first, _, ..] branches }) continue;
             var others = filter.Parts;
-            if (!branches.Skip(1).All(branch => branch.Parts is [IntervalFilter { MatchesNull: true }, NotFilter, ..]
-                && IsEmpty(pages, new([.. branch.Parts, .. others]), indexes)))
+            if (!branches.Skip(1).All(branch => IsForOlderDocuments(branch) && IsEmpty(pages, new([.. branch.Parts, .. others]), indexes)))
                 continue;
             (filter, i) = (new([.. others[..i], .. first.Parts, .. others[(i + 1)..]]), -1);
         }
 
         return filter;
     }
+
+    /// <summary>Whether it asks for documents that lack a field, or have it as another type.</summary>
+    private static bool IsForOlderDocuments(AndFilter branch) =>
+        branch.Parts is [IntervalFilter { MatchesNull: true }, NotFilter, ..] or [IntervalFilter, ComputedFilter or TypeCheck];
 
     /// <summary>Whether an index proves that nothing matches.</summary>
     private static bool IsEmpty(IPageReader pages, AndFilter filter, StoredIndex[] indexes) =>

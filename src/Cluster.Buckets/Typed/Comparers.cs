@@ -19,10 +19,17 @@ internal static class Comparers
     public static IEnumerable<string> UnusualIn(object? value, int depth = 0)
     {
         if (value is not IEnumerable items || depth > DepthMax || !MayBeIn(value.GetType())) yield break;
-        if (!ExpressionValues.HasUsualComparer(value) && Of(value) is { } comparer) yield return Describe(comparer);
+        if (!IsUsualIn(value) && Of(value) is { } comparer) yield return Describe(comparer);
         if (!PartsOf(value.GetType()).Any(MayBeIn)) yield break;
         foreach (object? item in (value as IDictionary)?.Values ?? items)
             foreach (string inner in UnusualIn(item, depth + 1)) yield return inner;
+    }
+
+    public static bool IsUsualIn(object values)
+    {
+        object? comparer = Of(values);
+        return comparer is null || comparer == StringComparer.Ordinal
+            || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
     }
 
     public static object? Of(object values) => PropertyOf(values.GetType())?.GetValue(values);

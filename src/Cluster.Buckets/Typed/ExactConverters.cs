@@ -48,7 +48,7 @@ internal static partial class ExactConverters
         Escaped().Replace(field, found => $"{(char)Convert.ToInt32(found.Groups[1].Value, 16)}");
 
     /// <summary>The serializer would replace half a character by U+FFFD.</summary>
-    private static string Whole(string text)
+    public static string Whole(string text)
     {
         for (var rest = text.AsSpan(); rest.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and var at; rest = rest[(at + 2)..])
         {
@@ -212,7 +212,7 @@ internal static partial class ExactConverters
     private sealed class ObjectConverter : JsonConverter<object>
     {
         public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            JsonElement.ParseValue(ref reader);
+            ((JsonConverter<JsonElement>)options.GetConverter(typeof(JsonElement))).Read(ref reader, typeof(JsonElement), options);
 
         public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) => JsonSerializer.Serialize(
             writer,
@@ -224,19 +224,35 @@ internal static partial class ExactConverters
     /// <summary>Free JSON, unless it has an object that would be taken for a typed value, such as {"$date": …}.</summary>
     private sealed class CheckedJson<T> : JsonConverter<T>
     {
-        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            JsonSerializer.Deserialize<T>(ref reader);
+        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            var start = reader;
+            var value = JsonSerializer.Deserialize<T>(ref reader);
+            FreeJson.Remember(value, ref start);
+            return value;
+        }
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(value);
+            var stored = FreeJson.SourceOf(value);
+            if (stored is null || !FreeJson.IsUnchanged(json, stored))
+            {
+                CheckNames(json);
+                stored = stored is null ? null : FreeJson.WithTypesOf(stored, json);
+            }
+
+            if (stored is not null) json = Encoding.UTF8.GetBytes(JsonText.OfValue(stored, JsonForm.Exact));
+            writer.WriteRawValue(json, skipInputValidation: true);
+        }
+
+        private static void CheckNames(byte[] json)
+        {
             for (var reader = new Utf8JsonReader(json); reader.Read();)
             {
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.GetString() is { } name && JsonInput.IsWrapper(name))
                     throw WrapperIn(name);
             }
-
-            writer.WriteRawValue(json, skipInputValidation: true);
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Globalization;
 using System.Linq.Expressions;
 using System.Reflection;
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using MongoDB.Bson;
 
@@ -10,19 +11,49 @@ namespace Cluster.Buckets.Typed;
 /// <summary>Computes the parts of an expression that do not depend on the document, and undoes the compiler's conversions.</summary>
 internal static class ExpressionValues
 {
-    public static bool IsConstant(Expression expression) => Parts.Of(expression).FreeParameters.Count == 0;
+    /// <summary>It stops at the first use of the document.</summary>
+    public static bool IsConstant(Expression expression) => expression is ConstantExpression || !new FreeParameter().IsIn(expression);
 
-    /// <summary>Whether it applies one of these members of the framework to the document.</summary>
-    public static bool Names(Expression expression, params string[] names) => Parts.Of(expression).All.Exists(part =>
-        ((part as MemberExpression)?.Member ?? (part as MethodCallExpression)?.Method) is { } member
-        && names.Contains(member.Name) && IsOfFramework(member.DeclaringType) && !IsConstant(part));
+    /// <summary>Whether it makes a new GUID or draws a random value. LINQ would do that for each object.</summary>
+    public static bool IsRandom(Expression expression) =>
+        Search.Finds(expression, part => part is MethodCallExpression { Method: { DeclaringType: { } type, Name: var name } }
+            && (type.IsAssignableTo(typeof(Random)) || type == typeof(RandomNumberGenerator)
+                || (IsOfFramework(type) && name is "NewGuid" or "CreateVersion7" or "GenerateNewId" or "GetRandomFileName")));
 
+    /// <summary>Compiling takes longer than most queries do, so only what needs a span is compiled.</summary>
     public static object? Evaluate(Expression expression) => expression switch
     {
         ConstantExpression constant => constant.Value,
-        MemberExpression { Member: FieldInfo field, Expression: ConstantExpression closure } => field.GetValue(closure.Value),
-        _ => Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))).Compile()(),
+        MemberExpression { Member: FieldInfo field, Expression: ConstantExpression { Value: { } closure } } => field.GetValue(closure),
+        _ => Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object)))
+            .Compile(preferInterpretation: !Search.Finds(expression, part => part.Type.IsByRefLike))(),
     };
+
+    public static Expression[] InputsOf(MethodCallExpression call) =>
+        call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments];
+
+    /// <summary>Removes a conversion to object or to another base type.</summary>
+    public static Expression Unboxed(Expression value) =>
+        value is UnaryExpression { NodeType: ExpressionType.Convert, Method: null, Type.IsValueType: false } cast
+        && cast.Type.IsAssignableFrom(cast.Operand.Type) ? cast.Operand : value;
+
+    /// <summary>Whether == has no operator to call, and is no test for null. A loaded object is never the instance of a query.</summary>
+    public static bool ComparesReferences(BinaryExpression pair) => pair is { Method: null, Left.Type.IsValueType: false }
+        && pair.Left.Type != typeof(string) && !IsNull(pair.Left) && !IsNull(pair.Right);
+
+    public static bool IsNull(Expression value) => IsConstant(value) && Evaluate(value) is null;
+
+    /// <summary>Equals(object) is false for a value of another type, such as for 5L and 5.</summary>
+    public static bool EqualsOtherType(MethodCallExpression call)
+    {
+        if (call.Method.Name != "Equals" || !IsOfFramework(call.Method.DeclaringType)) return false;
+        if (InputsOf(call) is not [var first, var second] || second.Type != typeof(object)) return false;
+        if (TypeOf(first) is not { } left || TypeOf(second) is not { } right) return false;
+        if (left.IsAssignableFrom(right) || right.IsAssignableFrom(left)) return false;
+        return call.Object is not null || IsConstant(first) || IsConstant(second) ? true : throw Refuse(call, "the types differ");
+
+        static Type? TypeOf(Expression value) => IsConstant(value) ? Evaluate(value)?.GetType() : TypeBehind(value);
+    }
 
     /// <summary>Removes the conversions that keep every value, including that of an array to a span.</summary>
     public static Expression Unwrap(Expression expression) => expression switch
@@ -63,17 +94,15 @@ internal static class ExpressionValues
     public static object?[] ValuesOf(Expression list)
     {
         if (ValueOf(list) is not IEnumerable values) throw Refuse(list, "expected a collection");
-        return HasUsualComparer(values) && !IgnoresCase(values)
+        return Comparers.IsUsualIn(values) && !IgnoresCase(values)
             ? [.. values.Cast<object?>()]
             : throw Refuse(list, "it has its own comparer");
     }
 
-    public static bool HasUsualComparer(object values)
-    {
-        object? comparer = Comparers.Of(values);
-        return comparer is null || comparer == StringComparer.Ordinal
-            || comparer == comparer.GetType().BaseType?.GetProperty("Default")?.GetValue(null);
-    }
+    /// <summary>The values of a list that may equal that one. A list of objects may have others.</summary>
+    public static object?[] ValuesFor(Expression value, Expression list) => Unboxed(value) == value
+        ? ValuesOf(list)
+        : Array.FindAll(ValuesOf(list), own => own is null || TypeBehind(value).IsInstanceOfType(own));
 
     public static bool IgnoresCase(Expression comparison) => ValueOf(comparison) switch
     {
@@ -95,24 +124,46 @@ internal static class ExpressionValues
         or (>= TypeCode.Char and <= TypeCode.UInt64, TypeCode.Decimal)
         or (TypeCode.Single, TypeCode.Double);
 
-    private sealed class Parts : ExpressionVisitor
+    private static Type TypeBehind(Expression value) => Nullable.GetUnderlyingType(Unboxed(value).Type) ?? Unboxed(value).Type;
+
+    private sealed class Search(Predicate<Expression> test) : ExpressionVisitor
     {
-        public List<Expression> All { get; } = [];
+        private bool _hasFound;
 
-        public HashSet<ParameterExpression> FreeParameters { get; } = [];
-
-        public static Parts Of(Expression expression)
+        public static bool Finds(Expression expression, Predicate<Expression> test)
         {
-            var parts = new Parts();
-            parts.Visit(expression);
-            return parts;
+            var search = new Search(test);
+            search.Visit(expression);
+            return search._hasFound;
         }
 
         public override Expression? Visit(Expression? node)
         {
-            if (base.Visit(node) is { } part) All.Add(part);
-            if (node is ParameterExpression parameter) FreeParameters.Add(parameter);
-            if (node is LambdaExpression lambda) FreeParameters.ExceptWith(lambda.Parameters);
+            _hasFound |= node is not null && test(node);
+            return _hasFound ? node : base.Visit(node);
+        }
+    }
+
+    /// <summary>Finds a parameter that no lambda within the expression declares.</summary>
+    private sealed class FreeParameter : ExpressionVisitor
+    {
+        private readonly List<ParameterExpression> _declared = [];
+        private bool _hasFound;
+
+        public bool IsIn(Expression expression)
+        {
+            Visit(expression);
+            return _hasFound;
+        }
+
+        public override Expression? Visit(Expression? node)
+        {
+            _hasFound |= node is ParameterExpression parameter && !_declared.Contains(parameter);
+            if (_hasFound) return node;
+            int outer = _declared.Count;
+            if (node is LambdaExpression lambda) _declared.AddRange(lambda.Parameters);
+            base.Visit(node);
+            _declared.RemoveRange(outer, _declared.Count - outer);
             return node;
         }
     }

@@ -6,45 +6,27 @@ using System.Text.Json.Serialization.Metadata;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>Resolves contracts with the public fields that are data. Nobody has asked for those, so none may make a type fail.</summary>
-internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) : JsonNamingPolicy, IJsonTypeInfoResolver
+internal sealed class FieldRules(JsonSerializerOptions given) : JsonNamingPolicy, IJsonTypeInfoResolver
 {
     /// <summary>The fields that share a property's name, in the type that this thread resolves.</summary>
     [ThreadStatic]
     private static string[]? t_clashing;
 
-    /// <summary>The objects that this thread has begun to write, and not ended.</summary>
-    [ThreadStatic]
-    private static List<object>? t_owners;
+    private readonly DefaultJsonTypeInfoResolver _resolver = new();
 
-    private readonly IJsonTypeInfoResolver _resolver = given.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver();
-
-    public static byte[] Serialize(object? value, JsonTypeInfo type)
-    {
-        var outer = t_owners;
-        t_owners = [];
-        try
-        {
-            return JsonSerializer.SerializeToUtf8Bytes(value, type);
-        }
-        finally
-        {
-            t_owners = outer;
-        }
-    }
-
-    /// <summary>The application's options with these rules. A generated _id precedes the type discriminator.</summary>
+    /// <summary>The given options with these rules. A generated _id precedes the type discriminator.</summary>
     public JsonSerializerOptions Apply(Action<JsonTypeInfo> modifier) => new(given)
     {
         AllowOutOfOrderMetadataProperties = true,
         IncludeFields = true,
-        NumberHandling = given.NumberHandling | JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         PropertyNamingPolicy = this,
         TypeInfoResolver = this.WithAddedModifier(modifier),
     };
 
     /// <summary>The serializer refuses two members of one name before either can be removed, so the field gets another.</summary>
     public override string ConvertName(string name) =>
-        t_clashing?.Contains(name) == true ? $"{name} (field)" : given.PropertyNamingPolicy?.ConvertName(name) ?? name;
+        t_clashing?.Contains(name) == true ? $"{name} (field)" : CamelCase.ConvertName(name);
 
     public JsonTypeInfo? GetTypeInfo(Type type, JsonSerializerOptions options)
     {
@@ -73,38 +55,16 @@ internal sealed class FieldRules(JsonSerializerOptions given, Mapping mapping) :
             && property.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.Always
             && ConvertName(field.Name).Equals(
                 property.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? ConvertName(property.Name),
-                given.PropertyNameCaseInsensitive ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal));
+                StringComparison.Ordinal));
 
     private void Settle(JsonTypeInfo contract)
     {
-        bool endsCycles = given.ReferenceHandler is null && !mapping.IsExact;
-        var leftOut = new List<JsonPropertyInfo>();
         foreach (var member in contract.Properties.ToList())
         {
-            if (member is not { AttributeProvider: FieldInfo field, Get: { } get }) continue;
+            if (member is not { AttributeProvider: FieldInfo field, Get: not null }) continue;
             if (t_clashing!.Contains(field.Name) || !CanStore(member, field)) contract.Properties.Remove(member);
-            else if (!mapping.FollowsModel && !given.IncludeFields && !field.IsDefined(typeof(JsonIncludeAttribute))) leftOut.Add(member);
-            else if (endsCycles && !field.FieldType.IsValueType)
-                member.Get = owner => get(owner) is { } value && t_owners?.Exists(open => open == value) != true ? value : null;
         }
-
-        leftOut.ForEach(member => contract.Properties.Remove(member));
-        if (mapping.IsUnsettled && leftOut is [var first, ..])
-        {
-            var isShown = new Lazy<bool>(() => mapping.LeavesOut(NamesOf(contract.Properties), NamesOf(leftOut)));
-            contract.OnSerializing += _ =>
-            {
-                if (!isShown.Value) throw Mapping.Doubt(contract.Type, first.Name);
-            };
-        }
-
-        if (!endsCycles || contract.Type.IsValueType) return;
-        contract.OnSerializing += owner => t_owners?.Add(owner);
-        contract.OnSerialized += _ => t_owners?.RemoveAt(t_owners.Count - 1);
     }
-
-    private static string[] NamesOf(IEnumerable<JsonPropertyInfo> members) =>
-        [.. from member in members where member is { Get: not null, Name: not RawBson.IdName } select member.Name];
 
     private bool CanStore(JsonPropertyInfo member, FieldInfo field)
     {

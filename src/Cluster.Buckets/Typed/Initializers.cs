@@ -59,7 +59,7 @@ internal static class Initializers
         new($"a document lacks {member.Name}, whose initializer depends on the rest of the object; load and save the older objects");
 
     private static BsonValue? Probe(StoredMember member, JsonTypeInfo kind, int sample) =>
-        TryGet(member.Property!, kind, sample, out object? value) ? member.TryStore(() => value) : null;
+        TryGet(member.Property!, kind, sample, out object? value) ? member.TryStore(value) : null;
 
     private static bool TryGet(JsonPropertyInfo member, JsonTypeInfo kind, int sample, out object? value)
     {

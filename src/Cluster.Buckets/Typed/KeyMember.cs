@@ -24,9 +24,9 @@ internal sealed class KeyMember(JsonPropertyInfo member)
     /// <summary>Whether another member is marked too, as for a composite key.</summary>
     public bool HasRival { get; private init; }
 
-    public static KeyMember? Of(JsonTypeInfo type, Contracts contracts)
+    public static KeyMember? Of(JsonTypeInfo type)
     {
-        var stored = type.Properties.Where(member => !contracts.IsIgnored(member) && !MemberRules.IsComputed(member)).ToList();
+        var stored = type.Properties.Where(Contracts.IsStored).ToList();
         var found = stored.Find(member => member.Name == RawBson.IdName) ?? stored.Find(IsMarked) ?? Named(_ => "Id")
             ?? Named(own => $"{own.DeclaringType!.Name}Id");
         return found is null ? null : new KeyMember(found) { HasRival = stored.Count(IsMarked) > 1 };

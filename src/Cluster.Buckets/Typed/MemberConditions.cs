@@ -18,30 +18,6 @@ internal static class MemberConditions
         ? new(FilterParser.Field, new BsonDocument(path, condition))
         : new(path == "" ? FilterParser.This : path, condition);
 
-    /// <summary>An index serves the test for null.</summary>
-    public static BsonDocument Absent(string path) => On(path, new() { ["$eq"] = BsonNull.Value, ["$exists"] = false });
-
-    /// <summary>Whether a document has a field of one of the members.</summary>
-    public static BsonDocument HasAny(IEnumerable<StoredMember> members) => Join("$or", [Always(false), ..
-        from member in members
-        from name in new[] { member.Name, member.OtherName, member.IgnoresCase ? MemberRules.NameOf(member.Property!) : null }
-        where name is [not '$', ..] && !name.Contains('.')
-        select On(name, new("$exists", true))]);
-
-    /// <summary>Any document would load, with defaults. One without any field of the type does not count as one.</summary>
-    public static BsonDocument IsOfType(StoredMember root) =>
-        root.Members.Where(member => member.Id is null).ToList() is { Count: > 1 } members && members.Exists(own => own.IsAlwaysStored)
-            ? HasAny(members)
-            : Always(true);
-
-    /// <summary>Fails on an object whose document lacks this computed member. Null for any other member.</summary>
-    public static BsonDocument? CheckComputed(this StoredMember member) =>
-        member is { Parent: { Class: { } map } root, Id: null, IsComputed: true, IsAlwaysStored: true, Contracts.Mapping.IsStrict: true }
-        && root.Type == map.Type
-            ? Join("$or", HasAny([member]), Negate(IsOfType(root)),
-                TypeCheck.Refusal($"a document lacks the computed field {member.Name}; load and save the older objects"))
-            : null;
-
     /// <summary>Whether the object in that place is of a subclass.</summary>
     public static BsonDocument Is(this StoredMember member, TypeMarker marker) =>
         Loaded(member.Steps, "", path => On(Below(path, marker.Name), new("$in", marker.Values)));
@@ -51,7 +27,7 @@ internal static class MemberConditions
     {
         var outer = member.Parent?.CheckCasts() ?? [];
         if (member.Cast is not { } marker) return outer;
-        var isNull = member.Class is null ? member.Has("$eq", BsonNull.Value) : Always(false);
+        var isNull = member.IsDocument ? Always(false) : member.Has("$eq", BsonNull.Value);
         return [.. outer, Join("$or", member.Is(marker), isNull, TypeCheck.Refusal(member.CastFailure()))];
     }
 
@@ -61,23 +37,8 @@ internal static class MemberConditions
 
     public static BsonDocument Has(this StoredMember member, string name, BsonValue operand) => member.Has(new(name, operand));
 
-    /// <param name="ofId">The same condition for the forms that an _id can have.</param>
-    public static BsonDocument Has(this StoredMember member, BsonDocument condition, BsonDocument? ofId = null)
-    {
-        var (own, id) = (On(member.Path, condition), On(RawBson.IdName, ofId ?? condition));
-        bool isStrict = member.Contracts.Mapping.IsStrict;
-        // A program of 0.3.0 finds the documents that lack a member by comparing it with null.
-        bool hasDefaults = isStrict || condition.GetValue("$eq", null) is not BsonNull;
-        if (member.Id is null && !member.Contracts.Mapping.IsOf030 && (isStrict || !member.OmitsDefault))
-            return Loaded(member.Steps, "", path => On(path, condition), hasDefaults);
-        if (member.Id?.Name == RawBson.IdName) return id;
-        if (member.OmitsDefault && new FilterParser().Parse(On("v", condition))
-            .Matches(new BsonDocument("v", member.Store([Activator.CreateInstance(member.Type)])[0])))
-            own = Join("$or", own, On(member.Path, new("$exists", false)));
-        if (member.Id is not { IsKey: true }) return own;
-        var readsId = member.Id.ReadsId();
-        return Join("$or", Join("$and", own, Negate(readsId)), Join("$and", id, readsId));
-    }
+    public static BsonDocument Has(this StoredMember member, BsonDocument condition) =>
+        Loaded(member.Steps, "", path => On(path, condition));
 
     public static BsonDocument IsAnyOf(this StoredMember member, BsonArray values)
     {
@@ -85,28 +46,10 @@ internal static class MemberConditions
         if (values.Count > 1 && values.Any(value => value is BsonRegularExpression or BsonDocument))
             return Join("$or", [.. values.Select(value => member.IsAnyOf([value]))]);
         BsonDocument condition = values is [var only] ? new("$eq", only) : new("$in", values);
-        if (member.Kind == JsonTypeInfoKind.Enumerable) condition.Add("$not", new BsonDocument("$any", new BsonDocument()));
-        if (member.Contracts.Mapping.IsExact) return member.Has(condition);
-        BsonArray others = [.. values.Select(value => BucketQuery.ById(value).OtherId).OfType<BsonValue>()];
-        if (member.Id is null)
-        {
-            var test = member.Has(member.MayBeObjectId && others is not [] ? new("$in", others.AddRange(values)) : condition);
-            // An upsert takes no fields from alternatives.
-            bool hasAlternatives = test.Contains("$or") || (member.MayBeObjectId && others is not []);
-            return hasAlternatives && values is [var value] ? test.Add(FilterParser.OnInsert, new BsonDocument(member.Path, value)) : test;
-        }
-
-        BsonDocument ofId = others is [] ? condition : new("$in", others.AddRange(values));
-        var filter = member.Has(condition, ofId);
-        if (member.Id is { IsGenerated: true, Name: not RawBson.IdName } && !values.Any(IdMember.IsUnset))
-        {
-            filter = Join("$and", On(RawBson.IdName, ofId), filter); // for the index of _id
-            if (values is [var key] && others is []) return filter.Add(FilterParser.OnInsert, new BsonDocument(member.Path, key));
-        }
-
-        if (!member.Id.IsKey) return filter;
-        if (values is not [var id and not (BsonNull or BsonArray)] || (member.Path == RawBson.IdName && others is [])) return filter;
-        return filter.Add(FilterParser.OnInsert, new BsonDocument(RawBson.IdName, id).Set(member.Path, id));
+        // An operator would take an array for a match if one of its elements is.
+        if (member.Kind == JsonTypeInfoKind.Enumerable || (member.Type == typeof(BsonValue) && !values.Any(value => value.IsBsonArray)))
+            condition.Add("$not", new BsonDocument("$any", new BsonDocument()));
+        return member.Has(condition);
     }
 
     /// <summary>Whether this step is the first on the path to a place that a document lacks.</summary>
@@ -117,7 +60,7 @@ internal static class MemberConditions
         return step.Parent!.Path == "" ? absent : Join("$and", absent, On(step.Parent.Path, new("$exists", true)));
     }
 
-    /// <summary>As <see cref="Absent"/>, in a form that an index on the end of the path serves.</summary>
+    /// <summary>Whether a field is missing, in a form that an index on the end of the path serves.</summary>
     private static BsonDocument AbsentAbove(string path, StoredMember[] rest) => Join(
         "$and", On(rest.Aggregate(path, (above, step) => Below(above, step.Name)), new("$eq", BsonNull.Value)),
         On(path, new("$exists", false)));
@@ -125,20 +68,16 @@ internal static class MemberConditions
     private static string Below(string path, string name) => path == "" ? name : $"{path}.{name}";
 
     /// <summary>Applies a test at the end of a path, on which a missing field has another name or stands for a default.</summary>
-    private static BsonDocument Loaded(
-        StoredMember[] steps, string parent, Func<string, BsonDocument> test, bool hasDefaults = true, bool byOtherName = false)
+    private static BsonDocument Loaded(StoredMember[] steps, string parent, Func<string, BsonDocument> test, bool byFormerName = false)
     {
         if (steps is not [var step, .. var rest]) return test(parent);
-        string path = Below(parent, byOtherName ? step.OtherName! : step.Name);
-        var stored = Loaded(rest, path, test, hasDefaults);
-        var absent = step.Contracts.Mapping.IsExact ? AbsentAbove(path, rest) : Absent(path);
-        if (parent != "") absent = Join("$and", absent, On(parent, new("$ne", BsonNull.Value)));
-        if (!byOtherName && step.OtherName is not null)
-            return Join("$or", Join("$and", stored, Negate(absent)), Join("$and", absent, Loaded(steps, parent, test, hasDefaults, true)));
-        bool matchesAbsent = new FilterParser().Parse(test("v")).Matches(new BsonDocument());
-        // Before Version3 a default only takes a match away, because programs rely on a missing field to tell types apart.
-        if (!hasDefaults || (!step.Contracts.Mapping.IsStrict && matchesAbsent == step.IsNegated)) return stored;
+        string path = Below(parent, byFormerName ? step.FormerName! : step.Name);
+        var stored = Loaded(rest, path, test);
+        if (!byFormerName && step.FormerName is not null)
+            return Join("$or", Join("$and", stored, Negate(Absent())), Join("$and", Absent(), Loaded(steps, parent, test, true)));
         if (step.Default() is not { IsBsonNull: false } value) return stored;
+        var absent = Absent();
+        bool matchesAbsent = new FilterParser().Parse(test("v")).Matches(new BsonDocument());
         if (Initializers.IsUnknown(value, out string? reason))
         {
             var present = matchesAbsent ? Join("$and", stored, Negate(absent)) : stored;
@@ -147,5 +86,8 @@ internal static class MemberConditions
 
         if (new FilterParser().Parse(Loaded(rest, "v", test)).Matches(new BsonDocument("v", value)) == matchesAbsent) return stored;
         return matchesAbsent ? Join("$and", stored, Negate(absent)) : Join("$or", stored, absent);
+
+        BsonDocument Absent() =>
+            parent == "" ? AbsentAbove(path, rest) : Join("$and", AbsentAbove(path, rest), On(parent, new("$ne", BsonNull.Value)));
     }
 }

@@ -11,7 +11,7 @@ using MongoDB.Bson.Serialization.Attributes;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>Changes the serializer's contracts, whose defaults suit messages: here a member comes back, or its write fails.</summary>
-internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping)
+internal static class MemberRules
 {
     private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
@@ -19,18 +19,13 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     private static readonly Type[] Stacks =
         [typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>)];
 
-    private readonly ReadableTypes _readable = new(options, mapping);
-
     /// <summary>Set when this thread writes an object of which only a trial can show that it comes back.</summary>
     [field: ThreadStatic]
     public static bool NeedsTrial { get; set; }
 
-    /// <summary>Set while this thread runs that trial, in which a collection writes computed members too.</summary>
+    /// <summary>Set while this thread runs that trial, in which computed members are written too.</summary>
     [field: ThreadStatic]
     public static bool IsInTrial { get; set; }
-
-    /// <summary>For a member with [BsonElement]: the one of its two names that is only read.</summary>
-    public ConcurrentDictionary<(Type Type, string Name), string> OtherNames { get; } = [];
 
     public static T? AttributeOf<T>(JsonPropertyInfo member)
         where T : Attribute => (member.AttributeProvider as MemberInfo)?.GetCustomAttribute<T>();
@@ -40,14 +35,14 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         member is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo property }
         && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic) is null;
 
-    public bool IsIgnored(JsonPropertyInfo member) =>
-        (mapping.FollowsModel && AttributeOf<BsonIgnoreAttribute>(member) is not null) || HiddenState.IsWitness(member);
+    public static bool IsIgnored(JsonPropertyInfo member) =>
+        AttributeOf<BsonIgnoreAttribute>(member) is not null || HiddenState.IsWitness(member);
 
-    public void Apply(JsonTypeInfo type)
+    public static void Apply(JsonTypeInfo type)
     {
         if (type.Kind != JsonTypeInfoKind.None && type.Type.IsGenericType && Stacks.Contains(type.Type.GetGenericTypeDefinition()))
             type.OnSerializing += _ => NeedsTrial = true;
-        if (mapping.IsExact) RefuseLosses(type);
+        RefuseLosses(type);
         if (type.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(type.Type) is not null) return;
         var members = MembersOf(type.Type).ToList();
         bool hasHiddenState = members.Any(member => member is FieldInfo { IsPublic: false } field
@@ -55,7 +50,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
             && !type.Properties.Any(known => field.Name.StartsWith($"<{NameOf(known)}>", StringComparison.Ordinal)
                 || (IsNamedAfter(field, known) && (known.Set is not null || known.AssociatedParameter is not null))));
         bool isConstructed = !ReadableTypes.CanCreate(type) && TryConstruct(type, members);
-        bool isDoubtful = mapping.IsStrict && !ReadableTypes.CanCreate(type);
+        bool isDoubtful = !ReadableTypes.CanCreate(type);
         foreach (var member in type.Properties)
         {
             if (member.Get is null) continue;
@@ -65,18 +60,17 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
                 continue;
             }
 
-            Rename(type, member);
+            Rename(member);
             KeepNumbersAsStrings(type, member);
-            isDoubtful |= mapping.IsExact && LoadingCode.Runs(type, member);
+            isDoubtful |= LoadingCode.Runs(type, member);
             if (member.Set is not null || member.AssociatedParameter is not null)
             {
-                isDoubtful |= mapping.IsStrict && !_readable.CanRead(member);
+                isDoubtful |= !ReadableTypes.CanRead(member);
                 continue;
             }
 
-            if (IsLeftOut(member, options)) continue;
-            isDoubtful |= isConstructed && mapping.IsStrict;
-            isDoubtful |= isConstructed || _readable.CanRead(member)
+            isDoubtful |= isConstructed;
+            isDoubtful |= isConstructed || ReadableTypes.CanRead(member)
                 ? !MakeSettable(type, member) && hasHiddenState
                 : hasHiddenState || members.Any(own => own is FieldInfo && own.Name.TrimStart('<').Split('>')[0] == NameOf(member));
         }
@@ -85,13 +79,9 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
         string? refusal = lost is not null
             ? $"{type.Type.Name}.{lost.Name} would not be stored; mark it with [JsonInclude]"
             : hasHiddenState && type.Properties.Count == 0 ? $"{type.Type.Name} has only private data; give it a JsonConverter" : null;
-        if (mapping.IsExact)
-        {
-            StoreOnlyData(type, hasHiddenState);
-            HiddenState.Watch(type);
-        }
-
-        if (!mapping.FollowsModel || (!isDoubtful && refusal is null && type.Type.IsSealed)) return;
+        StoreOnlyData(type, hasHiddenState);
+        HiddenState.Watch(type);
+        if (!isDoubtful && refusal is null && type.Type.IsSealed) return;
         type.OnSerializing += value =>
         {
             NeedsTrial |= isDoubtful;
@@ -121,7 +111,7 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
     }
 
     /// <summary>Every member that loads is stored, and may be missing. A computed one could go stale, so it is not stored.</summary>
-    private void StoreOnlyData(JsonTypeInfo type, bool hasHiddenState)
+    private static void StoreOnlyData(JsonTypeInfo type, bool hasHiddenState)
     {
         foreach (var member in type.Properties.Where(member => member.Get is not null && !IsIgnored(member)).ToList())
         {
@@ -214,17 +204,9 @@ internal sealed class MemberRules(JsonSerializerOptions options, Mapping mapping
             ?? field.FieldType.GetConstructor([value.GetType()])?.Invoke([value])
             ?? throw BucketException.Invalid($"{field.DeclaringType!.Name}.{field.Name} cannot be set; give its property a private setter");
 
-    /// <summary>The serializer applies these options to all but collections. A setter would undo them.</summary>
-    public static bool IsLeftOut(JsonPropertyInfo member, JsonSerializerOptions options) =>
-        (member.AttributeProvider is FieldInfo ? options.IgnoreReadOnlyFields : options.IgnoreReadOnlyProperties)
-        && (member.PropertyType == typeof(string) || !member.PropertyType.IsAssignableTo(typeof(IEnumerable)));
-
-    private void Rename(JsonTypeInfo type, JsonPropertyInfo member)
+    private static void Rename(JsonPropertyInfo member)
     {
-        if (AttributeOf<BsonElementAttribute>(member)?.ElementName is not { } name || name == RawBson.IdName
-            || AttributeOf<JsonPropertyNameAttribute>(member) is not null)
-            return;
-        (member.Name, name) = mapping.IsNative ? (name, member.Name) : (member.Name, name);
-        if (name != member.Name && !mapping.IsExact) OtherNames[(type.Type, member.Name)] = name;
+        if (AttributeOf<JsonPropertyNameAttribute>(member) is not null) return;
+        if (AttributeOf<BsonElementAttribute>(member)?.ElementName is { } name and not RawBson.IdName) member.Name = name;
     }
 }

@@ -16,7 +16,7 @@ internal sealed class Places(LambdaExpression lambda, StoredMember root)
         MethodCallExpression { Method.Name: "get_Item", Object: { } owner, Arguments: [var key] } =>
             (owner, list => list.Item(ValueOf(key))),
         UnaryExpression { NodeType: ExpressionType.Convert, Method: null, Type.IsValueType: false } cast =>
-            (cast.Operand, member => Cast(member, cast.Type)),
+            (cast.Operand, member => member.As(cast.Type)),
         _ => null,
     };
 
@@ -27,19 +27,14 @@ internal sealed class Places(LambdaExpression lambda, StoredMember root)
 
     /// <summary>The place whose values an index on a member has. For a list of dates, it lies in the elements.</summary>
     public static StoredMember Indexed(StoredMember member) =>
-        member.Kind == JsonTypeInfoKind.Enumerable && member.Element().Compared is { IsTimeField: true } time ? time : member.Compared;
-
-    /// <summary>Only a collection checks the subclass: the results of a bucket are frozen.</summary>
-    private static StoredMember? Cast(StoredMember member, Type type) => TypeMarker.In(member.Contract, type) is { } marker
-        ? member with { Type = type, Cast = member.Contracts.Mapping.IsExact ? marker : null }
-        : null;
+        member.Kind == JsonTypeInfoKind.Enumerable && member.Element.Compared is { IsTimeField: true } time ? time : member.Compared;
 
     /// <summary>For a member, an anonymous object of members, or a Select of those from a list.</summary>
-    public IEnumerable<string> PathsOf(Expression members) => Unwrap(members) switch
+    public IEnumerable<StoredMember> IndexedBy(Expression members) => Unwrap(members) switch
     {
-        NewExpression { Members: not null } several => several.Arguments.SelectMany(PathsOf),
+        NewExpression { Members: not null } several => several.Arguments.SelectMany(IndexedBy),
         MethodCallExpression { Method.Name: "Select", Arguments: [var list, LambdaExpression each] }
-            when Locate(list) is { Kind: JsonTypeInfoKind.Enumerable } items => new Places(each, items.Element()).PathsOf(each.Body),
-        _ => [FieldPath.Parse(Indexed(Locate(members)).FullPath).Text],
+            when Locate(list) is { Kind: JsonTypeInfoKind.Enumerable } items => new Places(each, items.Element).IndexedBy(each.Body),
+        _ => [Indexed(Locate(members))],
     };
 }

@@ -41,6 +41,14 @@ internal sealed class PlainJson(byte[] bson)
         return value;
     }
 
+    /// <summary>Whether the value that the reader is at may have types that its JSON does not show.</summary>
+    public static bool MayHideTypes(ref Utf8JsonReader reader) => t_current is { } current && reader.TokenType switch
+    {
+        JsonTokenType.Null or JsonTokenType.True or JsonTokenType.False => false,
+        JsonTokenType.String when current._extended.Count == 0 => false,
+        _ => current._json.WrittenSpan.Overlaps(reader.ValueSpan),
+    };
+
     /// <summary>Fails if the reader is at a string that stands for a stored value of another type.</summary>
     public static void Expect(BsonType type, ref Utf8JsonReader reader)
     {

@@ -5,23 +5,22 @@ using System.Text.Json.Serialization.Metadata;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>Knows what the serializer can write but not create. A setter for such a member would make its owner unreadable.</summary>
-internal sealed class ReadableTypes(JsonSerializerOptions options, Mapping mapping)
+internal static class ReadableTypes
 {
     /// <summary>Without the member rules, which ask while their contracts are incomplete.</summary>
-    private JsonSerializerOptions Plain =>
-        field ??= Contracts.With(ValueConverters.ForReading(native: false), new FieldRules(options, mapping).Apply(_ => { }));
+    private static readonly JsonSerializerOptions Plain = Contracts.OptionsWith(_ => { });
 
     /// <summary>Whether the serializer has a constructor, and a member for each of its parameters.</summary>
     public static bool CanCreate(JsonTypeInfo type) => type.CreateObject is not null
         || (type.ConstructorAttributeProvider as MethodBase)?.GetParameters().Length
             == type.Properties.Count(member => member.AssociatedParameter is { IsMemberInitializer: false });
 
-    public bool CanRead(JsonPropertyInfo member) => CanRead(member, []);
+    public static bool CanRead(JsonPropertyInfo member) => CanRead(member, []);
 
-    private bool CanRead(JsonPropertyInfo member, HashSet<Type> seen) =>
+    private static bool CanRead(JsonPropertyInfo member, HashSet<Type> seen) =>
         member.CustomConverter is not null || CanRead(member.PropertyType, seen);
 
-    private bool CanRead(Type type, HashSet<Type> seen)
+    private static bool CanRead(Type type, HashSet<Type> seen)
     {
         if (!seen.Add(type) || !Plain.TryGetTypeInfo(Nullable.GetUnderlyingType(type) ?? type, out var info)) return true;
         if (info.Kind == JsonTypeInfoKind.None || info.PolymorphismOptions is not null) return true;

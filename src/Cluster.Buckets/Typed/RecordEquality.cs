@@ -8,7 +8,7 @@ using static Cluster.Buckets.Typed.ExpressionValues;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>Rewrites a comparison of records as the comparisons of members that the compiler has generated for it.</summary>
-internal sealed class RecordEquality(Contracts contracts, ParameterExpression document) : ExpressionVisitor
+internal sealed class RecordEquality(ParameterExpression document) : ExpressionVisitor
 {
     private const int DepthMax = 6;
 
@@ -24,7 +24,11 @@ internal sealed class RecordEquality(Contracts contracts, ParameterExpression do
         if (node.Method.Name == "Equals" && first.Type == value.Type && node.Object is not null) return Same(first, value);
         if (node.Method.Name != "Contains" || !IsOfFramework(node.Method.DeclaringType)) return base.VisitMethodCall(node);
         if (IsConstant(first = Unwrap(first)))
-            return ValuesOf(first).Select(own => Same(value, Constant(own, value.Type))).Aggregate((Expression)Constant(false), OrElse);
+        {
+            var tests = ValuesOf(first).Select(own => Same(value, Constant(own, value.Type)));
+            return Chains.Join(ExpressionType.OrElse, [Constant(false), .. tests]);
+        }
+
         var item = Parameter(value.Type, "item");
         return Call(typeof(Enumerable), nameof(Enumerable.Any), [value.Type], first, Lambda(Same(item, value), item));
     }
@@ -37,8 +41,8 @@ internal sealed class RecordEquality(Contracts contracts, ParameterExpression do
 
     private static Expression Value(Expression record) => IsNullable(record) ? Property(record, "Value") : record;
 
-    private bool IsRecord(Type type) => !IsOfFramework(type = Plain(type)) && HasGeneratedEquals(type)
-        && contracts.Writing.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
+    private static bool IsRecord(Type type) => !IsOfFramework(type = Plain(type)) && HasGeneratedEquals(type)
+        && Contracts.Writing.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
 
     private Expression IsNull(Expression value) => IsNullable(value) ? Not(Property(value, "HasValue"))
         : value.Type.IsValueType || value == document ? Constant(false) : ReferenceEqual(value, Constant(null));

@@ -1,221 +1,205 @@
 using System.Collections;
-using System.Reflection;
-using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
-using MongoDB.Bson.Serialization.Attributes;
 
 namespace Cluster.Buckets.Typed;
 
-/// <summary>A place in the stored form of a type. Its name and its values come from the contracts that write the documents.</summary>
-internal sealed record StoredMember(Type Type, Contracts Contracts)
+/// <summary>
+/// A place in the stored form of a type. Its name and its values come from the contracts that write the documents.
+/// It is immutable, and keeps what it has worked out for all later queries.
+/// </summary>
+internal sealed class StoredMember(Type type)
 {
+    private const JsonNumberHandling AsText = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.WriteAsString;
+
+    private bool? _hasOwnComparer, _hasOwnConverter, _hasOtherForms;
+
+    public Type Type => type;
+
+    public Type ValueType { get; } = Nullable.GetUnderlyingType(type) ?? type;
+
     /// <summary>Null for the document, or the element, that a filter tests.</summary>
     public StoredMember? Parent { get; private init; }
+
+    /// <summary>Set for an element.</summary>
+    public StoredMember? List { get; private init; }
 
     public string Name { get; private init; } = "";
 
     /// <summary>The field that it loads from if its own is missing.</summary>
-    public string? OtherName => Property is null ? null : Contracts.OtherNameOf(Parent!.Contract, Property);
+    public string? FormerName { get; private init; }
 
-    public string Path => Parent is null ? "" : Below(Parent.Path, Name);
+    /// <summary>Null for the document and for an element.</summary>
+    public JsonPropertyInfo? Property { get; private init; }
 
-    /// <summary>The path from the document. An element that a filter tests has that of its list.</summary>
-    public string FullPath => Parent is null ? List?.FullPath ?? "" : Below(Parent.FullPath, Name);
-
-    /// <summary>The places on its path, ending with itself.</summary>
-    public StoredMember[] Steps => Parent is null ? [] : [.. Parent.Steps, this];
-
-    /// <summary>Set for the document itself.</summary>
-    public ClassMap? Class { get; init; }
-
-    /// <summary>A filter negates its test of this place.</summary>
-    public bool IsNegated { get => Parent?.IsNegated ?? field; init; }
-
-    /// <summary>Set for the id member of the document itself.</summary>
-    public IdMember? Id => Parent?.Class?.Id is { } id && id.Name == Name ? id : null;
-
-    /// <summary>It is the id of a document in a collection.</summary>
-    public bool IsKey => Parent?.Class?.Key is not null && Name == RawBson.IdName;
-
-    /// <summary>The place that filters, sorts and indexes use. For a date in a collection, that is one field of its stored form.</summary>
-    public StoredMember Compared =>
-        Contracts.Mapping.IsExact && !IsTimeField && StoredTime.FieldOf(ValueType) is { } name && !HasOwnConverter
-            ? new(Type, Contracts) { Parent = this, Name = name, IsTimeField = true }
-            : this;
+    /// <summary>Set for the document, if it has an id.</summary>
+    public KeyMember? Key { get; init; }
 
     /// <summary>It is the <see cref="Compared"/> place of a date.</summary>
     public bool IsTimeField { get; private init; }
 
     /// <summary>Set if the expression casts this place to a subclass.</summary>
-    public TypeMarker? Cast { get; init; }
+    public TypeMarker? Cast { get; private init; }
 
-    /// <summary>Null for an element.</summary>
-    public JsonPropertyInfo? Property { get; private init; }
+    public bool IsDocument => Parent is null && List is null;
 
-    public Type ValueType => Nullable.GetUnderlyingType(Type) ?? Type;
+    public bool IsKey => Parent?.Key is not null && Name == RawBson.IdName;
 
-    public bool IsSet => Type.GetInterfaces().Append(Type).Any(type => type.Name is "ISet`1" or "IReadOnlySet`1" or "IImmutableSet`1");
+    public string Path => field ??= Parent is null ? "" : Below(Parent.Path, Name);
+
+    /// <summary>The path from the document. An element that a filter tests has that of its list.</summary>
+    public string FullPath => field ??= Parent is null ? List?.FullPath ?? "" : Below(Parent.FullPath, Name);
+
+    /// <summary>The places on its path, ending with itself.</summary>
+    public StoredMember[] Steps => field ??= Parent is null ? [] : [.. Parent.Steps, this];
+
+    /// <summary>The places on its full path.</summary>
+    public StoredMember[] FullSteps => Parent is null ? List?.FullSteps ?? [] : [.. Parent.FullSteps, this];
+
+    /// <summary>The place that filters, sorts and indexes use. For a date, that is one field of its stored form.</summary>
+    public StoredMember Compared => field ??= !IsTimeField && StoredTime.FieldOf(ValueType) is { } name && !HasOwnConverter
+        ? new(type) { Parent = this, Name = name, IsTimeField = true }
+        : this;
+
+    public bool IsSet => type.GetInterfaces().Append(type).Any(own => own.Name is "ISet`1" or "IReadOnlySet`1" or "IImmutableSet`1");
 
     /// <summary>It is an element of a list, at a position.</summary>
     public bool IsAtPosition => Property is null && Parent?.Kind == JsonTypeInfoKind.Enumerable;
 
-    public JsonTypeInfo Contract => Json.GetTypeInfo(ValueType);
+    public JsonTypeInfo Contract => field ??= Contracts.Writing.GetTypeInfo(ValueType);
 
     /// <summary>None for a single value, and for whatever a converter writes.</summary>
     public JsonTypeInfoKind Kind => Property?.CustomConverter is null ? Contract.Kind : JsonTypeInfoKind.None;
 
     /// <summary>An application's converter may keep equality, but nothing is known of its order or its text.</summary>
-    public bool HasOwnConverter => Property?.CustomConverter is not null || new[] { Type, ValueType }
-        .Select(type => Json.GetTypeInfo(type).Converter.GetType().Assembly)
+    public bool HasOwnConverter => _hasOwnConverter ??= Property?.CustomConverter is not null || new[] { type, ValueType }
+        .Select(own => Contracts.Writing.GetTypeInfo(own).Converter.GetType().Assembly)
         .Any(owner => owner != typeof(JsonConverter).Assembly && owner != typeof(Bucket).Assembly);
 
-    /// <summary>Whether all its values are written as BSON types that compare with each other.</summary>
-    public bool HasOneType => Id is null && !MayBeObjectId && (ValueType.IsEnum
-        || (!HasOwnConverter && (ValueType.IsValueType ? ValueType != typeof(JsonElement) : Type == typeof(string))));
+    /// <summary>A number that is stored as text or loads from text, or an enum that is stored as names.</summary>
+    public bool MayBeText => ValueType.IsEnum
+        ? Store(Enum.GetValues(ValueType).Cast<object>()).Any(stored => stored.IsString)
+        : (Numbers & AsText) > 0 && Type.GetTypeCode(ValueType) is >= TypeCode.SByte and <= TypeCode.Decimal;
 
-    /// <summary>A string that MongoDB's driver stores as an ObjectId.</summary>
-    public bool MayBeObjectId => Contracts.Mapping is { IsExact: false, IsOf030: false }
-        && (Property ?? List?.Property) is { } member
-        && MemberRules.AttributeOf<BsonRepresentationAttribute>(member)?.Representation == BsonType.ObjectId;
+    /// <summary>Whether one value may load from several stored ones, such as those that an older class has written.</summary>
+    public bool HasOtherForms => _hasOtherForms ??= HasOwnConverter || MayBeText;
+
+    /// <summary>Whether all that it loads from are BSON types that compare with each other.</summary>
+    public bool HasOneType => !HasOtherForms && (ValueType.IsValueType || type == typeof(string));
 
     /// <summary>Whether it may load as something other than null although its field is missing.</summary>
-    public bool HasFallback => Steps.Any(step => step.OtherName is not null || !step.Default().IsBsonNull);
-
-    public bool IgnoresCase => Property is not null && Json.PropertyNameCaseInsensitive;
-
-    /// <summary>It is stored, but never loaded.</summary>
-    public bool IsComputed => Property is not null && MemberRules.IsComputed(Property);
-
-    /// <summary>Its zero or false is not stored.</summary>
-    public bool OmitsDefault => Property is not null && Type == ValueType && Type.IsValueType && JsonIgnoreCondition.WhenWritingDefault
-        == (MemberRules.AttributeOf<JsonIgnoreAttribute>(Property)?.Condition ?? Json.DefaultIgnoreCondition);
-
-    public bool IsAlwaysStored => Property is { ShouldSerialize: null } && Json.DefaultIgnoreCondition switch
-    {
-        JsonIgnoreCondition.Never => true,
-        JsonIgnoreCondition.WhenWritingNull => Type == ValueType && Type.IsValueType,
-        _ => false,
-    };
+    public bool HasFallback => Steps.Any(step => step.FormerName is not null || !step.Default().IsBsonNull);
 
     /// <summary>Those that are stored in fields of their own.</summary>
-    public IEnumerable<StoredMember> Members => Kind != JsonTypeInfoKind.Object ? [] :
-        from member in Contract.Properties
-        where !member.IsExtensionData && !Contracts.IsIgnored(member) && !IsLeftOut(member)
-        where !(Contracts.Mapping.IsExact && MemberRules.IsComputed(member))
-        select new StoredMember(member.PropertyType, Contracts)
-        {
-            Parent = this, Name = member.Name == Class?.Key?.Name ? RawBson.IdName : member.Name, Property = member,
-            Numbers = member.NumberHandling ?? Contract.NumberHandling,
-        };
+    public StoredMember[] Members => field ??= Kind != JsonTypeInfoKind.Object ? [] :
+    [
+        .. from member in Contract.Properties
+           where !member.IsExtensionData && Contracts.IsStored(member) && !IsNeverWritten(member)
+           let isKey = member.Name == Key?.Name
+           select new StoredMember(member.PropertyType)
+           {
+               Parent = this, Name = isKey ? RawBson.IdName : member.Name, FormerName = isKey ? null : FormerNames.Of(Contract, member),
+               Property = member, Numbers = member.NumberHandling ?? Contract.NumberHandling,
+           },
+    ];
 
-    private StoredMember? List { get; init; }
+    public StoredMember Element => field ??= new(Contract.ElementType!) { Numbers = Numbers, List = this };
 
     private JsonNumberHandling? Numbers { get; init; }
 
-    private JsonSerializerOptions Json => Contracts.Writing;
+    private Contracts.Form Form => new(type, Property?.CustomConverter, Numbers);
 
     public StoredMember? Member(string name)
     {
-        var found = Members.FirstOrDefault(member => MemberRules.NameOf(member.Property!) == name);
-        if (Contracts.Mapping.IsExact && found is not null && Initializers.HasOwnComparer(Contract, found.Property!))
-            throw BucketException.Invalid($"cannot translate {name}: it has its own comparer");
-        return found;
+        var found = Array.Find(Members, member => MemberRules.NameOf(member.Property!) == name);
+        return found is not null && (found._hasOwnComparer ??= Initializers.HasOwnComparer(Contract, found.Property!))
+            ? throw BucketException.Invalid($"cannot translate {name}: it has its own comparer")
+            : found;
     }
 
     /// <summary>An element of a list, or a value of a dictionary whose equal keys have one text. Otherwise null.</summary>
     public StoredMember? Item(object? key) => (Kind, key) switch
     {
-        (JsonTypeInfoKind.Enumerable, int position and >= 0) => Element() with { Parent = this, Name = $"{position}" },
-        (JsonTypeInfoKind.Dictionary, string name) =>
-            Element() with { Parent = this, Name = KeyOf(name) },
+        (JsonTypeInfoKind.Enumerable, int position and >= 0) => ElementAt($"{position}"),
+        (JsonTypeInfoKind.Dictionary, string name) => ElementAt(ExactConverters.EscapeKey(name)),
         (JsonTypeInfoKind.Dictionary, sbyte or byte or short or ushort or int or uint or long or ulong or Enum or Guid or bool or DateOnly)
-            when Contracts.Mapping.IsExact => Element() with { Parent = this, Name = TextOf(key) },
+            => ElementAt(TextOf(key)),
         _ => null,
     };
 
-    public StoredMember Element() => new(Contract.ElementType!, Contracts) { Numbers = Numbers, List = this };
+    /// <summary>The same place after a cast. Null unless its type lists that subclass.</summary>
+    public StoredMember? As(Type subclass) => TypeMarker.In(Contract, subclass) is not { } marker ? null : new(subclass)
+    {
+        Parent = Parent, List = List, Name = Name, FormerName = FormerName, Property = Property, Key = Key, Numbers = Numbers,
+        Cast = marker,
+    };
 
     /// <summary>What the documents have in this place for those values.</summary>
     /// <param name="isWritten">Fail unless each value would come back.</param>
     public BsonArray Store(IEnumerable<object?> values, bool isWritten = false)
     {
-        if (IsTimeField) return [.. Parent!.Store(values).Select(time => time.IsBsonNull ? time : time[Name])];
-        var holder = Contracts.HolderOf(Type, Property?.CustomConverter, Numbers);
-        return [.. values.Select(value =>
+        var stored = new BsonArray();
+        foreach (object? value in values)
         {
             if (isWritten) CheckComesBack(value);
-            return value is null && Type == ValueType && Type.IsValueType
-                ? BsonNull.Value
-                : Contracts.Serialize(new StrongBox<object?>(value), holder)["v"];
-        })];
+            stored.Add(StoreOne(value));
+        }
+
+        return stored;
     }
 
-    /// <summary>The stored form of the value with which it loads if its field is missing.</summary>
-    public BsonValue Default() => Property is null || IsComputed || IsKey || (Id is not null && !OmitsDefault) ? BsonNull.Value
-        : Contracts.Mapping.IsExact ? Initializers.DefaultOf(this)
-        : InitialValue(Contracts.MapOf(Parent!.ValueType).Blank) ?? TryStore(Declared) ?? BsonNull.Value;
-
-    /// <summary>Null if there is no blank object. A generated context sets every init-only member, also one that has no field.</summary>
-    public BsonValue? InitialValue(Lazy<object?> blank) => TryStore(() =>
-        Property!.AssociatedParameter?.IsMemberInitializer != true && blank.Value is { } owner ? Property.Get!(owner) : Declared());
-
-    /// <summary>The object that an empty document loads as. For an abstract type, a subclass stands in.</summary>
-    public static Lazy<object?> Blank(JsonTypeInfo type) => new(() => Create(type));
-
-    private string KeyOf(string name) =>
-        Contracts.Mapping.IsExact ? ExactConverters.EscapeKey(name) : Json.DictionaryKeyPolicy?.ConvertName(name) ?? name;
-
-    /// <summary>The field that the serializer writes for a key that is no string.</summary>
-    private string TextOf(object key)
+    public BsonValue StoreOne(object? value) => value switch
     {
-        var entries = (IDictionary)Activator.CreateInstance(typeof(Dictionary<,>).MakeGenericType(key.GetType(), typeof(int)))!;
-        entries.Add(key, 0);
-        return Contracts.Serialize(entries, Json.GetTypeInfo(entries.GetType())).GetElement(0).Name;
-    }
-
-    private object? Declared() => Property!.AssociatedParameter?.DefaultValue ?? (Type.IsValueType ? Activator.CreateInstance(Type) : null);
-
-    private static object? Create(JsonTypeInfo type) => type switch
-    {
-        { CreateObject: { } create } => create(),
-        { Type.IsAbstract: true, PolymorphismOptions.DerivedTypes: var kinds } =>
-            Create(type.Options.GetTypeInfo(kinds.First(kind => !kind.DerivedType.IsAbstract).DerivedType)),
-        { ConstructorAttributeProvider: ConstructorInfo constructor } =>
-            constructor.Invoke([.. constructor.GetParameters().Select(own => own.HasDefaultValue ? Type.Missing : null)]),
-        _ => null,
+        null when type == ValueType && type.IsValueType => BsonNull.Value,
+        _ when IsTimeField => Parent!.StoreOne(value) is BsonDocument time ? time[Name] : BsonNull.Value,
+        int number when ValueType == typeof(int) && !HasOtherForms => number,
+        string text when type == typeof(string) && !HasOtherForms => ExactConverters.Whole(text),
+        _ => Contracts.Store(Form, value),
     };
 
-    /// <summary>Null if the value cannot be made or stored.</summary>
-    public BsonValue? TryStore(Func<object?> make)
+    /// <summary>Null if the value cannot be stored.</summary>
+    public BsonValue? TryStore(object? value)
     {
         try
         {
-            return make() is { } value ? Store([value])[0] : BsonNull.Value;
+            return value is null ? BsonNull.Value : StoreOne(value);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return null; // The application's constructor, getter or converter refuses a blank object, in whichever way it likes.
+            return null; // The application's getter or converter refuses a blank object, in whichever way it likes.
         }
+    }
+
+    public object? Load(BsonValue stored) => Contracts.Load(Form, stored);
+
+    /// <summary>The stored form of the value with which it loads if its field is missing.</summary>
+    public BsonValue Default() => Property is null || IsKey ? BsonNull.Value : Initializers.DefaultOf(this);
+
+    /// <summary>The field that the serializer writes for a key that is no string.</summary>
+    private static string TextOf(object key)
+    {
+        var entries = (IDictionary)Activator.CreateInstance(typeof(Dictionary<,>).MakeGenericType(key.GetType(), typeof(int)))!;
+        entries.Add(key, 0);
+        return Contracts.Serialize(entries, Contracts.Writing.GetTypeInfo(entries.GetType())).GetElement(0).Name;
     }
 
     private static string Below(string path, string name) => name is "" or ['$', ..] || name.Contains('.')
         ? throw BucketException.Invalid($"a filter cannot name the field '{name}': it is empty, has a dot or begins with $")
         : path == "" ? name : $"{path}.{name}";
 
+    private static bool IsNeverWritten(JsonPropertyInfo member) =>
+        MemberRules.AttributeOf<JsonIgnoreAttribute>(member)?.Condition == JsonIgnoreCondition.WhenWriting;
+
+    private StoredMember ElementAt(string name) =>
+        new(Contract.ElementType!) { Numbers = Numbers, List = this, Parent = this, Name = name };
+
     private void CheckComesBack(object? value)
     {
         if (value is null) return;
-        if (Contracts.Mapping.IsExact && Comparers.UnusualIn(value).Any())
-            throw BucketException.Invalid($"{FullPath} would load without its comparer");
+        if (Comparers.UnusualIn(value).Any()) throw BucketException.Invalid($"{FullPath} would load without its comparer");
         if (Kind == JsonTypeInfoKind.Object) Contracts.Write(value, Contract);
         else if (Kind != JsonTypeInfoKind.None && ((value as IDictionary)?.Values ?? value as IEnumerable) is { } items)
-            foreach (object? item in items) Element().CheckComesBack(Contract.ElementType!.IsInstanceOfType(item) ? item : null);
+            foreach (object? item in items) Element.CheckComesBack(Contract.ElementType!.IsInstanceOfType(item) ? item : null);
     }
-
-    private bool IsLeftOut(JsonPropertyInfo member) => MemberRules.AttributeOf<JsonIgnoreAttribute>(member)?.Condition is { } ignored
-        ? ignored == JsonIgnoreCondition.WhenWriting
-        : member.Set is null && MemberRules.IsLeftOut(member, Json);
 }

@@ -10,12 +10,19 @@ namespace Cluster.Buckets.Typed;
 /// <summary>Translates a C# expression into the program of a <see cref="Computation"/>, or refuses it.</summary>
 internal sealed class TypedComputation(LambdaExpression lambda, StoredMember root)
 {
+    /// <summary>Far above what a program may have. It bounds how often a part of the expression is searched for the document.</summary>
+    private const int DepthMax = 4 * RawBson.DepthMax;
+
     private static readonly Expression True = Expression.Constant(true), False = Expression.Constant(false);
 
     private readonly List<(ParameterExpression Parameter, StoredMember? Place)> _variables = [(lambda.Parameters[0], root)];
 
-    /// <summary>Set inside an operation on days or local times, which takes a local constant by its digits.</summary>
-    private bool _isByDigits;
+    private int _depth;
+
+    public static BsonArray Null => Constant(null, True);
+
+    /// <summary>A program that fails with that message.</summary>
+    public static BsonArray Refusal(string reason) => ["require", Null, reason];
 
     /// <summary>The stored value from which a member is loaded.</summary>
     public static BsonArray Stored(StoredMember member) => member.Parent is { } parent ? Get(Stored(parent), member) : ["var", 0];
@@ -33,12 +40,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private static BsonArray Get(BsonArray owner, StoredMember member)
     {
-        BsonArray names = member.OtherName is { } other ? [member.Name, other] : [member.Name];
-        BsonArray own = ["get", owner, names, member.IgnoresCase, member.Default()];
-        if (member.CheckComputed() is { } check) return ["if", new BsonArray { "matches", check }, own, own];
-        if (member.Id is not { IsKey: true, Name: not RawBson.IdName } id) return own;
-        BsonArray key = ["get", owner, new BsonArray { RawBson.IdName }, false, BsonNull.Value];
-        return ["if", new BsonArray { "matches", id.ReadsId() }, key, own];
+        BsonArray names = member.FormerName is { } former ? [member.Name, former] : [member.Name];
+        return ["get", owner, names, false, member.Default()];
     }
 
     private static BsonArray Load(Term term, Expression source)
@@ -58,44 +61,32 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         return ["load", type, new BsonArray { "enum", names, term.Program }];
     }
 
-    private BsonArray Constant(object? value, Expression source) =>
+    private static BsonArray Constant(object? value, Expression source) =>
     [
         "value", NameOf(value?.GetType() ?? typeof(string)) ?? throw Refuse(source, "compare its members or elements"),
         Scalars.Store(value switch
         {
             Enum => Convert.ChangeType(value, Plain(value.GetType()), CultureInfo.InvariantCulture),
-            DateTime time when root.Contracts.Mapping.IsExact => time.Ticks,
-            DateTime time => (_isByDigits ? time : ValueConverters.InstantOf(time, root.Contracts.Mapping.IsNative)).Ticks,
+            string or char => ExactConverters.Whole($"{value}"),
+            DateTime time => time.Ticks,
             DateTimeOffset time => time.UtcTicks,
             DateOnly day => day.ToDateTime(default).Ticks,
             _ => value,
         }),
     ];
 
-    /// <summary>The rules that the last arguments of a string's method name; null if they are the ordinal ones.</summary>
-    private static TextRules? RulesOf(MethodCallExpression call, object?[] arguments)
-    {
-        var comparison = (StringComparison?)Array.Find(arguments, argument => argument is StringComparison);
-        bool isTurkish = call.Method.Name is "ToLower" or "ToUpper" && CultureInfo.CurrentCulture.TextInfo.ToLower('I') != 'i';
-        if (arguments is [] && !isTurkish && call.Method.Name is not ("Compare" or "CompareTo")) return null;
-        var culture = comparison >= StringComparison.InvariantCulture
-            ? CultureInfo.InvariantCulture
-            : arguments.OfType<CultureInfo>().FirstOrDefault(CultureInfo.CurrentCulture);
-        bool ignoresCase = arguments.Contains(true) || $"{comparison}".EndsWith("IgnoreCase", StringComparison.Ordinal);
-        bool needsNoCulture = culture.Name == "" && call.Method.Name is "ToLower" or "ToUpper";
-        return new(culture, comparison >= StringComparison.Ordinal || needsNoCulture || !TextRules.HasCultures
-            ? ignoresCase ? CompareOptions.OrdinalIgnoreCase : CompareOptions.Ordinal
-            : ignoresCase ? CompareOptions.IgnoreCase : CompareOptions.None);
-    }
-
-    private static Expression Unboxed(Expression value) =>
-        value is UnaryExpression { NodeType: ExpressionType.Convert, Method: null, Type.IsValueType: false } cast
-        && cast.Type.IsAssignableFrom(cast.Operand.Type) ? cast.Operand : value;
-
     private static object SampleOf(Type type, Expression source) =>
         Scalars.Samples[NameOf(type) ?? throw Refuse(source, "compare its members or elements")];
 
     private Term Translate(Expression value)
+    {
+        if (++_depth > DepthMax) throw BucketException.Invalid("the expression is nested too deeply");
+        var term = TermOf(value);
+        _depth--;
+        return term;
+    }
+
+    private Term TermOf(Expression value)
     {
         if (IsConstant(value = Unboxed(value))) return new(Constant(Evaluate(value), value));
         if (value is ParameterExpression && _variables.FindLastIndex(known => known.Parameter == value) is var number)
@@ -117,6 +108,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         ConditionalExpression choice => ["if", Of(choice.Test), Of(choice.IfTrue), Of(choice.IfFalse)],
         BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } test when IsNull(test.Left) || IsNull(test.Right) =>
             CompareWithNull($"{test.NodeType}", IsNull(test.Left) ? test.Right : test.Left),
+        BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } test when ComparesReferences(test) =>
+            throw Refuse(value, "C# compares it by reference"),
         BinaryExpression { Method: { } own } when !IsOfFramework(own.DeclaringType) => throw Refuse(value, "it has its own operator"),
         BinaryExpression { NodeType: ExpressionType.AndAlso } both => Of(Expression.Condition(both.Left, both.Right, False)),
         BinaryExpression { NodeType: ExpressionType.OrElse } both => Of(Expression.Condition(both.Left, True, both.Right)),
@@ -131,16 +124,17 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             ["Coalesce", Of(owner), Of(call.Arguments.FirstOrDefault() ?? Expression.Default(call.Type))],
         MethodCallExpression { Method.Name: "ToString", Object: { } owner } when IsNullable(owner) =>
             ["Concat", Call("ToString", value, owner)],
-        MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time }
-            when root.Contracts.Mapping.IsExact && time.Type == typeof(DateTime) =>
+        MethodCallExpression call when EqualsOtherType(call) => Of(False),
+        MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time } when time.Type == typeof(DateTime) =>
             throw Refuse(value, "it depends on a time zone; convert the value that you compare it with"),
-        MethodCallExpression { Method.Name: "ToLocalTime" or "ToUniversalTime", Object: { } time } when Names(time, "ToLocalTime") =>
-            throw Refuse(value, "it is already a local time"),
-        MethodCallExpression { Method.Name: "ToLocalTime", Object: { } time } when time.Type == typeof(DateTime) =>
-            ["ToLocalTime", Of(time), Constant(TimeZoneInfo.Local.Id, value)],
         MethodCallExpression { Method.Name: "IsMatch" } call when call.Method.DeclaringType == typeof(Regex) => IsMatch(call),
+        MethodCallExpression { Method.Name: "ToLower" or "ToUpper", Object: { } text } call when text.Type == typeof(string) =>
+            InCase(call),
+        MethodCallExpression { Method.Name: "ToString" } call when call.Method.DeclaringType == typeof(Convert)
+            && call.Arguments is [var boxed] && boxed.Type == typeof(object) => ["Concat", Call("ToString", value, boxed)],
+        MethodCallExpression call when call.Method.DeclaringType == typeof(string) => OfText(call),
         MethodCallExpression call when call.Method.DeclaringType?.Namespace == nameof(System) =>
-            Call(call.Method.Name, value, call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments]),
+            Call(call.Method.Name, value, InputsOf(call)),
         _ => throw Refuse(value, "a bucket cannot compute that"),
     };
 
@@ -149,7 +143,32 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private static bool IsList(Type type) => type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
 
-    private static bool IsNull(Expression value) => Unwrap(value) is ConstantExpression { Value: null };
+    private static BsonArray Replace(BsonArray text, object part, object by) =>
+        part.Equals(by) ? text : ["Replace", text, Constant(part, True), Constant(by, True)];
+
+    private BsonArray InCase(MethodCallExpression call)
+    {
+        var culture = call.Arguments is [var named] && ValueOf(named) is CultureInfo own ? own : CultureInfo.CurrentCulture;
+        var text = Of(call.Object!);
+        foreach (var (from, to) in CultureRules.OwnCasesOf(culture, isUpper: call.Method.Name == "ToUpper")) text = Replace(text, from, to);
+        return [call.Method.Name, text];
+    }
+
+    private BsonArray OfText(MethodCallExpression call)
+    {
+        string name = call.Method.Name;
+        var isRule = InputsOf(call).ToLookup(own => own.Type.Name is nameof(StringComparison) or nameof(CultureInfo) or nameof(Boolean));
+        object?[] arguments = [.. isRule[true].Select(ValueOf)];
+        if (name == "Compare" && arguments is [StringComparison.Ordinal]) return Call("CompareOrdinal", call, [.. isRule[false]]);
+        var program = Call(name, call, [.. isRule[false]], CultureRules.Of(name, arguments));
+        // As in C#, these give -1, 0 or 1, while an ordinal comparison gives any number.
+        if (name is "Compare" or "CompareTo" && arguments is [] or [bool])
+            program = ["Max", Constant(-1, call), new BsonArray { "Min", Constant(1, call), program }];
+        // The functions take null for a text, but C# would throw.
+        return name is "CompareTo" or "Equals" && call.Object is { } text
+            ? ["if", new BsonArray { "Equal", Of(text), Null }, Null, program]
+            : program;
+    }
 
     private BsonArray IsMatch(MethodCallExpression call)
     {
@@ -163,7 +182,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     }
 
     private BsonArray CompareWithNull(string name, Expression value) =>
-        [name, new BsonArray { "load", nameof(Object), Translate(value).Program }, Constant(null, value)];
+        [name, new BsonArray { "load", nameof(Object), Translate(value).Program }, Null];
 
     private BsonArray Cast(Expression value, Type type)
     {
@@ -174,33 +193,28 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     }
 
     /// <summary>A trial with samples shows whether the function exists for those types.</summary>
-    private BsonArray Call(string name, Expression source, params Expression[] operands)
-    {
-        if (root.Contracts.Mapping.IsExact && operands is [var first, ..] && first.Type == typeof(DateTimeOffset) && NeedsOffset(name))
-            throw Refuse(source, "it depends on the offset; use UtcDateTime, or compare whole values");
-        TextRules? rules = null;
-        if (source is MethodCallExpression call && call.Method.DeclaringType == typeof(string))
-        {
-            var isRule = operands.ToLookup(own => own.Type.Name is nameof(StringComparison) or nameof(CultureInfo) or nameof(Boolean));
-            (operands, rules) = ([.. isRule[false]], RulesOf(call, [.. isRule[true].Select(ValueOf)]));
-        }
+    private BsonArray Call(string name, Expression source, params Expression[] operands) => Call(name, source, operands, rules: null);
 
+    private BsonArray Call(string name, Expression source, Expression[] operands, TextRules? rules)
+    {
+        if (operands is [var first, ..] && first.Type == typeof(DateTimeOffset) && NeedsOffset(name))
+            throw Refuse(source, "it depends on the offset; use UtcDateTime, or compare whole values");
         operands = Array.ConvertAll(operands, own => IsConstant(own) && Evaluate(own) is { } any ? Expression.Constant(any) : Unboxed(own));
         bool takesEnum = source is not BinaryExpression { Method: null } && name is not ("HasFlag" or "ToInt32" or "ToInt64")
             && operands.Any(operand => (Nullable.GetUnderlyingType(operand.Type) ?? operand.Type).IsEnum);
         object[] samples = [.. operands.Select(operand => SampleOf(operand.Type, operand)).Append(rules).OfType<object>()];
         if (takesEnum || !Functions.TryApply(name, samples, false, out _)) throw Refuse(source, "a bucket cannot compute that");
-        BsonArray program = Beside(source, () => [name, .. operands.Select(Of)]);
-        return rules is null ? program : program.Add(new BsonArray { "culture", rules.Culture.Name, (int)rules.Options });
-    }
 
-    /// <summary>Translates the operands of one operation, which decides how their dates count.</summary>
-    private BsonArray Beside(Expression operation, Func<BsonArray> translate)
-    {
-        (bool outer, _isByDigits) = (_isByDigits, Names(operation, "ToLocalTime", "Date"));
-        var program = translate();
-        _isByDigits = outer;
-        return program;
+        // The functions write and read numbers in the invariant culture.
+        string minus = NumberFormatInfo.CurrentInfo.NegativeSign;
+        BsonArray program = [name, .. operands.Zip(samples, (operand, sample) => (name, sample) switch
+        {
+            ("Concat", int or long) when minus != "-" => Replace(["ToString", Of(operand)], "-", minus),
+            ("ToInt32" or "ToInt64", string) => Replace(Of(operand), minus, "-"),
+            _ => Of(operand),
+        })];
+        if (name == "ToString" && samples is [int or long]) return Replace(program, "-", minus);
+        return rules is null ? program : program.Add(new BsonArray { "culture", rules.Name, (int)rules.Options });
     }
 
     /// <summary>Null unless it is a property or a method of a list.</summary>
@@ -212,13 +226,13 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             MemberExpression { Member: { Name: "Count" or "Length" } own, Expression: { } owner } when IsOfFramework(own.DeclaringType) =>
                 ("Count", [owner]),
             MethodCallExpression { Method: { Name: not "get_Item" } own } method when IsOfFramework(own.DeclaringType) =>
-                (own.Name, method.Object is null ? [.. method.Arguments] : [method.Object, .. method.Arguments]),
+                (own.Name, InputsOf(method)),
             _ => (null, []),
         };
         if (call is not ({ } name, [var first, .. var rest]) || !IsList((first = Unwrap(first)).Type)) return null;
         if (name == "Contains" && rest is [_] or [_, ConstantExpression { Value: null }])
-            return new(Beside(value, () => [name, Loaded(Items(first), value), Of(rest[0])]));
-        if (name == "ContainsKey" && rest is [var key] && root.Contracts.Mapping.IsExact)
+            return new([name, IsConstant(first) ? ListOf(ValuesFor(rest[0], first), first) : Loaded(Items(first), value), Of(rest[0])]);
+        if (name == "ContainsKey" && rest is [var key])
         {
             var (entries, place) = Translate(first);
             var entry = place?.Item(ValueOf(key)) ?? throw Refuse(value, "the key must be a string, whole number, enum, Guid or DateOnly");
@@ -239,6 +253,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
                 var numbers = Loaded(rest is [LambdaExpression part] ? Select(items, part) : items, value);
                 if (name is "Min" or "Max") return new([name, numbers]);
                 if (type == nameof(Single)) break;
+                var summed = ((MethodCallExpression)value).Method.GetParameters()[^1].ParameterType.GenericTypeArguments[^1];
+                if (name == "Average" && Plain(summed) == typeof(long)) return new(AverageOfLongs(numbers));
                 BsonArray cast = ["convert", Constant(type, value), new BsonArray { "var", _variables.Count }];
                 return new([name, new BsonArray { "Select", numbers, cast }, Constant(Scalars.Convert(type, 0), value)]);
         }
@@ -248,16 +264,29 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         BsonArray Matches() => (rest is [LambdaExpression test] ? Where(items, test) : items).Program;
     }
 
+    private static BsonArray ListOf(object?[] values, Expression list) => ["list", .. values.Select(value => Constant(value, list))];
+
+    /// <summary>LINQ adds whole numbers exactly, and divides once.</summary>
+    private BsonArray AverageOfLongs(BsonArray numbers)
+    {
+        BsonArray isSet = ["NotEqual", new BsonArray { "var", _variables.Count }, Null];
+        BsonArray count = ["Count", new BsonArray { "Where", numbers, isSet }], sum = ["Sum", numbers, Constant(0L, True)];
+        BsonArray average = ["Divide", AsDouble(sum), AsDouble(count)];
+        return ["if", new BsonArray { "GreaterThan", count, Constant(0, True) }, average, Null];
+
+        static BsonArray AsDouble(BsonArray number) => ["convert", Constant(nameof(Double), True), number];
+    }
+
     /// <summary>A list, with the place of its elements.</summary>
     private Term Items(Expression list, bool mayBeDictionary = false)
     {
-        if (IsConstant(list = Unwrap(list))) return new(["list", .. ValuesOf(list).Select(value => Constant(value, list))]);
+        if (IsConstant(list = Unwrap(list))) return new(ListOf(ValuesOf(list), list));
         if (list is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var source, LambdaExpression each] } call
             && IsOfFramework(call.Method.DeclaringType))
             return call.Method.Name == "Where" ? Where(Items(source), each) : Select(Items(source), each);
         var (program, place) = Translate(list);
         return place?.Kind == JsonTypeInfoKind.Enumerable || (mayBeDictionary && place?.Kind == JsonTypeInfoKind.Dictionary)
-            ? new(["load", "List", program], place.Element())
+            ? new(["load", "List", program], place.Element)
             : throw Refuse(list, "it is not stored as an array");
     }
 

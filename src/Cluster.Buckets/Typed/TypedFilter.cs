@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
@@ -9,90 +10,82 @@ using static Cluster.Buckets.Typed.MemberConditions;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>
-/// Translates a C# condition on one parameter into a filter, or refuses it. A part becomes plain operators, which indexes serve, or else
-/// a <see cref="Computation"/>.
+/// Translates a C# condition on one parameter into a filter, or refuses it. A part becomes plain operators, which indexes serve, if the
+/// stored values are known to compare as the loaded ones do. Any other becomes a <see cref="Computation"/>.
 /// </summary>
-internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, WriteChecks writes)
+/// <param name="forms">What the plain operators of the current part assume of the stored values.</param>
+internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, AssumedForms forms)
 {
     /// <summary>Those of the condition that is being translated.</summary>
     private readonly List<BsonDocument> _castChecks = [];
-    private bool _restsOnDefaults;
 
-    /// <summary>An object also loads from a name in another case, or a value of another type. These refuse such a document.</summary>
-    private BsonDocument Checks { get; init; } = [];
+    public static BsonDocument Of(StoredMember root, LambdaExpression test) =>
+        new TypedFilter(test, root, new()).Translate(Chains.Balanced(test.Body));
 
-    /// <summary>An odd number of negations is around the part that is being translated.</summary>
-    private bool IsNegated { get; set; }
+    private static bool IsFlag(Expression test) => test is MemberExpression { Expression: ParameterExpression };
 
-    private bool IsStrict => root.Contracts.Mapping.IsStrict;
+    /// <summary>The operands of a call of Compare or CompareTo that names no comparison; otherwise null.</summary>
+    private static Expression[]? ComparedTexts(Expression value) =>
+        value is MethodCallExpression { Method.Name: "Compare" or "CompareTo" } call && call.Method.DeclaringType == typeof(string)
+        && InputsOf(call) is [var first, var second] inputs && first.Type == second.Type
+            ? inputs
+            : null;
 
-    private bool IsExact => root.Contracts.Mapping.IsExact;
-
-    public static BucketQuery Of(ClassMap map, LambdaExpression test)
-    {
-        var writes = new WriteChecks(test, map);
-        var translator = new TypedFilter(test, map.Root, writes);
-        var filter = translator.Translate(test.Body);
-        if (translator.IsExact) return new(filter) { Class = map }; // A collection has no documents of other types.
-        if (translator.Checks.ElementCount > 0) filter = Join("$and", filter, translator.Checks);
-        if (map.Marker is { } marker) filter = Join("$and", marker.Filter(map), filter);
-        if (translator._restsOnDefaults && !(translator.IsStrict && map.Marker is not null))
-            filter = Join("$and", filter, IsOfType(map.Root));
-        if (map.Contracts.Mapping.IsOf030) return new(filter) { Class = map };
-        return new(writes.Filter is { } check ? Join("$and", filter, Riders.Of(Riders.OnWrite, check)) : filter) { Class = map };
-    }
+    /// <summary>A pattern that ignores case takes more for equal than .NET does, such as the Kelvin sign for a k.</summary>
+    private static string InAnyCase(string ascii) => string.Concat(ascii.Select(own =>
+        char.IsAsciiLetter(own) ? $"[{char.ToLowerInvariant(own)}{char.ToUpperInvariant(own)}]" : PatternParser.Escape($"{own}")));
 
     private BsonDocument Translate(Expression test) => test switch
     {
+        BinaryExpression chain when Chains.IsLink(chain) => Combine(chain),
         _ when IsConstant(test) => Always((bool)Evaluate(test)!),
-        UnaryExpression { NodeType: Not, Method: null } not => TranslateNot(not.Operand),
-        BinaryExpression { NodeType: AndAlso or And or OrElse or Or, Method: null } both => Combine(both, both.NodeType is AndAlso or And),
-        _ => root.Class is null ? ToCheckedOperators(test) : TranslatePart(test),
+        // An index serves the comparison with false, but no negation.
+        UnaryExpression { NodeType: Not, Method: null } not when root.IsDocument && IsFlag(not.Operand) =>
+            Translate(Expression.Equal(not.Operand, Expression.Constant(false))),
+        UnaryExpression { NodeType: Not, Method: null } not => Negate(Translate(not.Operand)),
+        _ => root.IsDocument ? TranslatePart(test) : ToCheckedOperators(test),
     };
 
-    private BsonDocument Negated(Func<BsonDocument> translate)
+    /// <summary>As in C#, no operand is evaluated after one that decides.</summary>
+    private BsonDocument Combine(BinaryExpression chain)
     {
-        IsNegated = !IsNegated;
-        var filter = Negate(translate());
-        IsNegated = !IsNegated;
-        return filter;
-    }
+        bool needsAll = chain.NodeType is AndAlso or And;
+        var (neutral, decisive) = (Always(needsAll), Always(!needsAll));
+        var parts = new List<BsonDocument>();
+        foreach (var part in Chains.OperandsOf(chain).Select(Translate))
+        {
+            if (part == decisive) return decisive;
+            if (part != neutral) parts.Add(part);
+        }
 
-    private BsonDocument TranslateNot(Expression test)
-    {
-        // An index serves the comparison with false, but no negation.
-        if (IsExact && root.Class is not null && test is MemberExpression { Expression: ParameterExpression })
-            return Translate(Expression.Equal(test, Expression.Constant(false)));
-        var filter = Negated(() => Translate(test));
-        return IsStrict && !IsExact && root.Class is not null && new Places(lambda, root).Find(test) is { } flag
-            ? filter.Add(FilterParser.OnInsert, new BsonDocument(flag.Path, flag.Store([false])[0]))
-            : filter;
+        return parts switch { [] => neutral, [var only] => only, _ => Join(needsAll ? "$and" : "$or", [.. parts]) };
     }
 
     private BsonDocument TranslatePart(Expression test)
     {
-        var part = new TypedFilter(lambda, root, writes) { IsNegated = IsNegated };
+        var assumed = new AssumedForms();
         BsonDocument filter;
         try
         {
-            filter = part.ToCheckedOperators(test);
+            filter = new TypedFilter(lambda, root, assumed).ToCheckedOperators(test);
         }
         catch (BucketException e) when (e.Error == BucketError.InvalidInput)
         {
-            if (new RecordEquality(root.Contracts, lambda.Parameters[0]).Visit(test) is var plain && plain != test) return Translate(plain);
-            _restsOnDefaults = true;
-            if (!IsExact) writes.Visit(test);
-            return new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
+            if (new RecordEquality(lambda.Parameters[0]).Visit(test) is var plain && plain != test) return Translate(plain);
+            try
+            {
+                return Computed(test);
+            }
+            catch (BucketException) when (assumed.IsInexact)
+            {
+                throw e; // It says why equal values cannot be found, which a computation does not know.
+            }
         }
 
-        if (IsStrict && !IsExact) writes.Visit(test);
-        _restsOnDefaults |= part._restsOnDefaults;
-        if (part.Checks.ElementCount == 0) return filter;
-        if (IsStrict) return Join("$and", part.Checks, filter);
-        // At the end of the filter, they see only its matches.
-        foreach (var check in part.Checks) Checks.Set(check.Name, ChecksOf(check.Name).Merge(check.Value.AsBsonDocument));
-        return filter;
+        return assumed.Guard(filter, () => Computed(test));
     }
+
+    private BsonDocument Computed(Expression test) => new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
 
     /// <summary>A cast is checked just before its condition, so an earlier <c>is</c> guards it as in C#.</summary>
     private BsonDocument ToCheckedOperators(Expression test)
@@ -104,8 +97,8 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private BsonDocument ToOperators(Expression test) => test switch
     {
-        TypeBinaryExpression { NodeType: TypeIs } kind when Locate(kind.Expression) is var member
-            && TypeMarker.In(member.Contract, kind.TypeOperand) is { } marker && kind.TypeOperand != member.Type => member.Is(marker),
+        TypeBinaryExpression { NodeType: TypeIs } kind => IsOfType(Locate(kind.Expression), kind),
+        BinaryExpression { NodeType: Equal or NotEqual } pair when ComparesReferences(pair) => RefuseReferences(pair),
         BinaryExpression { NodeType: Equal or NotEqual or LessThan or LessThanOrEqual or GreaterThan or GreaterThanOrEqual } pair =>
             Compare(pair.Left, pair.NodeType, pair.Right),
         MemberExpression { Member.Name: "HasValue", Expression: { } owner } when IsNullable(owner) => Negate(IsOneOf(owner, [null])),
@@ -113,83 +106,90 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         _ => IsOneOf(test, [true]),
     };
 
+    private BsonDocument RefuseReferences(BinaryExpression pair)
+    {
+        forms.IsInexact = true;
+        string advice = pair.Left.Type == typeof(byte[]) ? "use SequenceEqual" : "compare its members or elements";
+        throw Refuse(pair, $"C# compares it by reference; {advice}");
+    }
+
+    private static BsonDocument IsOfType(StoredMember member, TypeBinaryExpression test)
+    {
+        if (member.Type.IsAssignableTo(test.TypeOperand))
+            return member.IsDocument ? Always(true) : Negate(member.IsAnyOf([BsonNull.Value]));
+        return member.Is(TypeMarker.In(member.Contract, test.TypeOperand) ?? throw Refuse(test, "its type does not list that subclass"));
+    }
+
     private StoredMember Locate(Expression place)
     {
-        var member = new Places(lambda, root with { IsNegated = IsNegated }).Locate(place);
+        var member = new Places(lambda, root).Locate(place);
         _castChecks.AddRange(member.CheckCasts());
-        if (IsExact) return Compared(member);
-        foreach (var step in member.Steps.Where(step => step.IgnoresCase)) Check(step, NameCheck.Operator, true);
-        if (!IsStrict || member.Steps is not [var first, ..]) return member;
-        _restsOnDefaults |= !first.Default().IsBsonNull;
-        if (first.CheckComputed() is { } check) Checks["$or"] = check["$or"];
-        return member;
+        return Compared(member);
     }
 
     private StoredMember Compared(StoredMember member)
     {
-        var compared = member.Compared;
-        if (compared.IsTimeField) Check(member, TypeCheck.Operator, new BsonDocument());
-        return compared;
-    }
-
-    private BsonDocument ChecksOf(string path) => Checks.GetValue(path, new BsonDocument()).AsBsonDocument;
-
-    private void Check(StoredMember member, string name, BsonValue operand)
-    {
-        if (member.FullPath is [_, ..] path) Checks[path] = ChecksOf(path).Set(name, operand);
-    }
-
-    private BsonArray Store(StoredMember member, Expression place, object?[] values)
-    {
-        for (int i = 0; i < values.Length; i++)
-        {
-            if (values[i] is double.NaN or float.NaN) throw Refuse(place, "nothing compares with NaN");
-            if (values[i] is not null && member.Kind != JsonTypeInfoKind.None) throw Refuse(place, "compare its members or elements");
-            if (!TryNarrow(ref values[i], member.ValueType)) throw Refuse(place, $"{values[i]} is not a {member.ValueType.Name}");
-        }
-
-        var stored = member.Store(values);
-        if (member.HasOneType && stored.FirstOrDefault(value => !value.IsBsonNull) is { } sample) Check(member, TypeCheck.Operator, sample);
-        return stored;
-    }
-
-    /// <summary>As in C#, the right side is not evaluated if the left decides.</summary>
-    private BsonDocument Combine(BinaryExpression both, bool needsBoth)
-    {
-        var left = Translate(both.Left);
-        if (left == Always(!needsBoth)) return left;
-        return left == Always(needsBoth) ? Translate(both.Right) : Join(needsBoth ? "$and" : "$or", left, Translate(both.Right));
+        if (member.Compared.IsTimeField) forms.Expect(member, new BsonDocument());
+        return member.Compared;
     }
 
     private BsonDocument IsOneOf(Expression place, object?[] values)
     {
         var member = Locate(place);
-        var stored = Store(member, place, values);
-        if (member.Id is not null && stored.Any(IdMember.IsUnset)) writes.AddUnsetId(member);
-        return member.IsAnyOf(stored);
+        return member.IsAnyOf(FormsOf(member, place, values));
+    }
+
+    private BsonArray FormsOf(StoredMember member, Expression place, object?[] values)
+    {
+        if (Array.Exists(values, value => value is double.NaN or float.NaN)) throw Refuse(place, "nothing compares with NaN");
+        if (member.HasOtherForms && member.ValueType.IsDefined(typeof(FlagsAttribute), inherit: false) && member.MayBeText)
+            throw Refuse(place, "the names of flags may be stored in any order");
+        forms.IsInexact = member.Kind == JsonTypeInfoKind.None;
+        var stored = new EqualForms(member, place).Of(values);
+        forms.IsInexact = false;
+        if (Array.Exists(values, value => value is not null)) forms.ExpectOneOf(member, stored);
+        return stored;
     }
 
     private BsonDocument Compare(Expression place, ExpressionType relation, Expression other)
     {
-        if (relation == NotEqual) return Negated(() => Compare(place, Equal, other));
+        if (relation == NotEqual) return Negate(Compare(place, Equal, other));
         bool isBelow = relation is LessThan or LessThanOrEqual, isStrict = relation is LessThan or GreaterThan;
         if (IsConstant(place)) (place, other, isBelow) = (other, place, !isBelow);
         object? value = ValueOf(other);
+        if (ComparedTexts(place) is [var first, var second] && value is 0 && relation != Equal)
+            return CompareTexts(first, second, isBelow, isStrict, isStatic: ((MethodCallExpression)place).Object is null);
         if (CountedBy(place) is { } list && value is int count and >= 0 and < int.MaxValue)
         {
             if (relation == Equal) return list.Has("$size", count);
-            return list.Item(isBelow == isStrict ? count - 1 : count)?.Has("$exists", !isBelow) ?? Always(!isBelow);
+            var reaches = list.Item(isBelow == isStrict ? count - 1 : count)?.Has("$exists", !isBelow) ?? Always(!isBelow);
+            return Join("$and", reaches, Negate(list.IsAnyOf([BsonNull.Value])));
         }
 
         if (relation == Equal) return IsOneOf(place, [value]);
         var member = Locate(place);
         if (value is null) return Always(false);
-        var bound = Store(member, place, [value])[0];
-        bool isOrdered = bound is { IsNumeric: true } or BsonDateTime or BsonObjectId || value is DateOnly or TimeOnly
-            || member.IsTimeField;
-        if (!isOrdered || member.HasOwnConverter) throw Refuse(place, "its stored form does not have the order of its values");
-        var condition = new BsonDocument((isBelow ? "$lt" : "$gt") + (isStrict ? "" : "e"), bound);
+        if (value is double.NaN or float.NaN || !TryNarrow(ref value, member.ValueType)) throw Refuse(place, $"it cannot be {value}");
+        var bound = member.StoreOne(value);
+        bool isOrdered = bound is { IsNumeric: true } or BsonObjectId || value is DateOnly or TimeOnly || member.IsTimeField;
+        if (!isOrdered || member.HasOwnConverter || member.Kind != JsonTypeInfoKind.None)
+            throw Refuse(place, "its stored form does not have the order of its values");
+        forms.ExpectOneOf(member, [bound]);
+        var condition = new BsonDocument(RelationOf(isBelow, isStrict), bound);
         return member.Has(condition.Add("$gte", double.NegativeInfinity, isBelow && value is double or float)); // leaves out NaN
+    }
+
+    private static string RelationOf(bool isBelow, bool isStrict) => (isBelow ? "$lt" : "$gt") + (isStrict ? "" : "e");
+
+    /// <summary>In the order of a sort, so that an index serves paging by the last key. Null is below every text.</summary>
+    private BsonDocument CompareTexts(Expression first, Expression second, bool isBelow, bool isStrict, bool isStatic)
+    {
+        bool isSwapped = IsConstant(first);
+        var member = LocateText(isSwapped ? second : first);
+        if (ValueOf(isSwapped ? first : second) is not string text) throw Refuse(first, "the text is null");
+        isBelow ^= isSwapped;
+        var filter = member.Has(RelationOf(isBelow, isStrict), ExactConverters.Whole(text));
+        return isBelow && (isStatic || isSwapped) ? Join("$or", filter, member.IsAnyOf([BsonNull.Value])) : filter;
     }
 
     private StoredMember? CountedBy(Expression count) => Unwrap(count) switch
@@ -203,31 +203,45 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
 
     private BsonDocument TranslateCall(MethodCallExpression call)
     {
-        Expression[] inputs = call.Object is null ? [.. call.Arguments] : [call.Object, .. call.Arguments];
+        var inputs = InputsOf(call);
+        if (EqualsOtherType(call)) return Always(false);
         if (call.Method.DeclaringType == typeof(string)) return TranslateText(call, inputs);
         if (inputs is [_, _, ConstantExpression { Value: null }]) inputs = inputs[..2]; // the default comparer
         switch (IsOfFramework(call.Method.DeclaringType) ? call.Method.Name : null, inputs)
         {
             case ("Equals", [var left, var right]): return Compare(left, Equal, right);
-            case ("Contains", [var values, var place]) when IsConstant(values): return IsOneOf(place, ValuesOf(Unwrap(values)));
+            case ("SequenceEqual", [var left, var right]): return IsConstant(left) ? HasBytes(right, left) : HasBytes(left, right);
+            case ("Contains", [var values, var place]) when IsConstant(values): return IsOneOf(place, ValuesFor(place, Unwrap(values)));
             case ("Contains", [var list, var value]):
-                return Any(list, element => Compared(element).IsAnyOf(Store(element.Compared, list, [ValueOf(value)])));
+                return Any(list, element => Compared(element).IsAnyOf(FormsOf(element.Compared, list, [ValueOf(value)])));
             case ("ContainsKey", [var map, var key]) when Locate(map).Item(ValueOf(key)) is { } entry: return entry.Has("$exists", true);
             case ("Any", [var list]): return Any(list, _ => []);
             case ("Any" or "Exists", [var list, LambdaExpression test]): return Any(list, element => Inner(test, element));
             case ("All" or "TrueForAll", [var list, LambdaExpression test]):
-                return Negated(() => Any(list, element => Negated(() => Inner(test, element))));
+                return Negate(Join("$or", Any(list, element => Negate(Inner(test, element))), IsOneOf(list, [null])));
             default: throw Refuse(call, "that method has no filter");
         }
 
-        BsonDocument Inner(LambdaExpression test, StoredMember element) =>
-            new TypedFilter(test, element, writes) { Checks = Checks, IsNegated = IsNegated }.Translate(test.Body);
+        BsonDocument Inner(LambdaExpression test, StoredMember element) => new TypedFilter(test, element, forms).Translate(test.Body);
     }
+
+    private BsonDocument HasBytes(Expression place, Expression other) =>
+        Locate(place) is { HasOtherForms: false } member && member.Type == typeof(byte[]) && ValueOf(Unwrap(other)) is byte[] bytes
+            ? member.IsAnyOf([member.StoreOne(bytes)])
+            : throw Refuse(place, "only bytes compare as a sequence");
 
     private BsonDocument Any(Expression place, Func<StoredMember, BsonDocument> test) =>
         Locate(place) is { Kind: JsonTypeInfoKind.Enumerable } list
-            ? list.Has("$any", test(list.Element()))
+            ? list.Has("$any", test(list.Element))
             : throw Refuse(place, "it is not stored as an array");
+
+    private StoredMember LocateText(Expression place)
+    {
+        var member = Locate(place);
+        if (member.HasOwnConverter || member.Type != typeof(string)) throw Refuse(place, "it is not stored as its text");
+        forms.Expect(member, "");
+        return member;
+    }
 
     private BsonDocument TranslateText(MethodCallExpression call, Expression[] inputs)
     {
@@ -236,13 +250,13 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, Wr
         if (name is not ("Equals" or "StartsWith" or "EndsWith" or "Contains")) throw Refuse(call, "that method has no filter");
         bool ignoresCase = inputs.Length > 2 && IgnoresCase(inputs[2]);
         var (place, other) = name == "Equals" && IsConstant(inputs[0]) ? (inputs[1], inputs[0]) : (inputs[0], inputs[1]);
-        if (name == "Equals" && !ignoresCase) return Compare(place, Equal, other);
-        var member = Locate(place);
-        if (member.HasOwnConverter || (IsStrict && member.MayBeObjectId)) throw Refuse(place, "a converter changes its text");
-        string text = ValueOf(other)?.ToString() ?? throw Refuse(call, "the text is null");
-        if (member.HasOneType) Check(member, TypeCheck.Operator, "");
+        if (name == "Equals" && !ignoresCase)
+            return place == call.Object && ValueOf(other) is null ? Always(false) : Compare(place, Equal, other);
+        var member = LocateText(place);
+        string text = ExactConverters.Whole(ValueOf(other)?.ToString() ?? throw Refuse(call, "the text is null"));
         if (!ignoresCase && name != "Contains") return member.Has(name == "StartsWith" ? "$startsWith" : "$endsWith", text);
+        if (ignoresCase && !Ascii.IsValid(text)) throw Refuse(call, "only .NET knows the cases of that text");
         var (start, end) = (name is "Equals" or "StartsWith" ? "^" : "", name is "Equals" or "EndsWith" ? @"\z" : "");
-        return member.Has(new BsonDocument { { "$regex", start + PatternParser.Escape(text) + end }, { "$options", "i", ignoresCase } });
+        return member.Has("$regex", start + (ignoresCase ? InAnyCase(text) : PatternParser.Escape(text)) + end);
     }
 }

@@ -6,41 +6,32 @@ namespace Cluster.Buckets.Typed;
 /// <summary>Translates a key of a sort: into its field if the stored values have its order, or else into a computation.</summary>
 internal static class TypedSort
 {
-    public static BucketQuery Add(BucketQuery query, LambdaExpression key, bool isDescending)
+    public static BucketQuery Add(BucketQuery query, StoredMember root, LambdaExpression key, bool isDescending)
     {
-        ArgumentNullException.ThrowIfNull(key);
-        var root = query.Class?.Contracts.MapOf(key.Parameters[0].Type).Root
-            ?? throw BucketException.Invalid("a typed sort needs a query from Where; for all objects, use Where<T>(_ => true)");
         var member = new Places(key, root).Find(key.Body)?.Compared;
         (string Field, BsonArray? IfMissing) sort = member is not null && KeepsOrder(member)
-            ? (member.Path, member.Id is not null || member.HasFallback ? TypedComputation.Stored(member) : null)
+            ? (member.Path, member.HasFallback ? TypedComputation.Stored(member) : null)
             : ($"(computed{query.Sort?.Length})", Computed(key, root)); // no document has that field
         if (member is not null) query = query.And(member.CheckCasts());
-        return query with
-        {
-            Sort = $"{query.Sort}{(query.Sort is null ? "" : ",")}{(isDescending ? "-" : "")}{sort.Field}",
-            Filter = sort.IfMissing is null
-                ? query.Filter
-                : MemberConditions.Join("$and", query.Filter, new(SortDefaults.Operator, new BsonDocument(sort.Field, sort.IfMissing))),
-        };
+        if (sort.IfMissing is not null)
+            query = query.And(new BsonDocument(SortDefaults.Operator, new BsonDocument(sort.Field, sort.IfMissing)));
+        return query with { Sort = $"{query.Sort}{(query.Sort is null ? "" : ",")}{(isDescending ? "-" : "")}{sort.Field}" };
     }
 
-    /// <summary>A computed date has whole milliseconds as a result, so a collection sorts by its ticks.</summary>
+    /// <summary>A computed date has whole milliseconds as a result, so it sorts by its ticks.</summary>
     private static BsonArray Computed(LambdaExpression key, StoredMember root)
     {
-        var program = new TypedComputation(key, root).Of(key.Body);
-        return root.Contracts.Mapping.IsExact && TypedComputation.NameOf(key.Body.Type) == nameof(DateTime) ? ["ticks", program] : program;
+        var body = Chains.Balanced(key.Body);
+        if (ExpressionValues.IsRandom(body))
+            throw ExpressionValues.Refuse(body, "all objects would get one value; shuffle the loaded ones");
+        var program = new TypedComputation(key, root).Of(body);
+        return TypedComputation.NameOf(ExpressionValues.Unboxed(body).Type) == nameof(DateTime) ? ["ticks", program] : program;
     }
 
     private static bool KeepsOrder(StoredMember member)
     {
         // The key of a dictionary may look like the syntax of a sort.
-        if (member.Contracts.Mapping.IsExact && !member.Path.All(c => char.IsLetterOrDigit(c) || c is '.' or '_')) return false;
-        if (member.IsTimeField) return true;
-        if (member.HasOwnConverter || member.MayBeObjectId || member.Path is ['-', ..] || member.Path.Contains(',')) return false;
-        if (member.Type == typeof(string)) return true;
-        if (member.ValueType != typeof(TimeOnly) && TypedComputation.NameOf(member.Type) is null) return false;
-        object? zero = Activator.CreateInstance(member.ValueType);
-        return zero is DateOnly or TimeOnly or Guid or char || !member.Store([zero])[0].IsString;
+        if (!member.Path.All(c => char.IsLetterOrDigit(c) || c is '.' or '_')) return false;
+        return !member.HasOtherForms && (member.ValueType == typeof(TimeOnly) || TypedComputation.NameOf(member.Type) is not null);
     }
 }

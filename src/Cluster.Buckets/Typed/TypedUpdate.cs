@@ -5,14 +5,7 @@ using static Cluster.Buckets.Typed.ExpressionValues;
 
 namespace Cluster.Buckets.Typed;
 
-internal interface ITypedUpdate
-{
-    Type Model { get; }
-
-    BsonDocument Translate(Contracts contracts);
-}
-
-/// <summary>Translates the steps of a <see cref="BucketUpdate{T}"/>.</summary>
+/// <summary>Translates the steps of an <see cref="UpdateBuilder{T}"/>.</summary>
 internal sealed class TypedUpdate(StoredMember root)
 {
     private readonly BsonDocument _update = [];
@@ -21,63 +14,20 @@ internal sealed class TypedUpdate(StoredMember root)
     /// <summary>For the end of the query's filter.</summary>
     public BsonDocument[] CastChecks => [.. _changed.SelectMany(member => member.CheckCasts()).Distinct()];
 
-    /// <summary>Gives an untyped update the stored names of a type, and an anonymous object its stored values too.</summary>
-    public static BsonDocument Adapt(BsonDocument update, object source, ClassMap map)
-    {
-        var given = ClassMap.IsAnonymous(source.GetType()) ? map.Contracts.MapOf(source.GetType()).Root.Members : [];
-        if (map.Contracts.Mapping.IsStrict && !map.Type.IsInstanceOfType(source))
-            CheckNothingIsStale([.. PathsOf(update).Select(path => Named(map.Root, path.Split('.')[0])).OfType<StoredMember>()]);
-        string[] removed = [.. DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray()))];
-        return Renamed(update.Select(step =>
-        {
-            if (step is { Name: ['$', ..], Value: BsonDocument fields }) return new(step.Name, Renamed(fields));
-            return Named(map.Root, step.Name) is { } member
-                && given.FirstOrDefault(own => own.Name == step.Name)?.Property!.Get!(source) is { } value
-                && member.Type.IsInstanceOfType(value) && member.Store([value])[0] is var stored && stored != step.Value
-                    ? new(step.Name, new BsonDocument("$literal", stored))
-                    : step;
-        }), update);
+    /// <summary>Set if a step makes one random value, which would be wrong for a second document.</summary>
+    public Expression? RandomValue { get; private set; }
 
-        // An update that names both spellings, or removes one, means them as they are.
-        BsonDocument Renamed(IEnumerable<BsonElement> fields, BsonDocument? all = null) => new(fields.Select(field =>
-            StoredPath(map.Root, field.Name) is var path && !removed.Contains(path) && !removed.Contains(field.Name)
-            && !(all ?? fields).Any(other => other.Name == path)
-                ? new BsonElement(path, field.Value)
-                : field));
-    }
+    /// <summary>The computed members whose load runs code of the application. Only the matches show what that code will get.</summary>
+    public List<StoredMember> Unproven { get; } = [];
 
-    /// <summary>For an update without a type: fails on a document to which it would add a member's field under another name.</summary>
-    public static IEnumerable<BsonDocument> CheckNames(BsonDocument update, ClassMap map) =>
-        from path in PathsOf(update)
-        where !(map.KnownNames.TryGetValue(path, out string? known) && known == path)
-        let stored = StoredPath(map.Root, path)
-        where stored != path && !DocumentUpdate.NamesOf(update.GetValue("$unset", new BsonArray())).Contains(stored)
-        select MemberConditions.Join("$or", MemberConditions.On(path, new("$exists", true)), MemberConditions.Absent(stored),
-            TypeCheck.Refusal($"the update names {path}, but a {map.Type.Name} is stored with {stored}"));
-
-    /// <summary>Sets the members of an object, as data. Only an upsert's new object takes its id.</summary>
-    public static BsonDocument OfObject(BsonDocument document, ClassMap map)
-    {
-        var update = new BsonDocument();
-        if (map.Marker is { } marker) document.Remove(marker.Name);
-        if (map.Id is { } id && document.TryGetValue(id.Name, out var own))
-        {
-            document.Remove(id.Name);
-            if (!IdMember.IsUnset(own)) update["$setOnInsert"] = new BsonDocument(id.Name, own);
-        }
-
-        return update.Add(
-            "$set", new BsonDocument(document.Select(field => new BsonElement(field.Name, new BsonDocument("$literal", field.Value)))));
-    }
-
-    public void Set(LambdaExpression place, object? value, bool onInsert = false)
+    public void Set(LambdaExpression place, object? value)
     {
         var member = Target(place, readsOld: false);
         if (!TryNarrow(ref value, member.ValueType) || (value is null && IsRequired(member)))
             throw Refuse(place.Body, $"{value ?? "null"} is not a {member.ValueType.Name}");
         var stored = member.Store([value], isWritten: true)[0];
         UpdateTrial.Check(member, stored);
-        Put(onInsert ? "$setOnInsert" : "$set", member, onInsert ? stored : new BsonDocument("$literal", stored));
+        Put("$set", member, new BsonDocument("$literal", stored));
     }
 
     public void Increment(LambdaExpression place, object amount)
@@ -93,19 +43,19 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var member = Target(place, readsOld: false);
         CheckComputable(member, place);
-        if (member.ValueType == typeof(DateTime) && Names(value, "ToLocalTime")) throw Refuse(value.Body, "dates are computed in UTC");
-        UpdateTrial.CheckComputed(member);
-        var program = new TypedComputation(value, root).Of(value.Body);
+        var body = Chains.Balanced(value.Body);
+        var program = new TypedComputation(value, root).Of(body);
+        if (IsRandom(body)) RandomValue = body;
+        if (UpdateTrial.NeedsTrial(member)) Unproven.Add(member);
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
 
     public void Add(LambdaExpression place, Array items)
     {
         var list = List(place);
-        if (list.IsSet && root.Contracts.Mapping.IsExact
-            && list.Element() is { Kind: not JsonTypeInfoKind.None } or { Compared.IsTimeField: true })
+        if (list.IsSet && list.Element is { Kind: not JsonTypeInfoKind.None } or { Compared.IsTimeField: true })
             throw Refuse(place.Body, "only the application can tell whether the set has that element; set the whole set");
-        var (name, added) = (list.IsSet ? "$addToSet" : "$push", list.Element().Store(items.Cast<object?>(), isWritten: true));
+        var (name, added) = (list.IsSet ? "$addToSet" : "$push", list.Element.Store(items.Cast<object?>(), isWritten: true));
         UpdateTrial.CheckAdded(list, added);
         if (DocumentUpdate.Child(_update.GetValue(name, null), list.Path) is { } earlier)
         {
@@ -119,10 +69,10 @@ internal sealed class TypedUpdate(StoredMember root)
     public void Remove(LambdaExpression place, Array items)
     {
         var list = List(place);
-        if (list.Element().Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
+        if (list.Element.Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
         UpdateTrial.CheckRemoved(list);
-        var element = list.Element().Compared;
-        var values = element.Store(items.Cast<object?>());
+        var element = list.Element.Compared;
+        var values = new EqualForms(element, place.Body).Of(items.Cast<object?>());
         if (!element.IsTimeField) Put("$pullAll", list, values);
         else if (values.Contains(BsonNull.Value)) throw Refuse(place.Body, "null cannot be removed from a list of dates; set the list");
         else Put("$pull", list, new BsonDocument(element.Name, new BsonDocument("$in", values)));
@@ -131,47 +81,16 @@ internal sealed class TypedUpdate(StoredMember root)
     public BsonDocument Close()
     {
         DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
-        CheckNothingIsStale(_changed);
         return _update;
     }
 
-    /// <summary>Only the application can compute a member, and filters would go on seeing its old value.</summary>
-    private static void CheckNothingIsStale(List<StoredMember> all)
-    {
-        var stale = all.SelectMany(member => member.Steps)
-            .SelectMany(step => step.Parent!.Members.Concat(OfSubclasses(step.Parent)).Where(own => own.MayDependOn(step)))
-            .FirstOrDefault(member => !all.Exists(changed => changed.Path == member.Path));
-        if (stale is null) return;
-        throw BucketException.Invalid(
-            $"{stale.Path} is computed and stored, so the update would leave it stale; set it too, mark it [JsonIgnore], or use Replace");
-
-        static IEnumerable<StoredMember> OfSubclasses(StoredMember owner) =>
-            owner.Contract.PolymorphismOptions?.DerivedTypes.SelectMany(kind => (owner with { Type = kind.DerivedType }).Members) ?? [];
-    }
-
-    private static IEnumerable<string> PathsOf(BsonDocument update) => update
-        .Where(step => step.Name is not ("$unset" or DocumentUpdate.Defaults or UpsertTemplate.Operator))
-        .SelectMany(step => step is { Name: ['$', ..], Value: BsonDocument fields } ? fields.Names : [step.Name]);
-
     private static bool IsRequired(StoredMember member) => member.Type == member.ValueType && member.Type.IsValueType;
-
-    private static StoredMember? Named(StoredMember owner, string name) => owner.Members.FirstOrDefault(member => member.Name == name)
-        ?? owner.Members.FirstOrDefault(member => member.Name != RawBson.IdName
-            && new[] { member.Name, MemberRules.NameOf(member.Property!) }.Contains(name, StringComparer.OrdinalIgnoreCase));
-
-    private static string StoredPath(StoredMember owner, string path)
-    {
-        string[] names = path.Split('.', 2);
-        var member = owner.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary ? owner.Element() : Named(owner, names[0]);
-        if (member is null) return path;
-        return (member.Property is null ? names[0] : member.Name) + (names is [_, var rest] ? $".{StoredPath(member, rest)}" : "");
-    }
 
     private static void CheckComputable(StoredMember member, LambdaExpression place)
     {
         bool isPlain = member.Type == typeof(string)
-            || ((Scalars.Samples.ContainsKey(Plain(member.Type).Name) || member.ValueType == typeof(DateTimeOffset))
-                && member.Store([Activator.CreateInstance(member.ValueType)])[0] is { IsNumeric: true } or BsonBoolean or BsonDateTime);
+            || (Scalars.Samples.ContainsKey(Plain(member.Type).Name)
+                && member.StoreOne(Activator.CreateInstance(member.ValueType)) is { IsNumeric: true } or BsonBoolean);
         if (!isPlain || member.HasOwnConverter || Plain(place.ReturnType) != Plain(member.Type))
             throw Refuse(place.Body, "a bucket cannot compute its stored form; set it to a value");
     }
@@ -187,13 +106,13 @@ internal sealed class TypedUpdate(StoredMember root)
     private StoredMember Target(LambdaExpression place, bool readsOld)
     {
         var member = new Places(place, root).Locate(place.Body);
-        if (member.Steps is [] or [{ Id.IsKey: true } or { IsKey: true }, ..]) throw Refuse(place.Body, "an update cannot change the id");
+        if (member.Steps is [] or [{ IsKey: true }, ..]) throw Refuse(place.Body, "an update cannot change the id");
         foreach (var step in member.Steps)
         {
             bool isLast = step.Path == member.Path;
             // As in C#, a step changes an object or an element that is there. It makes none.
-            if (root.Contracts.Mapping.IsExact && (!isLast || step.IsAtPosition)) Put(DocumentUpdate.Defaults, step, Required(step));
-            else if (!isLast || readsOld) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
+            if (!isLast || step.IsAtPosition) Put(DocumentUpdate.Defaults, step, Required(step));
+            else if (readsOld) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
         }
 
         _changed.Add(member);

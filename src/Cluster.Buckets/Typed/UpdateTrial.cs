@@ -9,7 +9,7 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal static class UpdateTrial
 {
-    /// <summary>What a setter that clamps, rounds, trims or changes the case would alter.</summary>
+    /// <summary>Elements in no order, which a setter that sorts, cuts or changes a list would alter.</summary>
     private static readonly object[] Extremes =
     [
         int.MinValue, int.MaxValue, 0, long.MinValue, long.MaxValue, 0L, uint.MaxValue, 0u, ulong.MaxValue, 0ul, -1e30f, 1e30f, 0.123456f,
@@ -23,19 +23,12 @@ internal static class UpdateTrial
         throw new BucketException(BucketError.InvalidInput, $"{member.Path} would not load with it: {rejection.Message}", rejection);
     }
 
-    /// <summary>For a value that only the store will know. Code that rejects some values stays the application's to satisfy.</summary>
-    public static void CheckComputed(StoredMember member)
-    {
-        if (!NeedsTrial(member)) return;
-        foreach (var value in ExtremesOf(member)) Run(member, value);
-    }
-
     /// <summary>For a list that gets these elements. A second trial, with more in no order, shows code that sorts or cuts it.</summary>
     public static void CheckAdded(StoredMember list, BsonArray added)
     {
         if (!NeedsTrial(list)) return;
         Run(list, added);
-        if (!list.IsSet) Run(list, new BsonArray([.. added, .. ExtremesOf(list.Element()), .. added]));
+        if (!list.IsSet) Run(list, new BsonArray([.. added, .. ExtremesOf(list.Element), .. added]));
     }
 
     /// <summary>For a list that loses elements, and may be left empty.</summary>
@@ -46,7 +39,7 @@ internal static class UpdateTrial
 
     private static BsonArray ExtremesOf(StoredMember member) => member.Store(Extremes.Where(member.ValueType.IsInstanceOfType));
 
-    private static bool NeedsTrial(StoredMember member) => member.Contracts.Mapping.IsExact && Array.Exists(member.Steps, HasCode);
+    public static bool NeedsTrial(StoredMember member) => Array.Exists(member.Steps, HasCode);
 
     /// <summary>The code of any member of the owner may read this one, or set it.</summary>
     private static bool HasCode(StoredMember step) =>
@@ -65,7 +58,7 @@ internal static class UpdateTrial
             }
 
             var owner = step.Parent!.Contract;
-            if (SampleOf(owner, step.Contracts) is not { } sample)
+            if (SampleOf(owner) is not { } sample)
             {
                 if (!Array.Exists(steps, own => own.Property is not null && LoadingCode.MayChange(own.Parent!.Contract, own.Property)))
                     return null;
@@ -73,7 +66,7 @@ internal static class UpdateTrial
             }
 
             var document = sample.Set(step.Property.Name, value);
-            if (!TryReload(document, owner, step.Contracts, out var loaded, out var rejection)) return rejection;
+            if (!TryReload(document, owner, out var loaded, out var rejection)) return rejection;
             if (Contracts.Differences(Unordered(document, step), Unordered(loaded, step)).FirstOrDefault() is { } path)
                 throw Refusal(member, $"a setter or constructor would change {owner.Type.Name}{path} at each load");
             value = Marked(document, step.Parent);
@@ -96,14 +89,14 @@ internal static class UpdateTrial
     }
 
     /// <summary>A document that loads as it is; null if the constructor takes none of the sample values.</summary>
-    private static BsonDocument? SampleOf(JsonTypeInfo declared, Contracts contracts)
+    private static BsonDocument? SampleOf(JsonTypeInfo declared)
     {
         foreach (var kind in Initializers.KindsOf(declared))
         {
             try
             {
                 if (Initializers.Create(kind, own: null, sample: 1) is not { } owner) continue;
-                if (TryReload(Contracts.Serialize(owner, declared), declared, contracts, out var settled, out _)) return settled;
+                if (TryReload(Contracts.Serialize(owner, declared), declared, out var settled, out _)) return settled;
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -114,12 +107,11 @@ internal static class UpdateTrial
         return null;
     }
 
-    private static bool TryReload(
-        BsonDocument document, JsonTypeInfo type, Contracts contracts, out BsonDocument loaded, out Exception? rejection)
+    private static bool TryReload(BsonDocument document, JsonTypeInfo type, out BsonDocument loaded, out Exception? rejection)
     {
         try
         {
-            loaded = Contracts.Serialize(contracts.Read(RawBson.Encode(document), type.Type), type);
+            loaded = Contracts.Serialize(Contracts.Read(RawBson.Encode(document), type.Type), type);
             rejection = null;
             return true;
         }

@@ -12,6 +12,7 @@ internal static class ErrorReply
         { "code", e.Error.ToString() },
         { "documentIndex", e.DocumentIndex ?? 0, e.DocumentIndex is not null },
         { "commandIndex", e.CommandIndex ?? 0, e.CommandIndex is not null },
+        { "documentId", e.DocumentId as BsonValue, e.DocumentId is BsonValue },
         { "time", e.BucketTime ?? 0, e.BucketTime is not null },
     };
 
@@ -27,6 +28,7 @@ internal static class ErrorReply
             {
                 DocumentIndex = reply.GetValue("documentIndex", null)?.ToInt32(),
                 CommandIndex = reply.GetValue("commandIndex", null)?.ToInt32(),
+                DocumentId = reply.GetValue("documentId", null),
                 BucketTime = reply.GetValue("time", null)?.ToInt64(),
             }
             : null;

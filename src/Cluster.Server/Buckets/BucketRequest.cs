@@ -3,7 +3,7 @@ using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Typed;
+using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;

@@ -41,7 +41,7 @@ public enum BucketError
     /// <summary>The cluster could not serve the request in time. Nothing was written.</summary>
     Unavailable,
 
-    /// <summary>The write may or may not have been committed.</summary>
+    /// <summary>The write may have been committed, or it was and its result does not load. Read before you write again.</summary>
     UnknownOutcome,
 
     /// <summary>The cluster has no such bucket or route.</summary>
@@ -66,6 +66,12 @@ public sealed class BucketException(BucketError error, string message, Exception
 
     /// <summary>When several documents are inserted: the position of the rejected one, from 0.</summary>
     public int? DocumentIndex { get; init; }
+
+    /// <summary>In a collection: the stored id of the document that does not load, or that a filter or an update cannot handle.</summary>
+    public object? DocumentId { get; init; }
+
+    /// <summary>A reply broke off, and its repeat begins with other documents. Only the whole read can be repeated.</summary>
+    internal bool IsCutOff { get; init; }
 
     /// <summary>In a transaction of commands: the position of the rejected one, from 0.</summary>
     public int? CommandIndex { get; init; }

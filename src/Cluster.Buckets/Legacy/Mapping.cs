@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>How the versions of <see cref="BucketMapping"/> differ, and how a file tells its own.</summary>
 internal sealed record Mapping(BucketMapping Version, bool IsNative)
@@ -20,9 +20,6 @@ internal sealed record Mapping(BucketMapping Version, bool IsNative)
 
     /// <summary>With Version1: the file is from 0.2.0, but the program may not be. With Version3: a conversion has not ended.</summary>
     public bool IsUnsettled { get; init; }
-
-    /// <summary>The rules of collections: no other name, type or time zone stands in for what was saved. No file records it.</summary>
-    public bool IsExact { get; init; }
 
     /// <summary>Version2 without what release 0.4.0 has added to it: defaults in filters, type markers and checks of writes.</summary>
     public bool IsOf030 { get; init; }

@@ -2,7 +2,7 @@ using System.Collections;
 using System.Runtime.CompilerServices;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>
 /// The fields that loaded objects have no members for. Each belongs to the instance that was loaded from beside it.

@@ -2,8 +2,9 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
+using Cluster.Buckets.Typed;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>Reads the getter of a computed member, to prove that an update leaves its value as it is.</summary>
 internal static class ComputedMembers

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>What an upsert needs to insert a whole object without having its class (docs/formats/bucket-computation.md).</summary>
 internal sealed class UpsertTemplate(BsonDocument template)

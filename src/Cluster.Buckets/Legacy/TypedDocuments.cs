@@ -2,9 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>Reads the first match. In a transaction, the task is always complete.</summary>
 internal delegate Task<BsonDocument?> FindFirst(BucketQuery query);

@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <param name="LoadedId">For a mapped object: the document whose _id it keeps, and the types of its unchanged values.</param>
 /// <param name="Members">Says which stored fields stay, as <see cref="KeptFields"/> reads it.</param>

@@ -4,9 +4,9 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 using MongoDB.Bson.Serialization.Attributes;
-using static Cluster.Buckets.Typed.MemberRules;
+using static Cluster.Buckets.Legacy.MemberRules;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>The member that identifies an object. One that is not named _id keeps its own field too, for the filters that use it.</summary>
 internal sealed class IdMember(JsonPropertyInfo member, Mapping mapping)

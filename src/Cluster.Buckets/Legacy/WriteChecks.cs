@@ -1,8 +1,8 @@
 using System.Linq.Expressions;
 using MongoDB.Bson;
-using static Cluster.Buckets.Typed.MemberConditions;
+using static Cluster.Buckets.Legacy.MemberConditions;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>Collects the filters that fail a write on a match which it may not have meant.</summary>
 internal sealed class WriteChecks(LambdaExpression lambda, ClassMap map) : ExpressionVisitor

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>What a bucket knows of one type: its id, its type marker, and the members that filters, updates and sorts name.</summary>
 internal sealed class ClassMap
@@ -16,8 +16,7 @@ internal sealed class ClassMap
     {
         (Type, Contracts) = (type, contracts);
         if (!contracts.Writing.TryGetTypeInfo(type, out var contract)) return;
-        if (contracts.Mapping.IsExact) Key = KeyMember.Of(contract, contracts);
-        else (Id, Marker) = (IdMember.Of(contract, contracts), contracts.Mapping.IsOf030 ? null : TypeMarker.Of(type, contracts));
+        (Id, Marker) = (IdMember.Of(contract, contracts), contracts.Mapping.IsOf030 ? null : TypeMarker.Of(type, contracts));
         IsModel = contract.Kind == JsonTypeInfoKind.Object && !IsAnonymous(type);
         IsClosed = IsModel && !contract.Properties.Any(member => member.IsExtensionData);
         IsCopied = type.IsValueType || type.GetMethod("<Clone>$") is not null;
@@ -29,9 +28,6 @@ internal sealed class ClassMap
     public Contracts Contracts { get; }
 
     public IdMember? Id { get; }
-
-    /// <summary>Takes the place of <see cref="Id"/> in a collection.</summary>
-    public KeyMember? Key { get; }
 
     /// <summary>Set for a subclass of a type that has [JsonDerivedType].</summary>
     public TypeMarker? Marker { get; }

@@ -1,7 +1,8 @@
 using System.Text.Json;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>Loads objects under one mapping, and writes them under the newest. Converting a document again changes nothing.</summary>
 internal sealed class Conversion(

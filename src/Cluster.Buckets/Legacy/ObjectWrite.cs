@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>
 /// The new objects of a write, in a file or a cluster. Adding one gives its document at once. <see cref="PrepareAsync"/> fills in what

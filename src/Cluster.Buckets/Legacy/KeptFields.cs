@@ -1,6 +1,6 @@
 using MongoDB.Bson;
 
-namespace Cluster.Buckets.Typed;
+namespace Cluster.Buckets.Legacy;
 
 /// <summary>Gives a replacement the stored fields that its types lack, without having them (docs/formats/bucket-computation.md).</summary>
 internal sealed class KeptFields(BsonDocument places)

@@ -1,0 +1,61 @@
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Commands;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Collections;
+
+/// <summary>
+/// A write of a batch sees those before it, and so must its <see cref="ResultCheck"/>. The earlier writes of its collection therefore run
+/// in memory, on a copy of the documents that any filter of the batch matches now. Any other document can match only after a write.
+/// </summary>
+internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWrite> writes) : IDisposable
+{
+    /// <summary>For each collection that was copied: the position of the next write to run on the copy.</summary>
+    private readonly Dictionary<string, int> _next = [];
+    private FileChannel? _copy;
+
+    /// <summary>The position of an earlier write that the copy has refused.</summary>
+    public int? Failed { get; private set; }
+
+    /// <summary>Where to read what a write will find. Positions must ascend.</summary>
+    public async Task<IBucketChannel> StateBeforeAsync(int position, CancellationToken cancellation)
+    {
+        string collection = writes[position].Collection!;
+        if (!writes.Take(position).Any(write => write.Collection == collection)) return store;
+        _copy ??= new FileChannel(Bucket.Open(Bucket.InMemory, new() { ChangeBytes = 0 }), ownsBucket: true);
+        if (_next.TryAdd(collection, 0)) await CopyAsync(collection, cancellation).ConfigureAwait(false);
+        for (int i = _next[collection]; i < position; i++)
+        {
+            Failed = i;
+            if (writes[i].Collection == collection)
+                await _copy.WriteAsync(writes[i].Command, WithoutConditions(writes[i]), cancellation).ConfigureAwait(false);
+        }
+
+        Failed = null;
+        _next[collection] = position;
+        return _copy;
+    }
+
+    public void Dispose() => _copy?.Dispose();
+
+    /// <summary>The store itself tests those. The copy may lack the document that is replaced.</summary>
+    private static BsonDocument WithoutConditions(CollectionWrite write)
+    {
+        var arguments = new BsonDocument(write.Arguments.Where(own => own.Name is not ("expect" or DocumentVersion.Argument)));
+        return write.Command == "replace" ? arguments.Set("upsert", true) : arguments;
+    }
+
+    private async Task CopyAsync(string collection, CancellationToken cancellation)
+    {
+        var documents = new SortedDictionary<byte[], BsonDocument>(KeyOrder.Ascending);
+        foreach (var write in writes.Where(write => write.Collection == collection && write.Arguments.Contains("filter")))
+        {
+            var query = new BsonDocument { ["filter"] = write.Arguments["filter"], [CollectionCommands.Argument] = collection };
+            foreach (var document in (await store.ReadAllAsync("find", query, cancellation).ConfigureAwait(false)).Select(RawBson.Decode))
+                documents[KeyBuffer.Encode(document[RawBson.IdName])] = document;
+        }
+
+        var insert = new BsonDocument { ["documents"] = new BsonArray(documents.Values), [CollectionCommands.Argument] = collection };
+        await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
+    }
+}

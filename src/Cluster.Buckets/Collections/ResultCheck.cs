@@ -1,0 +1,125 @@
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Typed;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Collections;
+
+/// <summary>
+/// A computed update of a class whose load runs its own code. Only that code knows which values it takes, so the client first applies the
+/// update to the matches and loads each result. The update then carries the range of values that have loaded. If another writer has moved
+/// a document out of that range meanwhile, the store refuses the update, and the client checks again.
+/// </summary>
+/// <param name="query">The arguments that find the matches.</param>
+/// <param name="members">The computed ones.</param>
+internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocument update, List<StoredMember> members)
+{
+    /// <summary>The store's refusal of a value outside its range.</summary>
+    public const string Outdated = "other writers keep changing the documents of the update";
+
+    /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to a million.</summary>
+    private const int WideningsMax = 11;
+
+    /// <summary>Returns the update with its ranges.</summary>
+    /// <param name="widens">Try values around the ranges too, because other writers are at work.</param>
+    public async Task<BsonDocument> RunAsync(IBucketChannel source, bool widens, CancellationToken cancellation)
+    {
+        var change = new DocumentUpdate(update, default);
+        var ends = members.ConvertAll(_ => (Low: (BsonDocument?)null, High: (BsonDocument?)null));
+        foreach (byte[] bson in await source.ReadAllAsync("find", query, cancellation).ConfigureAwait(false))
+        {
+            var result = change.Apply(RawBson.Decode(bson));
+            if (FaultsOf(result) is [_, ..] faults) RefuseNew(faults, RawBson.Decode(bson));
+            foreach (var (i, member) in members.Index())
+            {
+                if (MeasureOf(result, member) is not { } measure) continue;
+                var (low, high) = ends[i];
+                ends[i] = (low is null || measure < MeasureOf(low, member) ? result : low,
+                    high is null || measure > MeasureOf(high, member) ? result : high);
+            }
+        }
+
+        var bounded = update.DeepClone().AsBsonDocument;
+        foreach (var (member, (low, high)) in members.Zip(ends).Where(pair => pair.First.ValueType != typeof(bool)))
+        {
+            var strict = bounded["$set"][member.Path][Computation.Operator].AsBsonArray;
+            BsonArray isOutside = low is null
+                ? ["NotEqual", strict[1], TypedComputation.Null]
+                : IsOutside(member, strict[1], Widened(low, member, widens ? -1 : 0), Widened(high!, member, widens ? 1 : 0));
+            strict[1] = new BsonArray { "if", isOutside, TypedComputation.Refusal(Outdated), strict[1] };
+        }
+
+        return bounded;
+    }
+
+    private static BsonValue? ValueOf(BsonDocument document, StoredMember member) =>
+        member.Path.Split('.').Aggregate((BsonValue?)document, DocumentUpdate.Child);
+
+    /// <summary>A number, or the length of a text.</summary>
+    private static BsonValue? MeasureOf(BsonDocument document, StoredMember member) => ValueOf(document, member) switch
+    {
+        BsonString text => text.Value.Length,
+        { IsNumeric: true } number and not BsonDouble { Value: double.NaN } => number,
+        _ => null,
+    };
+
+    private static BsonArray IsOutside(StoredMember member, BsonValue program, BsonValue low, BsonValue high)
+    {
+        bool isText = member.Type == typeof(string);
+        string type = isText ? nameof(Int32) : TypedComputation.NameOf(member.Type)!;
+        var measure = isText ? new BsonArray { "Length", program } : program;
+        return ["if", Test("LessThan", low), new BsonArray { "value", nameof(Boolean), true }, Test("GreaterThan", high)];
+
+        BsonArray Test(string relation, BsonValue bound) => [relation, measure, new BsonArray { "value", type, bound }];
+    }
+
+    /// <summary>The last measure in that direction up to which the document has loaded.</summary>
+    private BsonValue Widened(BsonDocument end, StoredMember member, int direction)
+    {
+        var last = MeasureOf(end, member)!;
+        var trial = end.DeepClone().AsBsonDocument;
+        var known = direction == 0 ? [] : FaultsOf(end);
+        for (int i = 0, step = 1; direction != 0 && i < WideningsMax; i++, step *= 4)
+        {
+            var value = ValueOf(end, member)!;
+            if (value is BsonString { Value: var text })
+                value = direction > 0 ? text.PadRight(text.Length + step, 'x') : text[..Math.Max(0, text.Length - step)];
+            else if (value is BsonInt64 { Value: < long.MinValue / 2 or > long.MaxValue / 2 }) break;
+            else value = UpdateExpressions.Add(value, step, direction);
+            DocumentUpdate.Set(trial, new FieldPath(member.Path), value);
+            if (FaultsOf(trial).Except(known).Any()) break;
+            last = MeasureOf(trial, member)!;
+        }
+
+        return last;
+    }
+
+    /// <summary>A fault that the document has had before is not the update's. One that did not load may even be mended by it.</summary>
+    private void RefuseNew(List<Fault> faults, BsonDocument before)
+    {
+        var known = FaultsOf(before);
+        if (known.Exists(fault => fault.Path is null) || faults.Except(known).FirstOrDefault() is not { } added) return;
+        var id = before[RawBson.IdName];
+        string names = string.Join(", ", members.Select(member => member.Path));
+        string reason = added.Path is null
+            ? $"would not load: {added.Rejection}"
+            : $"would load with another value in {added.Path[1..]}; load the object and use ReplaceAsync";
+        throw new BucketException(BucketError.InvalidInput, $"after the update of {names}, the document {id} {reason}") { DocumentId = id };
+    }
+
+    private List<Fault> FaultsOf(BsonDocument document)
+    {
+        try
+        {
+            var loaded = form.Serialize(form.Read(RawBson.Encode(document)));
+            StoredTypes.Restore(loaded, document);
+            return [.. Contracts.Differences(document, loaded).Select(path => new Fault(path, null))];
+        }
+        catch (BucketException e) when (e.Error == BucketError.InvalidInput)
+        {
+            return [new(null, e.GetBaseException().Message)];
+        }
+    }
+
+    /// <param name="Path">Of a value that loads as another; null if the document does not load.</param>
+    private sealed record Fault(string? Path, string? Rejection);
+}

@@ -1,0 +1,27 @@
+using System.Runtime.CompilerServices;
+
+namespace Cluster.Buckets.Documents;
+
+/// <summary>
+/// The bytes that one transaction has added to the changes of a collection, and removed from them. A watcher sees none of a transaction's
+/// changes before its commit, and then needs time to read them. So a transaction removes only what was too much when it began, and at most
+/// twice what it adds. The changes then exceed their limit by at most one transaction.
+/// </summary>
+/// <param name="excess">The bytes above the limit when the transaction began.</param>
+internal sealed class ChangeTally(long excess)
+{
+    private static readonly ConditionalWeakTable<PageTransaction, Dictionary<string, ChangeTally>> OfTransactions = [];
+
+    public long Added { get; set; }
+
+    public long Removed { get; set; }
+
+    public bool MayRemove => Removed < Math.Min(excess, 2 * Added);
+
+    /// <summary>All writes of a batch, or of a shared commit, get the same one.</summary>
+    public static ChangeTally Of(PageTransaction transaction, string collection, long excess)
+    {
+        var tallies = OfTransactions.GetOrCreateValue(transaction);
+        return tallies.GetValueOrDefault(collection) ?? (tallies[collection] = new(excess));
+    }
+}

@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>
+/// A member Mail is stored as mail. Whoever renames it and writes [JsonPropertyName("Mail")] means those values. So a member whose field
+/// is missing loads from the field that a member of its given name would have.
+/// </summary>
+internal static class FormerNames
+{
+    /// <summary>For a type and all that it holds, as BSON spells them.</summary>
+    private static readonly ConcurrentDictionary<Type, byte[][]> InType = [];
+
+    /// <summary>Null if it has none, or another member has that field.</summary>
+    public static string? Of(JsonTypeInfo owner, JsonPropertyInfo member)
+    {
+        if (MemberRules.AttributeOf<JsonPropertyNameAttribute>(member) is null || !Contracts.IsStored(member)) return null;
+        string former = JsonNamingPolicy.CamelCase.ConvertName(member.Name);
+        return owner.Properties.Any(other => other.Name == former) ? null : former;
+    }
+
+    /// <summary>The document with the names that the members of that type have now.</summary>
+    public static byte[] Settle(byte[] bson, Type type)
+    {
+        foreach (byte[] name in InType.GetOrAdd(type, static type => [.. In(type, []).Select(own => Encoding.UTF8.GetBytes(own + '\0'))]))
+        {
+            if (bson.AsSpan().IndexOf(name) < 0) continue;
+            var document = RawBson.Decode(bson);
+            Rename(document, type);
+            return RawBson.Encode(document);
+        }
+
+        return bson;
+    }
+
+    private static IEnumerable<string> In(Type type, HashSet<Type> seen)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (!seen.Add(type)) return [];
+        var contract = Contracts.Writing.GetTypeInfo(type);
+        var parts = contract.Properties.Where(HasContract).Select(member => member.PropertyType).Append(contract.ElementType)
+            .Concat(contract.PolymorphismOptions?.DerivedTypes.Select(kind => kind.DerivedType) ?? []).OfType<Type>();
+        return contract.Properties.Select(member => Of(contract, member)).OfType<string>().Concat(parts.SelectMany(part => In(part, seen)));
+    }
+
+    private static bool HasContract(JsonPropertyInfo member) => member.CustomConverter is null && Contracts.IsStored(member);
+
+    private static void Rename(BsonValue value, Type declared)
+    {
+        var type = Contracts.ContractOf(declared, value);
+        if (type.ElementType is { } element)
+            foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) Rename(part, element);
+        if (value is not BsonDocument document) return;
+        foreach (var member in type.Properties)
+        {
+            if (!document.Contains(member.Name) && Of(type, member) is { } former && document.IndexOfName(former) is >= 0 and var at)
+                document.SetElement(at, new BsonElement(member.Name, document[at]));
+            if (document.TryGetValue(member.Name, out var own) && HasContract(member)) Rename(own, member.PropertyType);
+        }
+    }
+}

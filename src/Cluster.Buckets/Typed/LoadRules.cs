@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>Writes the rules of <see cref="LoadedKeys"/> for the members of an index.</summary>
+internal static class LoadRules
+{
+    /// <param name="renamed">
+    /// The places whose former name some document has. With such a rule, each new key is compared with all documents that have null.
+    /// </param>
+    public static BsonDocument Of(IEnumerable<StoredMember> members, IReadOnlyCollection<StoredMember> renamed)
+    {
+        var rules = new BsonDocument();
+        foreach (var step in members.SelectMany(member => member.FullSteps).DistinctBy(step => step.FullPath))
+        {
+            var rule = new BsonDocument();
+            if (renamed.Contains(step)) rule[LoadedKeys.Former] = step.FormerName;
+            // An initializer that makes a new value each time gives no two objects the same key.
+            if (step.Default() is { IsBsonNull: false } value && !Initializers.IsUnknown(value, out _) && value == step.Default())
+                rule[LoadedKeys.Default] = value;
+            if ((step.Kind == JsonTypeInfoKind.Enumerable ? step.Element : step) is { MayBeText: true } number)
+                rule[LoadedKeys.Names] = NamesOf(number);
+            if (rule.ElementCount > 0) rules[step.FullPath] = rule;
+        }
+
+        return rules;
+    }
+
+    /// <summary>Finds the documents that have a place under its former name.</summary>
+    public static BsonDocument HasFormerName(StoredMember step) =>
+        new(step.FullPath[..^step.Name.Length] + step.FormerName, new BsonDocument("$exists", true));
+
+    private static BsonDocument NamesOf(StoredMember member)
+    {
+        var names = new BsonDocument();
+        foreach (object value in member.ValueType.IsEnum ? Enum.GetValues(member.ValueType) : Array.Empty<object>())
+        {
+            decimal number = Convert.ToDecimal(value, CultureInfo.InvariantCulture);
+            if (number > long.MaxValue || member.StoreOne(value) is not BsonString own) continue;
+            foreach (string name in EqualForms.Spellings(own.Value).Where(name => !names.Contains(name) || name == own.Value))
+                names[name] = (long)number;
+        }
+
+        return names;
+    }
+}

@@ -1,0 +1,89 @@
+namespace Cluster.Buckets.Tests.Collections;
+
+/// <summary>Computed updates whose values only the application's code, or only one document, can take.</summary>
+public sealed class CheckedUpdateTests : StoreTest
+{
+    private DocumentCollection<Item> Items => Store.Collection<Item>();
+
+    [Fact]
+    public async Task A_computed_value_that_the_class_would_reject_or_change_is_refused_with_its_document()
+    {
+        await Items.InsertManyAsync([new() { Stock = 5 }, new() { Stock = 0 }]);
+        var refusal = await FailsAsync(BucketError.InvalidInput, () => Items.UpdateAllAsync(Take(1)));
+        Assert.Equal((new BsonInt32(2), null), (refusal.DocumentId, refusal.CommandIndex));
+        await FailsAsync(BucketError.InvalidInput, () => Items.OrderBy(item => item.Stock).UpdateFirstAsync(Take(1)));
+        await FailsAsync(BucketError.InvalidInput, () => Items.UpdateAllAsync(u => u.Increment(item => item.Floor, 13)));
+        await FailsAsync(BucketError.InvalidInput, () => Items.UpdateAllAsync(u => u.Increment(item => item.Reserved, 1)));
+        Assert.Equal(2, await Items.UpdateAllAsync(u => u.Increment(item => item.Floor, 12)));
+        Assert.Equal(4, (await Items.Where(item => item.Stock > 0).UpdateFirstAsync(Take(1)))!.Stock);
+        Assert.Equal(0, await Items.Where(item => item.Stock > 9).UpdateAllAsync(Take(1)));
+    }
+
+    [Fact]
+    public async Task Concurrent_decrements_take_exactly_the_stock()
+    {
+        await Items.InsertAsync(new() { Stock = 20 });
+        bool[] results = await Task.WhenAll(Enumerable.Range(0, 30).Select(async _ =>
+        {
+            try
+            {
+                return await Items.UpdateAllAsync(Take(1)) == 1;
+            }
+            catch (BucketException e) when (e.Error == BucketError.InvalidInput)
+            {
+                return false;
+            }
+        }));
+        Assert.Equal((20, 0), (results.Count(isDone => isDone), (await Items.GetAsync(1))!.Stock));
+    }
+
+    [Fact]
+    public async Task An_update_of_a_batch_is_checked_after_the_writes_before_it()
+    {
+        await Items.InsertAsync(new() { Stock = 1 });
+        var twice = Store.CreateBatch().UpdateAll(Items, Take(1)).UpdateAll(Items, Take(1));
+        Assert.Equal(1, (await FailsAsync(BucketError.InvalidInput, () => twice.CommitAsync())).CommandIndex);
+        var added = new Item { Stock = 7 };
+        await Store.CreateBatch().UpdateAll(Items, Take(-9), expect: 1).Insert(Items, added).UpdateAll(Items, Take(5), expect: 2)
+            .Replace(Items, new Item { Id = 1, Stock = 50 }).UpdateAll(Items.Where(item => item.Stock > 9), Take(40)).CommitAsync();
+        Assert.Equal([(1, 10), (added.Id, 2)], (await Items.ToListAsync()).Select(item => (item.Id, item.Stock)));
+    }
+
+    [Fact]
+    public async Task A_random_value_is_refused_only_for_a_second_document()
+    {
+        var notes = Store.Collection<Note>();
+        await notes.InsertManyAsync([new(0, ""), new(0, "")]);
+        Action<UpdateBuilder<Note>>[] updates =
+        [
+            u => u.Set(note => note.Text, note => Guid.NewGuid().ToString()),
+            u => u.Set(note => note.Text, note => note.Text + Random.Shared.Next(9)),
+        ];
+        foreach (var update in updates)
+        {
+            Assert.StartsWith("cannot translate", (await FailsAsync(BucketError.InvalidInput, () => notes.UpdateAllAsync(update))).Message);
+            var batch = Store.CreateBatch().UpdateAll(notes.Take(1), update).UpdateAll(notes.Skip(1), update).UpdateAll(notes, update);
+            Assert.Equal(2, (await FailsAsync(BucketError.InvalidInput, () => batch.CommitAsync())).CommandIndex);
+            Assert.Equal(1, await notes.Where(note => note.Id == 1).UpdateAllAsync(update));
+            Assert.NotNull(await notes.UpdateFirstAsync(update));
+        }
+
+        Assert.Equal("", (await notes.GetAsync(2))!.Text);
+        await FailsAsync(BucketError.InvalidInput, () => notes.OrderBy(note => Guid.NewGuid()).ToListAsync());
+    }
+
+    private static Action<UpdateBuilder<Item>> Take(int count) => u => u.Increment(item => item.Stock, -count);
+
+    private sealed record Note(int Id, string Text);
+
+    private sealed class Item
+    {
+        public int Id { get; set; }
+
+        public int Stock { get; set => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(value)); }
+
+        public int Reserved { get; set => field = value <= Stock ? value : throw new InvalidOperationException("more than the stock"); }
+
+        public int Floor { get; set => field = value == 13 ? 14 : value; }
+    }
+}

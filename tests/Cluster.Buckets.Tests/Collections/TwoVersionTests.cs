@@ -1,0 +1,266 @@
+using System.Linq.Expressions;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Cluster.Buckets.Tests.Collections;
+
+/// <summary>Two programs with different classes share a collection, as in a rolling deployment.</summary>
+public sealed class TwoVersionTests : StoreTest
+{
+    private enum State { Open, Paid, Sent }
+
+    [JsonConverter(typeof(JsonStringEnumConverter))]
+    private enum Named { Open, Paid, Sent }
+
+    [JsonConverter(typeof(JsonStringEnumConverter))]
+    private enum WithoutZero { Paid = 1, Sent, Closed }
+
+    [Fact]
+    public async Task Unknown_members_go_back_exactly_as_they_were_stored()
+    {
+        var stored = BsonDocument.Parse("""
+            {"_id": 1, "mail": "a", "guid": UUID("3b241101-e2bb-4255-8caf-4136c566a962"), "price": NumberDecimal("1.50"), "whole": 5.0,
+             "long": NumberLong(5), "nan": NaN, "zero": -0.0, "id2": ObjectId("65f000000000000000000001"), "bytes": BinData(0, "AAE="),
+             "date": ISODate("2026-01-31T12:00:00Z"), "pattern": /a/i, "none": null, "text": "", "a%2Eb": {"$type": "dog", "%24x": 1},
+             "lines": [{"at": {"time": "2026-01-31T12:00:00.0000000"}, "sum": NumberDecimal("2")}, [NumberLong(1), "é<"]]}
+            """);
+        var (elements, objects) = (Store.Collection<WithElements>("c"), Store.Collection<WithObjects>("c"));
+        await elements.InsertAsync(new(1, ""));
+        await elements.ReplaceRawAsync(stored);
+        var first = (await elements.GetAsync(1))!;
+        await elements.ReplaceAsync(first with { Rest = new(first.Rest!) });
+        await objects.ReplaceAsync((await objects.GetAsync(1))!);
+        Assert.Equal(stored.ToBson(), (await elements.GetRawAsync(1))!.Document.ToBson());
+    }
+
+    [Fact]
+    public async Task Free_JSON_keeps_the_types_of_the_values_that_were_not_changed()
+    {
+        var key = Guid.NewGuid();
+        var (typed, free) = (Of<Box<Guid>>(), Of<JsonObject>());
+        await typed.InsertAsync(new(1, new(2, key)));
+        var loaded = (await free.GetAsync(1))!;
+        loaded.Value["id"] = 3;
+        await free.ReplaceAsync(loaded);
+        Assert.Equal(new(3, key), (await typed.GetAsync(1))!.Value);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Filters_and_sorts_find_an_enum_by_its_number_and_by_its_name(bool hasIndex)
+    {
+        if (hasIndex) await Of<State>().EnsureIndexAsync(box => box.Value);
+        await Of<State>().InsertManyAsync([new(0, State.Paid), new(0, State.Open), new(0, State.Sent), new(0, (State)9)]);
+        await Of<string>().InsertAsync(new(0, "paid"));
+        await Of<Named>().InsertManyAsync([new(0, Named.Paid), new(0, Named.Sent)]);
+        Named[] some = [Named.Open, Named.Paid];
+        await AssertAsLinqAsync(Of<Named>(), box => box.Value == Named.Paid, box => box.Value != Named.Paid);
+        await AssertAsLinqAsync(Of<Named>(), box => some.Contains(box.Value));
+        await Of<Named>().DeleteAsync(5);
+        await AssertAsLinqAsync(Of<Named>(), box => box.Value > Named.Open, box => box.Value < (Named)7);
+        await Of<WithoutZero>().InsertAsync(new(0, WithoutZero.Closed));
+        Assert.Equal([2, 1, 6, 3, 7, 8, 4], (await Of<WithoutZero>().OrderBy(box => box.Value).ToListAsync()).Select(box => box.Id));
+    }
+
+    [Fact]
+    public async Task An_index_on_an_enum_with_names_still_gives_the_order_of_its_next_member()
+    {
+        await Of<Named>().EnsureIndexAsync(box => new { box.Value, box.Id });
+        await Of<Named>().InsertManyAsync(Enumerable.Range(0, 50).Select(i => new Box<Named>(0, (Named)(i % 3))));
+        var plan = await Of<Named>().Where(box => box.Value == Named.Paid).OrderByDescending(box => box.Id).Take(2).ExplainAsync();
+        Assert.Equal(("value,_id", false, 2), (plan.Indexes.Single(), plan.SortsInMemory, plan.Examined));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Filters_find_numbers_that_are_stored_as_text(bool hasIndex)
+    {
+        var (written, read) = (Store.Collection<WritesText>("box"), Store.Collection<ReadsText>("box"));
+        if (hasIndex) await Of<int>().EnsureIndexAsync(box => box.Value);
+        await Of<int>().InsertManyAsync([new(0, 9), new(0, 10)]);
+        await written.InsertManyAsync([new(0, 9), new(0, 10)]);
+        await AssertAsLinqAsync(written, own => own.Value == 9, own => own.Value > 9, own => own.Value != 10);
+        await AssertAsLinqAsync(read, own => own.Value == 9, own => own.Value > 9, own => !(own.Value < 10));
+        Assert.Equal([1, 3, 2, 4], (await read.OrderBy(own => own.Value).ToListAsync()).Select(own => own.Id));
+        Assert.Equal([9, 10], (await written.DistinctAsync(own => own.Value)).Order());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_filter_on_a_converter_finds_the_older_form_or_is_refused(bool hasIndex)
+    {
+        var key = Guid.NewGuid();
+        if (hasIndex) await Of<Guid>().EnsureIndexAsync(box => box.Value);
+        await Of<Guid>().InsertManyAsync([new(0, key), new(0, Guid.NewGuid())]);
+        await Of<Reference>().InsertAsync(new(0, new(key)));
+        await AssertAsLinqAsync(Of<Reference>(), box => box.Value == new Reference(key), box => box.Value != new Reference(key));
+        var plan = await Of<Reference>().Where(box => box.Value == new Reference(key)).ExplainAsync();
+        Assert.Equal(hasIndex ? "points" : "scan", plan.Kind);
+
+        await Of<int>().InsertAsync(new(4, 7));
+        var refusal = await FailsAsync(BucketError.InvalidInput, () => Of<Reference>().Where(box => box.Value == default).CountAsync());
+        Assert.Equal(new BsonInt32(4), refusal.DocumentId);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_that_names_its_former_property_keeps_the_stored_values(bool hasIndex)
+    {
+        var (old, renamed) = (Store.Collection<User>("c"), Store.Collection<Renamed>("c"));
+        await old.InsertManyAsync([new(0, "bo"), new(0, "ada")]);
+        if (hasIndex) await renamed.EnsureIndexAsync(user => user.Email, unique: true);
+        await renamed.InsertAsync(new() { Email = "al" });
+        Assert.Equal(["ada", "al", "bo"], (await renamed.OrderBy(user => user.Email).ToListAsync()).Select(user => user.Email));
+        Assert.Equal(["ada", "al", "bo"], (await renamed.DistinctAsync(user => user.Email)).Order());
+        await AssertAsLinqAsync(renamed, user => user.Email == "ada", user => user.Email == "", user => user.Email.Length == 2);
+        if (hasIndex) await FailsAsync(BucketError.DuplicateKey, () => renamed.InsertAsync(new() { Email = "ada" }));
+        await renamed.ReplaceAsync((await renamed.GetAsync(1))!);
+        await renamed.UpdateAllAsync(u => u.Set(user => user.Email, user => user.Email + "!"));
+        Assert.Equal(["bo!", "ada!", "al!"], (await renamed.ToListAsync()).Select(user => user.Email));
+    }
+
+    [Fact]
+    public async Task A_unique_index_counts_the_value_with_which_an_older_document_loads()
+    {
+        var (old, users) = (Store.Collection<User>("c"), Store.Collection<Member>("c"));
+        await old.InsertManyAsync([new(0, "ada"), new(0, "bo"), new(0, "bo")]);
+        Assert.True(await users.EnsureIndexAsync(user => new { user.Tenant, user.Mail }, unique: true));
+        File.Vacuum();
+        await FailsAsync(BucketError.DuplicateKey, () => users.InsertAsync(new(0, "ada")));
+        await FailsAsync(BucketError.DuplicateKey, () => old.InsertAsync(new(0, "ada")));
+        await users.InsertManyAsync([new(4, "ada", Tenant: 2), new(5, "cy")]);
+        await FailsAsync(BucketError.DuplicateKey, () => old.InsertAsync(new(0, "cy")));
+        await FailsAsync(BucketError.DuplicateKey, () => old.ReplaceAsync(new(4, "ada")));
+        await FailsAsync(BucketError.DuplicateKey, () => users.Where(own => own.Id == 4).UpdateAllAsync(u => u.Set(own => own.Tenant, 1)));
+        foreach (int id in new[] { 1, 2 }) await users.ReplaceAsync((await users.GetAsync(id))!);
+        await old.ReplaceAsync((await old.GetAsync(3))!);
+        File.Verify();
+    }
+
+    [Fact]
+    public async Task A_class_without_any_member_of_a_unique_index_goes_on_writing()
+    {
+        var (old, users) = (Store.Collection<User>("c"), Store.Collection<Member>("c"));
+        await users.EnsureIndexAsync(user => user.Tenant, unique: true);
+        await old.InsertManyAsync([new(0, "ada"), new(0, "bo")]);
+        await FailsAsync(BucketError.DuplicateKey, () => users.InsertAsync(new(0, "cy")));
+    }
+
+    [Fact]
+    public async Task A_unique_index_takes_the_number_and_the_name_of_an_enum_for_one_value()
+    {
+        await Of<State>().EnsureIndexAsync(box => box.Value, unique: true);
+        await Of<State>().InsertAsync(new(0, State.Paid));
+        Assert.False(await Of<Named>().EnsureIndexAsync(box => box.Value, unique: true));
+        await Of<State>().EnsureIndexAsync(box => box.Value, unique: true);
+        await Of<Named>().InsertAsync(new(0, Named.Sent));
+        await FailsAsync(BucketError.DuplicateKey, () => Of<Named>().InsertAsync(new(0, Named.Paid)));
+        await FailsAsync(BucketError.DuplicateKey, () => Of<State>().InsertAsync(new(0, State.Sent)));
+        await Of<Named>().ReplaceAsync(new(1, Named.Paid));
+    }
+
+    [Fact]
+    public async Task A_unique_index_on_the_elements_of_a_list_counts_their_added_members()
+    {
+        await Of<List<User>>().InsertAsync(new(0, [new(0, "ada"), new(0, "bo")]));
+        var teams = Of<List<Member>>();
+        await teams.EnsureIndexAsync(box => box.Value.Select(user => new { user.Tenant, user.Mail }), unique: true);
+        await FailsAsync(BucketError.DuplicateKey, () => teams.InsertAsync(new(0, [new(0, "cy"), new(0, "bo")])));
+        await teams.InsertAsync(new(0, [new(0, "cy"), new(0, "bo", Tenant: 2)]));
+    }
+
+    [Fact]
+    public async Task An_update_whose_result_does_not_load_says_that_it_was_committed()
+    {
+        await Of<string>().InsertAsync(new(1, "Lost"));
+        var jobs = Store.Collection<Job>("box");
+        var failure = await FailsAsync(BucketError.UnknownOutcome, () => jobs.UpdateFirstAsync(u => u.Set(job => job.Worker, "old")));
+        Assert.Contains("was committed", failure.Message);
+        Assert.Equal("old", (await jobs.GetRawAsync(failure.DocumentId!))!.Document["worker"]);
+    }
+
+    [Fact]
+    public async Task A_document_that_does_not_load_is_named_and_can_be_read_mended_or_deleted()
+    {
+        await Of<string>().InsertManyAsync([new(1, "Paid"), new(2, "Lost")]);
+        await Store.Collection<Keyed>("box").InsertAsync(new("text"));
+        var boxes = Of<Named>();
+        var (document, version) = (await boxes.GetRawAsync(await UnreadableAsync()))!;
+        await FailsAsync(BucketError.InvalidInput, () => boxes.ReplaceRawAsync(document, version));
+        await boxes.ReplaceRawAsync(document.Set("value", "Sent"), version);
+        await FailsAsync(BucketError.Conflict, () => boxes.ReplaceRawAsync(document, version));
+        Assert.True(await boxes.DeleteAsync(await UnreadableAsync()));
+        Assert.Equal([new(1, Named.Paid), new(2, Named.Sent)], await boxes.ToListAsync());
+
+        async Task<object> UnreadableAsync() => (await FailsAsync(BucketError.InvalidInput, () => boxes.ToListAsync())).DocumentId!;
+    }
+
+    private static async Task AssertAsLinqAsync<T>(DocumentCollection<T> collection, params Expression<Func<T, bool>>[] filters)
+        where T : class
+    {
+        var all = await collection.ToListAsync();
+        foreach (var filter in filters)
+        {
+            Assert.Equal(all.Where(filter.Compile()), (await collection.Where(filter).ToListAsync()).OrderBy(all.IndexOf));
+            Assert.Equal(all.Count(filter.Compile()), await collection.Where(filter).CountAsync());
+        }
+    }
+
+    private DocumentCollection<Box<T>> Of<T>() => Store.Collection<Box<T>>("box");
+
+    private sealed record Box<T>(int Id, T Value);
+
+    private sealed record Keyed(string Id);
+
+    private sealed record Job(int Id, Named Value, string? Worker);
+
+    private sealed record User(int Id, string Mail);
+
+    private sealed record Member(int Id, string Mail, int Tenant = 1);
+
+    private sealed record WritesText(
+        int Id, [property: JsonNumberHandling(JsonNumberHandling.WriteAsString | JsonNumberHandling.AllowReadingFromString)] int Value);
+
+    [JsonNumberHandling(JsonNumberHandling.AllowReadingFromString)]
+    private sealed record ReadsText(int Id, int Value);
+
+    private sealed record Renamed
+    {
+        public int Id { get; set; }
+
+        [JsonPropertyName("Mail")]
+        public string Email { get; set; } = "";
+    }
+
+    private sealed record WithElements(int Id, string Mail)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; init; }
+    }
+
+    private sealed class WithObjects
+    {
+        public int Id { get; set; }
+
+        [JsonExtensionData]
+        public Dictionary<string, object>? Rest { get; set; }
+    }
+
+    [JsonConverter(typeof(AsText))]
+    private readonly record struct Reference(Guid Key);
+
+    /// <summary>Reads any number as the empty reference.</summary>
+    private sealed class AsText : JsonConverter<Reference>
+    {
+        public override Reference Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.TokenType == JsonTokenType.Number ? default : new(reader.GetGuid());
+
+        public override void Write(Utf8JsonWriter writer, Reference value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.Key);
+    }
+}

@@ -5,12 +5,12 @@ using MongoDB.Bson;
 namespace Cluster.Buckets.Collections;
 
 /// <summary>
-/// A computed update of a class whose load runs its own code. Only that code knows which values it takes, so the client first applies the
-/// update to the matches and loads each result. The update then carries the range of values that have loaded. If another writer has moved
-/// a document out of that range meanwhile, the store refuses the update, and the client checks again.
+/// An update of a class whose load runs its own code. Only that code knows which values it takes, so the client first applies the update
+/// to the matches and loads each result. A computed step then carries the range of values that have loaded. If another writer has moved a
+/// document out of that range meanwhile, the store refuses the update, and the client checks again.
 /// </summary>
 /// <param name="query">The arguments that find the matches.</param>
-/// <param name="members">The computed ones.</param>
+/// <param name="members">The changed ones.</param>
 internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocument update, List<StoredMember> members)
 {
     /// <summary>The store's refusal of a value outside its range.</summary>
@@ -24,12 +24,13 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
     public async Task<BsonDocument> RunAsync(IBucketChannel source, bool widens, CancellationToken cancellation)
     {
         var change = new DocumentUpdate(update, default);
-        var ends = members.ConvertAll(_ => (Low: (BsonDocument?)null, High: (BsonDocument?)null));
-        foreach (byte[] bson in await source.ReadAllAsync("find", query, cancellation).ConfigureAwait(false))
+        var computed = members.FindAll(member => member.ValueType != typeof(bool) && ProgramOf(update, member) is not null);
+        var ends = computed.ConvertAll(_ => (Low: (BsonDocument?)null, High: (BsonDocument?)null));
+        await foreach (byte[] bson in source.ReadAsync("find", query, cancellation).ConfigureAwait(false))
         {
             var result = change.Apply(RawBson.Decode(bson));
             if (FaultsOf(result) is [_, ..] faults) RefuseNew(faults, RawBson.Decode(bson));
-            foreach (var (i, member) in members.Index())
+            foreach (var (i, member) in computed.Index())
             {
                 if (MeasureOf(result, member) is not { } measure) continue;
                 var (low, high) = ends[i];
@@ -39,9 +40,9 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         }
 
         var bounded = update.DeepClone().AsBsonDocument;
-        foreach (var (member, (low, high)) in members.Zip(ends).Where(pair => pair.First.ValueType != typeof(bool)))
+        foreach (var (member, (low, high)) in computed.Zip(ends))
         {
-            var strict = bounded["$set"][member.Path][Computation.Operator].AsBsonArray;
+            var strict = ProgramOf(bounded, member)!;
             BsonArray isOutside = low is null
                 ? ["NotEqual", strict[1], TypedComputation.Null]
                 : IsOutside(member, strict[1], Widened(low, member, widens ? -1 : 0), Widened(high!, member, widens ? 1 : 0));
@@ -50,6 +51,9 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
 
         return bounded;
     }
+
+    private static BsonArray? ProgramOf(BsonDocument update, StoredMember member) =>
+        new[] { "$set", member.Path, Computation.Operator }.Aggregate((BsonValue?)update, DocumentUpdate.Child) as BsonArray;
 
     private static BsonValue? ValueOf(BsonDocument document, StoredMember member) =>
         member.Path.Split('.').Aggregate((BsonValue?)document, DocumentUpdate.Child);
@@ -112,7 +116,10 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         {
             var loaded = form.Serialize(form.Read(RawBson.Encode(document)));
             StoredTypes.Restore(loaded, document);
-            return [.. Contracts.Differences(document, loaded).Select(path => new Fault(path, null))];
+            // A set may load its elements in another order.
+            var paths = Contracts.Differences(document, loaded)
+                .Where(path => !members.Exists(member => member.IsSet && path.EndsWith($".{member.Name}", StringComparison.Ordinal)));
+            return [.. paths.Select(path => new Fault(path, null))];
         }
         catch (BucketException e) when (e.Error == BucketError.InvalidInput)
         {

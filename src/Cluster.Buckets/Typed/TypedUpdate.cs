@@ -17,8 +17,8 @@ internal sealed class TypedUpdate(StoredMember root)
     /// <summary>Set if a step makes one random value, which would be wrong for a second document.</summary>
     public Expression? RandomValue { get; private set; }
 
-    /// <summary>The computed members whose load runs code of the application. Only the matches show what that code will get.</summary>
-    public List<StoredMember> Unproven { get; } = [];
+    /// <summary>The changed members whose load runs code of the application. Only the matches show what that code will get.</summary>
+    public List<StoredMember> Unproven => _changed.FindAll(UpdateTrial.NeedsTrial);
 
     public void Set(LambdaExpression place, object? value)
     {
@@ -46,7 +46,6 @@ internal sealed class TypedUpdate(StoredMember root)
         var body = Chains.Balanced(value.Body);
         var program = new TypedComputation(value, root).Of(body);
         if (IsRandom(body)) RandomValue = body;
-        if (UpdateTrial.NeedsTrial(member)) Unproven.Add(member);
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
 

@@ -1,6 +1,6 @@
 namespace Cluster.Buckets.Tests.Collections;
 
-/// <summary>Computed updates whose values only the application's code, or only one document, can take.</summary>
+/// <summary>Updates whose values only the application's code, or only one document, can take.</summary>
 public sealed class CheckedUpdateTests : StoreTest
 {
     private DocumentCollection<Item> Items => Store.Collection<Item>();
@@ -17,6 +17,15 @@ public sealed class CheckedUpdateTests : StoreTest
         Assert.Equal(2, await Items.UpdateAllAsync(u => u.Increment(item => item.Floor, 12)));
         Assert.Equal(4, (await Items.Where(item => item.Stock > 0).UpdateFirstAsync(Take(1)))!.Stock);
         Assert.Equal(0, await Items.Where(item => item.Stock > 9).UpdateAllAsync(Take(1)));
+    }
+
+    [Fact]
+    public async Task A_given_value_that_breaks_a_rule_across_members_is_refused_and_a_set_may_change_its_order()
+    {
+        await Items.InsertAsync(new() { Stock = 5, Reserved = 3, Tags = ["b"] });
+        await FailsAsync(BucketError.InvalidInput, () => Items.UpdateAllAsync(u => u.Set(item => item.Stock, 2)));
+        var changed = await Items.UpdateFirstAsync(u => u.Set(item => item.Stock, 3).Add(item => item.Tags, "a"));
+        Assert.Equal((3, "a,b"), (changed!.Stock, string.Join(',', changed.Tags)));
     }
 
     [Fact]
@@ -85,5 +94,7 @@ public sealed class CheckedUpdateTests : StoreTest
         public int Reserved { get; set => field = value <= Stock ? value : throw new InvalidOperationException("more than the stock"); }
 
         public int Floor { get; set => field = value == 13 ? 14 : value; }
+
+        public SortedSet<string> Tags { get; set; } = [];
     }
 }

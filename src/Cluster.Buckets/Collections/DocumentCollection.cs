@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;
@@ -88,20 +89,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
         Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default)
     {
         var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
-        try
-        {
-            return await SendAsync(rules.ElementCount > 0).ConfigureAwait(false);
-        }
-        catch (BucketException e) when (e.Message.StartsWith($"unknown argument \"{LoadedKeys.Argument}\"", StringComparison.Ordinal))
-        {
-            return await SendAsync(hasRules: false).ConfigureAwait(false); // A node of 0.5.0 compares only the stored keys.
-        }
-
-        async Task<bool> SendAsync(bool hasRules)
-        {
-            var write = Handle.Write("index", Fields(members).Add("unique", unique).Add(LoadedKeys.Argument, rules, hasRules));
-            return (await RunAsync(write, cancellation).ConfigureAwait(false))["created"].AsBoolean;
-        }
+        var index = Handle.Write("index", Fields(members).Add("unique", unique));
+        return await Handle.Channel.EnsureIndexAsync(index.Arguments, rules, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Returns whether the index existed.</summary>

@@ -244,7 +244,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         {
             case ("Count" or "Any" or "Exists", [] or [LambdaExpression]): return new([name == "Exists" ? "Any" : name, Matches()]);
             case ("FirstOrDefault" or "LastOrDefault", [] or [LambdaExpression]) when value.Type.IsValueType && !IsNullable(value):
-                return new(["Coalesce", Load(new([name, Matches()], items.Place), value), Of(Expression.Default(value.Type))]);
+                BsonArray orDefault = ["Coalesce", Load(new([name, Matches()], items.Place), value), Of(Expression.Default(value.Type))];
+                return new(["if", new BsonArray { "Equal", new BsonArray { "Count", items.Program }, Null }, Null, orDefault]);
             case ("First" or "Last" or "FirstOrDefault" or "LastOrDefault", [] or [LambdaExpression]):
                 return new([name, Matches()], items.Place);
             case ("All" or "TrueForAll", [LambdaExpression each]): return new(["All", Loaded(Select(items, each), value)]);

@@ -181,6 +181,7 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
         string? expected = verdicts.Contains(Outcome.Duplicate) ? Outcome.Duplicate : verdicts.Contains(null) ? null : Outcome.Done;
         int[] before = [.. items.Select(item => item.Id).Where(id => id != 0)];
         var outcome = await Outcome.OfWriteAsync(write);
+        if (expected is null && outcome.Result == Outcome.Duplicate && MayRepeatWiderKey(items)) expected = Outcome.Duplicate;
         bool isDone = outcome.Result == Outcome.Done;
         if (isDone) Array.ForEach(items, save);
         Member[] concerned = [.. members, .. verdicts[Outcome.Duplicate].SelectMany(key => key)];
@@ -188,14 +189,25 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
             && await CheckBothAsync($"{version}: {call}: {outcome.Result}", isDone ? [.. items.Select(item => item.Id)] : before);
     }
 
+    /// <summary>Whether a unique key has a member that this class lacks, and an item shares the rest. It may then be a duplicate.</summary>
+    private bool MayRepeatWiderKey(T[] items) => ledger.Indexes.Exists(index =>
+        index.IsUnique && OwnOf(index.Members) is var key && key.Length < index.Members.Length && Sharing(key, items) is not []);
+
+    private Member[] OwnOf(Member[] indexed) => [.. version.Members.Where(member => indexed.Any(other => other.Field == member.Field))];
+
+    private T[] Sharing(Member[] key, T[] items)
+    {
+        List<T> all = [.. _view.LoadAll().Where(other => items.All(item => item.Id != other.Id)), .. items];
+        var counts = all.CountBy(item => _view.Show(item, key)).ToDictionary();
+        return [.. items.Where(item => counts[_view.Show(item, key)] > 1)];
+    }
+
     /// <summary>What a unique index makes of a write. Null if the key has a null, is shared already, or is not all in this class.</summary>
     private string? VerdictOf(Member[] indexed, T[] items)
     {
-        Member[] key = [.. version.Members.Where(member => indexed.Any(other => other.Field == member.Field))];
+        var key = OwnOf(indexed);
         if (key.Length < indexed.Length || !_view.CanName(key)) return null;
-        List<T> all = [.. _view.LoadAll().Where(other => items.All(item => item.Id != other.Id)), .. items];
-        var counts = all.CountBy(item => _view.Show(item, key)).ToDictionary();
-        T[] sharing = [.. items.Where(item => counts[_view.Show(item, key)] > 1)];
+        var sharing = Sharing(key, items);
         if (sharing.Length == 0) return Outcome.Done;
         return sharing.Any(item => IsNew(item) && key.All(member => _view.Get(item, member) is not null)) ? Outcome.Duplicate : null;
 

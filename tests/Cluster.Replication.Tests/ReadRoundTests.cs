@@ -1,5 +1,6 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -60,7 +61,7 @@ public sealed class ReadRoundTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(voters), 0).Lead();
         var term = new Term(leader.Core.Term.Value + laterTerms);
-        Lsn awaited = leader.Core.ConfirmationOf(TestReplica.Id(sender), term, incarnation, leader.Now);
+        Lsn awaited = leader.Core.ConfirmationOf(TestReplica.Id(sender), term, incarnation);
         Assert.Equal(counts ? leader.Core.Last : Lsn.None, awaited);
         Assert.Equal(0, leader.Core.MemberAt(0).EchoedAt);
     }
@@ -70,13 +71,13 @@ public sealed class ReadRoundTests
     {
         TestReplica leader = new TestReplica(TestReplica.Voters(3), 0).LeadHeard();
         leader.Do(core => core.Remove(leader.Node, leader.Now));
-        Assert.Equal(Lsn.None, leader.Core.ConfirmationOf(One, leader.Core.Term, 1, leader.Now));
+        Assert.Equal(Lsn.None, leader.Core.ConfirmationOf(One, leader.Core.Term, 1));
     }
 
     [Theory, InlineData(3, true, true, 1), InlineData(2, true, true, 0), InlineData(3, false, true, 0), InlineData(3, true, false, 0)]
     public void A_replica_endorses_only_its_own_term_at_level_9_and_never_in_doubt(long term, bool isLevel9, bool counts, long expected)
     {
-        var settings = new ReplicaSettings { AllowsLevel9 = () => isLevel9 };
+        var settings = new ReplicaSettings(Features.At(isLevel9 ? 9 : 8));
         var follower = new TestReplica(TestReplica.Voters(3), 1, settings: settings, counts: counts);
         follower.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(3), follower.Now));
         Assert.Equal(expected, follower.Core.EndorsementFor(new Term(term)));

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Shards.Core;
-using Cluster.Replication;
+using Cluster.PlantedBugs;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
@@ -108,6 +108,9 @@ internal sealed class SimulatedWorld : IDisposable
     /// <summary>A hash of the time and the replica's state after each message.</summary>
     public ulong Fingerprint { get; private set; }
 
+    /// <summary>Null unless the run is to be compared with that of another build.</summary>
+    public EffectDigest? Effects { get; init; }
+
     public bool Tracing => Options.Trace is not null;
 
     public static Guid NodeId(int index) => new(index + 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
@@ -134,6 +137,7 @@ internal sealed class SimulatedWorld : IDisposable
         // Under a test runner's context, task continuations would move to other threads.
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
+        PlantedBuild.Plant(Options.CoreBug);
         try
         {
             foreach (var node in Nodes)

@@ -12,7 +12,7 @@ namespace Cluster.Scenarios.Health;
 /// Three nodes archive layered snapshots to a key that they do not have, and verify the contents. Write number i sets key i % Keys to i.
 /// </summary>
 [Trait("Tier", "3")]
-public sealed class RestorableScenarios : IAsyncLifetime
+public sealed class RestorableScenarios(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Keys = 50;
 
@@ -22,42 +22,26 @@ public sealed class RestorableScenarios : IAsyncLifetime
     private static readonly string[] Kinds = ["archive", "archive-off", "unrestorable"];
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("CLUSTER_SEED") ?? "1", CultureInfo.InvariantCulture);
 
-    private readonly ITestOutputHelper _output;
     private readonly Random _random = new(Seed);
     private readonly Folder _folder = new();
     private readonly NodeLog _log = new("commands");
-    private readonly ThreeNodes _cluster;
     private readonly List<(DateTime Sent, DateTime Acknowledged)> _writes = [];
+    private ThreeNodes _cluster = null!;
     private Task _writing = Task.CompletedTask;
     private volatile bool _isEnding;
-    private string _recipients;
-
-    public RestorableScenarios(ITestOutputHelper output)
-    {
-        (_output, _recipients) = (output, NewKey());
-        _cluster = new(
-            Member.OlderDefaults, "cluster.shards=2", "cluster.segment-bytes=64KiB", "cluster.archive.layered-snapshots=on",
-            "cluster.archive.check-interval=2s", "cluster.archive.verify-interval=3s");
-        foreach (var node in _cluster.All) Configure(node, Url);
-    }
+    private string _recipients = "";
 
     private string Url => Path.Combine(_folder.Path, "archive");
 
     private string KeyFile => Path.Combine(_folder.Path, "keys");
 
-    public async Task InitializeAsync()
-    {
-        _output.WriteLine($"CLUSTER_SEED={Seed}");
-        await _cluster.StartHealthyAsync();
-        _writing = Task.Run(WriteAsync);
-        await Poll.UntilAsync("every key is written", () => _writes.Count > Keys);
-    }
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
         _isEnding = true;
         await _writing;
-        _output.WriteLine(_cluster.Logs());
+        output.WriteLine(_cluster.Logs());
         _cluster.Dispose();
         _folder.Dispose();
     }
@@ -65,6 +49,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
     [Fact]
     public async Task After_a_change_of_the_store_the_named_moment_restores_or_an_alarm_comes()
     {
+        await StartAsync();
         (string Name, Action Make)[] changes =
         [
             ("deleted contents", () => Contents().ForEach(File.Delete)),
@@ -88,6 +73,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
     [Fact]
     public async Task A_leader_without_the_archive_or_with_a_folder_of_its_own_is_an_alarm()
     {
+        await StartAsync(Member.OlderDefaults, "cluster.archive.layered-snapshots=on");
         foreach (string? url in (string?[])[null, Url + "-own"])
         {
             var odd = _cluster.All[1 + _random.Next(2)];
@@ -104,6 +90,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
     [Fact]
     public async Task A_sound_archive_raises_no_alarm_through_a_failover_a_resharding_and_a_change_of_key()
     {
+        await StartAsync();
         var changing = ChangeAsync();
         int looks = 0;
         using var timer = new PeriodicTimer(Poll.Seldom);
@@ -113,7 +100,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
         }
 
         await changing;
-        _output.WriteLine($"no alarm in {looks} looks");
+        output.WriteLine($"no alarm in {looks} looks");
 
         async Task ChangeAsync()
         {
@@ -128,6 +115,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
             Assert.True(await JudgeAsync("a resharding"));
 
             _recipients = NewKey();
+            await _cluster.All[0].ConfigureAsync("cluster.archive.recipients", _recipients);
             foreach (var node in _cluster.All) await RestartAsync(node, Url);
             Assert.True(await JudgeAsync("a change of key"));
             string newKey = Path.Combine(_folder.Path, "new-key");
@@ -154,6 +142,21 @@ public sealed class RestorableScenarios : IAsyncLifetime
         File.SetLastWriteTimeUtc(file, written);
     }
 
+    private async Task StartAsync(params string[] definitions)
+    {
+        output.WriteLine($"CLUSTER_SEED={Seed}");
+        _cluster = new(
+        [
+            "cluster.shards=2", "cluster.segment-bytes=64KiB", "cluster.archive.check-interval=2s", "cluster.archive.verify-interval=3s",
+            .. definitions,
+        ]);
+        _recipients = NewKey();
+        foreach (var node in _cluster.All) Configure(node, Url);
+        await _cluster.StartHealthyAsync();
+        _writing = Task.Run(WriteAsync);
+        await Poll.UntilAsync("every key is written", () => _writes.Count > Keys);
+    }
+
     private byte[] Flip(byte[] bytes)
     {
         bytes[_random.Next(bytes.Length)] ^= 1;
@@ -174,13 +177,13 @@ public sealed class RestorableScenarios : IAsyncLifetime
     {
         var key = AgeIdentity.Generate();
         File.AppendAllLines(KeyFile, [key.ToSecretText()]);
-        return $"cluster.archive.recipients=[\"{key.Recipient}\"]";
+        return $"[\"{key.Recipient}\"]";
     }
 
     private void Configure(Member node, string? url)
     {
         node.OwnDefinitions.Clear();
-        if (url is not null) node.OwnDefinitions.AddRange($"cluster.archive.url={url}", _recipients);
+        if (url is not null) node.OwnDefinitions.AddRange($"cluster.archive.url={url}", $"cluster.archive.recipients={_recipients}");
     }
 
     private async Task RestartAsync(Member node, string? url)
@@ -218,7 +221,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
             return alarms is not [] || moment > changed ? null : $"{status}";
         }, Poll.Seldom);
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, Promised);
-        _output.WriteLine($"{change}: after {clock.Elapsed.TotalSeconds:F0} s, {alarms.FirstOrDefault() ?? $"restorable to {moment:O}"}");
+        output.WriteLine($"{change}: after {clock.Elapsed.TotalSeconds:F0} s, {alarms.FirstOrDefault() ?? $"restorable to {moment:O}"}");
         if (alarms is []) await CompareAsync(moment!.Value);
         return alarms is [];
     }
@@ -230,7 +233,7 @@ public sealed class RestorableScenarios : IAsyncLifetime
         long micros = (moment - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         var (code, text) = await RunAsync("restore", "--identity", KeyFile, "--to", folder, "--time", $"{micros}");
         Assert.True(code == 0, text);
-        using var node = new Member("restored", folder, 0, Member.OlderDefaults);
+        using var node = new Member("restored", folder, 0);
         await node.StartAsync();
         using var client = node.Connect();
         List<int> values = [];

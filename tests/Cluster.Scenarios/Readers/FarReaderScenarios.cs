@@ -19,7 +19,7 @@ public sealed class FarReaderScenarios(ITestOutputHelper output)
     public async Task Histories_and_bookmarks_hold_through_kills_partitions_and_a_reshard()
     {
         using var cluster = new FaultyCluster(
-            nodes: 5, readers: 2, Member.OlderDefaults, "cluster.shards=2", "cluster.free-bytes-low=0", "cluster.free-bytes-high=0");
+            nodes: 5, readers: 2, "cluster.shards=2", "cluster.free-bytes-low=0", "cluster.free-bytes-high=0");
         using var link = Scale.Long ? await LongLink.OpenAsync(cluster.Network, Far, roundTripMs: 150) : null;
         var (voters, readers, observer) = (cluster.All[..3], cluster.All[3..], new ClusterObserver(cluster));
         await Task.WhenAll(voters.Select(voter => voter.StartAsync()));

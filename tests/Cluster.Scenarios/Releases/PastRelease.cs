@@ -1,4 +1,3 @@
-using Cluster.Scenarios.Harness;
 using Xunit;
 
 namespace Cluster.Scenarios.Releases;
@@ -18,9 +17,6 @@ internal sealed record PastRelease(string Version, int Level)
     public string Program => PathOf("artifacts/bin/Cluster.Node/release/Cluster.Node");
 
     public bool HasSetOfDefaults => Level >= 9;
-
-    /// <summary>The definition for the defaults that its manual recommends.</summary>
-    public string Defaults => HasSetOfDefaults ? Member.RecommendedDefaults : Member.OlderDefaults;
 
     public static PastRelease Of(string version) => All.Single(release => release.Version == version);
 

@@ -11,7 +11,7 @@ public sealed class MoveClientScenarios(ITestOutputHelper output) : IAsyncLifeti
     private static readonly string[] Names = [.. Enumerable.Range(0, 500).Select(i => $"key:{i}")];
 
     /// <summary>A busy machine must not cause an election, whose errors would be taken for a move's.</summary>
-    private readonly ThreeNodes _cluster = ThreeNodes.Patient(Member.OlderDefaults, "cluster.shards=1", "cluster.keep-retired-shards=5s");
+    private readonly ThreeNodes _cluster = ThreeNodes.Patient("cluster.keep-retired-shards=5s");
 
     public async Task InitializeAsync()
     {

@@ -51,7 +51,6 @@ internal sealed class EqualForms(StoredMember member, Expression source)
         if (member.Kind != JsonTypeInfoKind.None) throw Refuse(source, "compare its members or elements");
         if (value is byte[]) throw Refuse(source, "C# compares arrays by reference; use SequenceEqual");
         if (!TryNarrow(ref value, member.ValueType)) throw Refuse(source, $"{value} is not a {member.ValueType.Name}");
-        if (value is Uri) throw Refuse(source, "equal addresses may have different texts; store a string");
         var type = value!.GetType();
         if (value is JsonElement || member.Type == typeof(object)
             || (!type.IsValueType && value is not string && type.GetMethod("Equals", [typeof(object)])!.DeclaringType == typeof(object)))

@@ -124,15 +124,27 @@ public sealed class TranslationTests : StoreTest
     public async Task A_comparison_whose_stored_values_do_not_show_its_result_is_refused()
     {
         byte[] bytes = [7];
-        var (address, node) = (new Uri("http://a/"), JsonNode.Parse("1"));
+        var node = JsonNode.Parse("1");
         (Filter Filter, string Advice)[] refused =
         [
-            (s => s.Bytes == bytes, "SequenceEqual"), (s => s.Bytes.Equals(bytes), "SequenceEqual"), (s => s.Address == address, "string"),
+            (s => s.Bytes == bytes, "SequenceEqual"), (s => s.Bytes.Equals(bytes), "SequenceEqual"),
             (s => s.Node == node, "reference"), (s => (object?)s.Text == (object)"k", "reference"), (s => s.Digits == 1m, "converter"),
             (s => s.Text!.StartsWith("\uD83D"), "surrogate"), (s => s.Text!.ToLower() == "\uD83D", "surrogate"),
         ];
         foreach (var (filter, advice) in refused)
             Assert.Contains(advice, (await FailsAsync(BucketError.InvalidInput, () => Samples.Where(filter).CountAsync())).Message);
+    }
+
+    [Fact]
+    public async Task A_Uri_is_found_and_removed_from_a_list()
+    {
+        var pages = Store.Collection<Page>();
+        Uri first = new("http://a/1"), second = new("http://a/2");
+        await pages.InsertManyAsync([new(1, first, [first, second]), new(2, second, [second]), new(3, null, [])]);
+        Assert.Equal(1, Assert.Single(await pages.Where(page => page.Address == first).ToListAsync()).Id);
+        Assert.Equal(2, await pages.Where(page => page.Address != first).CountAsync());
+        Assert.Equal(2, await pages.Where(page => page.Links.Contains(second)).UpdateAllAsync(u => u.Remove(page => page.Links, second)));
+        Assert.Equal([first], (await pages.ToListAsync()).SelectMany(page => page.Links));
     }
 
     /// <summary>Without ICU, as the tests run by default, a culture can have only a sign of its own.</summary>
@@ -165,4 +177,6 @@ public sealed class TranslationTests : StoreTest
 
     private async Task CheckAsync(Filter filter) =>
         AssertSame(_all.Where(OrNull(filter.Compile())), (await Samples.Where(filter).ToListAsync()).OrderBy(s => s.Id), filter);
+
+    private sealed record Page(int Id, Uri? Address, List<Uri> Links);
 }

@@ -47,6 +47,7 @@ internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWr
 
     private async Task CopyAsync(string collection, CancellationToken cancellation)
     {
+        await SkipTakenIdsAsync(collection, cancellation).ConfigureAwait(false);
         var documents = new SortedDictionary<byte[], BsonDocument>(KeyOrder.Ascending);
         foreach (var write in writes.Where(write => write.Collection == collection && write.Arguments.Contains("filter")))
         {
@@ -58,4 +59,29 @@ internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWr
         var insert = new BsonDocument { ["documents"] = new BsonArray(documents.Values), [CollectionCommands.Argument] = collection };
         await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>The copy must not give a new object the number of a document that it lacks, or one that the batch brings.</summary>
+    private async Task SkipTakenIdsAsync(string collection, CancellationToken cancellation)
+    {
+        var own = writes.Where(write => write.Collection == collection).Select(write => write.Arguments).ToList();
+        if (!own.Exists(arguments => arguments.Contains("idMax"))) return;
+        var last = CommandArguments.Query(new BucketQuery { Sort = $"-{RawBson.IdName}", Limit = 1 });
+        last.Add(CollectionCommands.Argument, collection);
+        var stored = await store.ReadAllAsync("find", last, cancellation).ConfigureAwait(false);
+        var highest = own.SelectMany(DocumentsOf).Concat(stored.Select(RawBson.Decode))
+            .Select(document => document.GetValue(RawBson.IdName, null)).Where(id => id is { IsNumeric: true }).Max();
+        if (highest is null) return;
+
+        // The id of a deleted document is not used again.
+        var placeholder = new BsonDocument(RawBson.IdName, highest);
+        var insert = new BsonDocument { ["documents"] = new BsonArray { placeholder }, [CollectionCommands.Argument] = collection };
+        var delete = new BsonDocument { ["filter"] = placeholder, [CollectionCommands.Argument] = collection };
+        await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
+        await _copy.WriteAsync("delete", delete, cancellation).ConfigureAwait(false);
+    }
+
+    private static IEnumerable<BsonDocument> DocumentsOf(BsonDocument arguments) =>
+        arguments.GetValue("document", null) is BsonDocument replacement
+            ? [replacement]
+            : arguments.GetValue("documents", new BsonArray()).AsBsonArray.Cast<BsonDocument>();
 }

@@ -44,7 +44,7 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         {
             var strict = ProgramOf(bounded, member)!;
             BsonArray isOutside = low is null
-                ? ["NotEqual", strict[1], TypedComputation.Null]
+                ? HasMeasure(member, strict[1])
                 : IsOutside(member, strict[1], Widened(low, member, widens ? -1 : 0), Widened(high!, member, widens ? 1 : 0));
             strict[1] = new BsonArray { "if", isOutside, TypedComputation.Refusal(Outdated), strict[1] };
         }
@@ -65,6 +65,14 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         { IsNumeric: true } number and not BsonDouble { Value: double.NaN } => number,
         _ => null,
     };
+
+    /// <summary>Null and NaN have none. Only NaN differs from itself.</summary>
+    private static BsonArray HasMeasure(StoredMember member, BsonValue program)
+    {
+        BsonArray hasValue = ["NotEqual", program, TypedComputation.Null];
+        if (member.ValueType != typeof(double) && member.ValueType != typeof(float)) return hasValue;
+        return ["if", new BsonArray { "Equal", program, program }, hasValue, new BsonArray { "value", nameof(Boolean), false }];
+    }
 
     private static BsonArray IsOutside(StoredMember member, BsonValue program, BsonValue low, BsonValue high)
     {

@@ -59,6 +59,28 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
+    public async Task A_new_object_of_a_checked_batch_is_not_taken_for_another_document()
+    {
+        await Items.InsertManyAsync([new() { Stock = 1 }, new() { Stock = 1 }]);
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 }).Replace(Items, new Item { Id = 1, Stock = 2 })
+            .UpdateAll(Items.Where(item => item.Stock == 9), Take(1), expect: 1).CommitAsync();
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 })
+            .UpdateAll(Items.Where(item => item.Id > 3), Take(2), expect: 1).CommitAsync();
+        int reserved = (int)await Items.NextIdAsync();
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 5 }).Insert(Items, new Item { Id = reserved, Stock = 6 })
+            .UpdateAll(Items, Take(1), expect: 6).CommitAsync();
+        Assert.Equal([1, 0, 7, 6, 5, 4], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
+    }
+
+    [Fact]
+    public async Task A_checked_update_stores_NaN()
+    {
+        await Items.InsertAsync(new());
+        var changed = await Items.UpdateFirstAsync(u => u.Set(item => item.Share, item => (double)item.Reserved / item.Stock));
+        Assert.Equal(double.NaN, changed!.Share);
+    }
+
+    [Fact]
     public async Task A_random_value_is_refused_only_for_a_second_document()
     {
         var notes = Store.Collection<Note>();
@@ -94,6 +116,8 @@ public sealed class CheckedUpdateTests : StoreTest
         public int Reserved { get; set => field = value <= Stock ? value : throw new InvalidOperationException("more than the stock"); }
 
         public int Floor { get; set => field = value == 13 ? 14 : value; }
+
+        public double Share { get; set; }
 
         public SortedSet<string> Tags { get; set; } = [];
     }

@@ -16,8 +16,8 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
     /// <summary>The store's refusal of a value outside its range.</summary>
     public const string Outdated = "other writers keep changing the documents of the update";
 
-    /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to a million.</summary>
-    private const int WideningsMax = 11;
+    /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to these. Other writers must not outrun it.</summary>
+    private const long LengthStepMax = 1L << 20, NumberStepMax = 1L << 60;
 
     /// <summary>Returns the update with its ranges.</summary>
     /// <param name="widens">Try values around the ranges too, because other writers are at work.</param>
@@ -90,13 +90,14 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         var last = MeasureOf(end, member)!;
         var trial = end.DeepClone().AsBsonDocument;
         var known = direction == 0 ? [] : FaultsOf(end);
-        for (int i = 0, step = 1; direction != 0 && i < WideningsMax; i++, step *= 4)
+        long stepMax = ValueOf(end, member) is BsonString ? LengthStepMax : NumberStepMax;
+        for (long step = 1; direction != 0 && step <= stepMax; step *= 4)
         {
             var value = ValueOf(end, member)!;
             if (value is BsonString { Value: var text })
-                value = direction > 0 ? text.PadRight(text.Length + step, 'x') : text[..Math.Max(0, text.Length - step)];
+                value = direction > 0 ? text.PadRight(text.Length + (int)step, 'x') : text[..Math.Max(0, text.Length - (int)step)];
             else if (value is BsonInt64 { Value: < long.MinValue / 2 or > long.MaxValue / 2 }) break;
-            else value = UpdateExpressions.Add(value, step, direction);
+            else value = UpdateExpressions.Add(value, step <= int.MaxValue ? (BsonValue)(int)step : step, direction);
             DocumentUpdate.Set(trial, new FieldPath(member.Path), value);
             if (FaultsOf(trial).Except(known).Any()) break;
             last = MeasureOf(trial, member)!;

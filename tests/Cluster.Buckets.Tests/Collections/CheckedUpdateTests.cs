@@ -73,6 +73,25 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
+    public async Task A_large_increment_succeeds_although_another_writer_follows_each_check()
+    {
+        var meters = Store.Collection<Meter>();
+        await meters.InsertAsync(new());
+        const long Step = 5_000_000_000;
+        var others = Store.Collection<PlainMeter>(nameof(Meter));
+        long interferences = 0;
+        Meter.OnLoad.Value = bytes =>
+        {
+            if (bytes != (interferences + 1) * Step) return;
+            interferences++;
+            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
+        };
+        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
+        Assert.InRange(interferences, 1, 9);
+        Assert.Equal((interferences + 1) * Step, (await others.GetAsync(1))!.Bytes);
+    }
+
+    [Fact]
     public async Task A_checked_update_stores_NaN()
     {
         await Items.InsertAsync(new());
@@ -106,6 +125,25 @@ public sealed class CheckedUpdateTests : StoreTest
     private static Action<UpdateBuilder<Item>> Take(int count) => u => u.Increment(item => item.Stock, -count);
 
     private sealed record Note(int Id, string Text);
+
+    private sealed record PlainMeter(int Id, long Bytes);
+
+    private sealed class Meter
+    {
+        public static readonly AsyncLocal<Action<long>?> OnLoad = new();
+
+        public int Id { get; set; }
+
+        public long Bytes
+        {
+            get;
+            set
+            {
+                OnLoad.Value?.Invoke(value);
+                field = value;
+            }
+        }
+    }
 
     private sealed class Item
     {

@@ -49,11 +49,11 @@ internal sealed class EqualForms(StoredMember member, Expression source)
     private void CheckComparable(ref object? value)
     {
         if (member.Kind != JsonTypeInfoKind.None) throw Refuse(source, "compare its members or elements");
-        if (value is byte[]) throw Refuse(source, "C# compares arrays by reference; use SequenceEqual");
         if (!TryNarrow(ref value, member.ValueType)) throw Refuse(source, $"{value} is not a {member.ValueType.Name}");
         var type = value!.GetType();
-        if (value is JsonElement || member.Type == typeof(object)
-            || (!type.IsValueType && value is not string && type.GetMethod("Equals", [typeof(object)])!.DeclaringType == typeof(object)))
+        bool hasEquality = type.IsValueType || value is string or byte[]
+            || type.GetMethod("Equals", [typeof(object)])!.DeclaringType != typeof(object);
+        if (value is JsonElement || member.Type == typeof(object) || !hasEquality)
             throw Refuse(source, "C# compares it by reference, so no loaded object would match");
         if (!member.HasOtherForms) return;
         if (member.StoreOne(value).CompareTo(member.StoreOne(Twin(value))) != 0)
@@ -87,7 +87,8 @@ internal sealed class EqualForms(StoredMember member, Expression source)
         if (_rejected.Contains(form.BsonType)) return false;
         try
         {
-            return value.Equals(member.Load(form));
+            object? loaded = member.Load(form);
+            return value is byte[] bytes ? loaded is byte[] other && bytes.SequenceEqual(other) : value.Equals(loaded);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -39,7 +39,8 @@ internal static class ExpressionValues
 
     /// <summary>Whether == has no operator to call, and is no test for null. A loaded object is never the instance of a query.</summary>
     public static bool ComparesReferences(BinaryExpression pair) => pair is { Method: null, Left.Type.IsValueType: false }
-        && pair.Left.Type != typeof(string) && !IsNull(pair.Left) && !IsNull(pair.Right);
+        && pair.Left.Type != typeof(string) && !IsNull(pair.Left) && !IsNull(pair.Right)
+        && Unboxed(pair.Left).Type != typeof(byte[]); // Bytes compare by their contents, so that a hash can be looked up.
 
     public static bool IsNull(Expression value) => IsConstant(value) && Evaluate(value) is null;
 

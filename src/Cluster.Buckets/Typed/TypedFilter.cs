@@ -109,8 +109,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
     private BsonDocument RefuseReferences(BinaryExpression pair)
     {
         forms.IsInexact = true;
-        string advice = pair.Left.Type == typeof(byte[]) ? "use SequenceEqual" : "compare its members or elements";
-        throw Refuse(pair, $"C# compares it by reference; {advice}");
+        throw Refuse(pair, "C# compares it by reference; compare its members or elements");
     }
 
     private static BsonDocument IsOfType(StoredMember member, TypeBinaryExpression test)

@@ -123,16 +123,36 @@ public sealed class TranslationTests : StoreTest
     [Fact]
     public async Task A_comparison_whose_stored_values_do_not_show_its_result_is_refused()
     {
-        byte[] bytes = [7];
         var node = JsonNode.Parse("1");
         (Filter Filter, string Advice)[] refused =
         [
-            (s => s.Bytes == bytes, "SequenceEqual"), (s => s.Bytes.Equals(bytes), "SequenceEqual"),
             (s => s.Node == node, "reference"), (s => (object?)s.Text == (object)"k", "reference"), (s => s.Digits == 1m, "converter"),
             (s => s.Text!.StartsWith("\uD83D"), "surrogate"), (s => s.Text!.ToLower() == "\uD83D", "surrogate"),
         ];
         foreach (var (filter, advice) in refused)
             Assert.Contains(advice, (await FailsAsync(BucketError.InvalidInput, () => Samples.Where(filter).CountAsync())).Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Bytes_compare_by_their_contents(bool hasIndex)
+    {
+        var blobs = Store.Collection<Blob>();
+        if (hasIndex) await blobs.EnsureIndexAsync(blob => blob.Hash);
+        await blobs.InsertManyAsync([new(1, [7, 8], [[7, 8], [9]]), new(2, [7], [[7]]), new(3, [], []), new(4, null, [])]);
+        byte[] hash = [7, 8], empty = [];
+        List<byte[]?> hashes = [hash, empty];
+        (Expression<Func<Blob, bool>> Filter, int[] Ids)[] cases =
+        [
+            (b => b.Hash == hash, [1]), (b => hash == b.Hash, [1]), (b => b.Hash != hash, [2, 3, 4]), (b => b.Hash == empty, [3]),
+            (b => b.Hash == null, [4]), (b => b.Hash!.Equals(hash), [1]), (b => hashes.Contains(b.Hash), [1, 3]),
+            (b => b.Parts.Contains(hash), [1]), (b => b.Parts.Any(part => part == hash), [1]),
+        ];
+        foreach (var (filter, ids) in cases) Assert.Equal(ids, (await blobs.Where(filter).ToListAsync()).Select(blob => blob.Id).Order());
+        Assert.Equal(hasIndex ? "points" : "scan", (await blobs.Where(blob => blob.Hash == hash).ExplainAsync()).Kind);
+        await blobs.UpdateAllAsync(u => u.Remove(blob => blob.Parts, hash));
+        Assert.Equal([9], Assert.Single((await blobs.GetAsync(1))!.Parts));
     }
 
     [Fact]
@@ -177,6 +197,8 @@ public sealed class TranslationTests : StoreTest
 
     private async Task CheckAsync(Filter filter) =>
         AssertSame(_all.Where(OrNull(filter.Compile())), (await Samples.Where(filter).ToListAsync()).OrderBy(s => s.Id), filter);
+
+    private sealed record Blob(int Id, byte[]? Hash, List<byte[]> Parts);
 
     private sealed record Page(int Id, Uri? Address, List<Uri> Links);
 }

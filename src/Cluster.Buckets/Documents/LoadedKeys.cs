@@ -16,6 +16,9 @@ internal sealed class LoadedKeys
     /// <summary>What a rule may have: the field that stands in for a missing one, or else its value; the numbers of texts.</summary>
     public const string Former = "former", Default = "default", Names = "names";
 
+    /// <summary>The part of a rule with the samples for <see cref="StandsIn"/>.</summary>
+    public const string Like = "like";
+
     private readonly StoredIndex _index;
     private readonly KeyRows _rows;
     private readonly (string[] Path, BsonDocument Rule)[] _rules;
@@ -44,7 +47,7 @@ internal sealed class LoadedKeys
         foreach (var element in given)
         {
             if (element.Value is not BsonDocument rule || !rule.All(IsValid))
-                throw BucketException.Invalid($"the rule for {element.Name} takes {Former}, {Default} and {Names}");
+                throw BucketException.Invalid($"the rule for {element.Name} takes {Former}, {Like}, {Default} and {Names}");
             string path = FieldPath.Parse(element.Name).Text;
             rules[path] = rules.GetValue(path, new BsonDocument()).AsBsonDocument.Merge(rule, overwriteExistingElements: true);
         }
@@ -54,7 +57,15 @@ internal sealed class LoadedKeys
         return merged;
 
         static bool IsValid(BsonElement part) => part is { Name: Default } or { Name: Former, Value: BsonString }
+            or { Name: Like, Value: BsonArray }
             || (part is { Name: Names, Value: BsonDocument names } && names.Values.All(number => number is BsonInt32 or BsonInt64));
+    }
+
+    /// <summary>Whether the value of a former field compares with one of the samples. Without samples, any value stands in.</summary>
+    public static bool StandsIn(BsonValue value, BsonArray samples)
+    {
+        byte rank = KeyBuffer.Encode(value)[0];
+        return samples.Count == 0 || samples.Any(sample => KeyBuffer.Encode(sample)[0] == rank);
     }
 
     /// <summary>Whether another document loads with a key that this one gets. The index has the entries of all documents.</summary>
@@ -81,6 +92,12 @@ internal sealed class LoadedKeys
         rows.Exists(other => other.Zip(row).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second)));
 
     private static byte[] KeyOf(BsonValue value, OrderedField field) => KeyBuffer.Copy(KeyBuffer.Encode(value), field.IsDescending);
+
+    private static BsonValue? FormerIn(BsonDocument owner, BsonDocument rule) =>
+        rule.TryGetValue(Former, out var former) && owner.TryGetValue(former.AsString, out var value)
+        && StandsIn(value, rule.GetValue(Like, new BsonArray()).AsBsonArray)
+            ? value
+            : null;
 
     /// <summary>The objects that have, or lack, the last field of a path.</summary>
     private static IEnumerable<BsonDocument> OwnersIn(BsonValue? value, string[] path) => value switch
@@ -123,7 +140,7 @@ internal sealed class LoadedKeys
             foreach (var owner in OwnersIn(document, path))
             {
                 var value = owner.GetValue(path[^1], null)
-                    ?? (rule.TryGetValue(Former, out var former) ? owner.GetValue(former.AsString, null) : null)
+                    ?? FormerIn(owner, rule)
                     ?? (withDefaults ? rule.GetValue(Default, null)?.DeepClone() : null);
                 if (value is null) continue;
                 owner[path[^1]] = rule.TryGetValue(Names, out var names) ? AsNumber(value, path, names.AsBsonDocument) : value;

@@ -9,12 +9,14 @@ namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// A member Mail is stored as mail. Whoever renames it and writes [JsonPropertyName("Mail")] means those values. So a member whose field
-/// is missing loads from the field that a member of its given name would have.
+/// is missing loads from the field that a member of its given name would have, unless that has a type which the member never stores.
 /// </summary>
 internal static class FormerNames
 {
     /// <summary>For a type and all that it holds, as BSON spells them.</summary>
     private static readonly ConcurrentDictionary<Type, byte[][]> InType = [];
+
+    private static readonly ConcurrentDictionary<Type, StoredMember[]> Renamed = [];
 
     /// <summary>Null if it has none, or another member has that field.</summary>
     public static string? Of(JsonTypeInfo owner, JsonPropertyInfo member)
@@ -22,6 +24,25 @@ internal static class FormerNames
         if (MemberRules.AttributeOf<JsonPropertyNameAttribute>(member) is null || !Contracts.IsStored(member)) return null;
         string former = JsonNamingPolicy.CamelCase.ConvertName(member.Name);
         return owner.Properties.Any(other => other.Name == former) ? null : former;
+    }
+
+    /// <summary>One value of each BSON type that the member takes from its former field. Empty if it takes any.</summary>
+    public static BsonArray SamplesOf(StoredMember member)
+    {
+        BsonArray samples = member switch
+        {
+            { MayBeText: true } => [0, ""],
+            { HasOwnConverter: true } => [],
+            { Kind: JsonTypeInfoKind.Enumerable } => [new BsonArray()],
+            { Kind: not JsonTypeInfoKind.None } => [new BsonDocument()],
+            _ when member.Type == typeof(string) || member.Type == typeof(Uri) || member.Type == typeof(Version) => [""],
+            _ when member.Type == typeof(byte[]) => [new BsonBinaryData([])],
+            { ValueType.IsValueType: true } when member.ValueType != typeof(JsonElement)
+                && member.TryStore(Activator.CreateInstance(member.ValueType)) is { } blank => [blank],
+            _ => [],
+        };
+        bool takesNull = !member.Type.IsValueType || member.Type != member.ValueType;
+        return samples.Count > 0 && takesNull ? samples.Add(BsonNull.Value) : samples;
     }
 
     /// <summary>The document with the names that the members of that type have now.</summary>
@@ -50,17 +71,24 @@ internal static class FormerNames
 
     private static bool HasContract(JsonPropertyInfo member) => member.CustomConverter is null && Contracts.IsStored(member);
 
+    private static bool HasFormerName(StoredMember member) => member.FormerName is not null;
+
     private static void Rename(BsonValue value, Type declared)
     {
         var type = Contracts.ContractOf(declared, value);
         if (type.ElementType is { } element)
             foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) Rename(part, element);
         if (value is not BsonDocument document) return;
-        foreach (var member in type.Properties)
+        foreach (var member in Renamed.GetOrAdd(type.Type, static own => [.. new StoredMember(own).Members.Where(HasFormerName)]))
         {
-            if (!document.Contains(member.Name) && Of(type, member) is { } former && document.IndexOfName(former) is >= 0 and var at)
-                document.SetElement(at, new BsonElement(member.Name, document[at]));
-            if (document.TryGetValue(member.Name, out var own) && HasContract(member)) Rename(own, member.PropertyType);
+            if (document.Contains(member.Name) || !document.TryGetValue(member.FormerName, out var older)) continue;
+            if (!LoadedKeys.StandsIn(older, member.FormerSamples)) continue;
+            document.InsertAt(document.IndexOfName(member.FormerName), new BsonElement(member.Name, older.DeepClone()));
+            // The field may be another class's, so [JsonExtensionData] keeps it like any unknown one.
+            if (!type.Properties.Any(other => other.IsExtensionData)) document.Remove(member.FormerName);
         }
+
+        foreach (var member in type.Properties.Where(HasContract))
+            if (document.TryGetValue(member.Name, out var own)) Rename(own, member.PropertyType);
     }
 }

@@ -16,7 +16,7 @@ internal static class LoadRules
         foreach (var step in members.SelectMany(member => member.FullSteps).DistinctBy(step => step.FullPath))
         {
             var rule = new BsonDocument();
-            if (renamed.Contains(step)) rule[LoadedKeys.Former] = step.FormerName;
+            if (renamed.Contains(step)) rule.Add(LoadedKeys.Former, step.FormerName).Add(LoadedKeys.Like, step.FormerSamples);
             // An initializer that makes a new value each time gives no two objects the same key.
             if (step.Default() is { IsBsonNull: false } value && !Initializers.IsUnknown(value, out _) && value == step.Default())
                 rule[LoadedKeys.Default] = value;

@@ -60,6 +60,26 @@ internal static class MemberConditions
         return step.Parent!.Path == "" ? absent : Join("$and", absent, On(step.Parent.Path, new("$exists", true)));
     }
 
+    /// <summary>Whether the former field of a member has a value that the member takes.</summary>
+    public static BsonDocument TakesFormer(this StoredMember member) => Loaded(member.Parent!.Steps, "", path => StandsIn(member, path));
+
+    /// <summary>The filter for <see cref="LoadedKeys.StandsIn"/>. A range has only values of its bound's type.</summary>
+    private static BsonDocument StandsIn(StoredMember member, string parent)
+    {
+        string path = Below(parent, member.FormerName!);
+        var exists = On(path, new("$exists", true));
+        if (member.FormerSamples.Count == 0) return exists;
+        var isList = Join("$or", On(path, new("$any", new BsonDocument())), On(path, new("$size", 0)));
+        return Join("$and", exists, Join("$or", [.. member.FormerSamples.Select(IsLike)]));
+
+        BsonDocument IsLike(BsonValue sample) => sample switch
+        {
+            BsonArray => isList,
+            BsonNull => Join("$and", Negate(isList), On(path, new("$eq", sample))),
+            _ => Join("$and", Negate(isList), Join("$or", On(path, new("$gte", sample)), On(path, new("$lt", sample)))),
+        };
+    }
+
     /// <summary>Whether a field is missing, in a form that an index on the end of the path serves.</summary>
     private static BsonDocument AbsentAbove(string path, StoredMember[] rest) => Join(
         "$and", On(rest.Aggregate(path, (above, step) => Below(above, step.Name)), new("$eq", BsonNull.Value)),
@@ -67,14 +87,28 @@ internal static class MemberConditions
 
     private static string Below(string path, string name) => path == "" ? name : $"{path}.{name}";
 
+    /// <summary>The result of a test for all documents in which a step has its default.</summary>
+    private static BsonDocument OfDefault(BsonValue value, StoredMember[] rest, Func<string, BsonDocument> test)
+    {
+        if (value.IsBsonNull) return Always(new FilterParser().Parse(test("v")).Matches(new BsonDocument()));
+        if (Initializers.IsUnknown(value, out string? reason)) return TypeCheck.Refusal(reason);
+        return Always(new FilterParser().Parse(Loaded(rest, "v", test)).Matches(new BsonDocument("v", value)));
+    }
+
     /// <summary>Applies a test at the end of a path, on which a missing field has another name or stands for a default.</summary>
-    private static BsonDocument Loaded(StoredMember[] steps, string parent, Func<string, BsonDocument> test, bool byFormerName = false)
+    private static BsonDocument Loaded(StoredMember[] steps, string parent, Func<string, BsonDocument> test)
     {
         if (steps is not [var step, .. var rest]) return test(parent);
-        string path = Below(parent, byFormerName ? step.FormerName! : step.Name);
+        string path = Below(parent, step.Name);
         var stored = Loaded(rest, path, test);
-        if (!byFormerName && step.FormerName is not null)
-            return Join("$or", Join("$and", stored, Negate(Absent())), Join("$and", Absent(), Loaded(steps, parent, test, true)));
+        if (step.FormerName is { } former)
+        {
+            var standsIn = StandsIn(step, parent);
+            var older = Join("$and", standsIn, Loaded(rest, Below(parent, former), test));
+            var otherwise = Join("$or", older, Join("$and", Negate(standsIn), OfDefault(step.Default(), rest, test)));
+            return Join("$or", Join("$and", stored, Negate(Absent())), Join("$and", Absent(), otherwise));
+        }
+
         if (step.Default() is not { IsBsonNull: false } value) return stored;
         var absent = Absent();
         bool matchesAbsent = new FilterParser().Parse(test("v")).Matches(new BsonDocument());

@@ -30,6 +30,9 @@ internal sealed class StoredMember(Type type)
     /// <summary>The field that it loads from if its own is missing.</summary>
     public string? FormerName { get; private init; }
 
+    /// <summary>The BSON types that it takes from that field. Empty for any.</summary>
+    public BsonArray FormerSamples => field ??= FormerNames.SamplesOf(this);
+
     /// <summary>Null for the document and for an element.</summary>
     public JsonPropertyInfo? Property { get; private init; }
 

@@ -40,8 +40,12 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private static BsonArray Get(BsonArray owner, StoredMember member)
     {
-        BsonArray names = member.FormerName is { } former ? [member.Name, former] : [member.Name];
-        return ["get", owner, names, false, member.Default()];
+        BsonArray own = ["get", owner, new BsonArray { member.Name }, false, member.Default()];
+        if (member.FormerName is not { } former) return own;
+        BsonArray either = ["get", owner, new BsonArray { member.Name, former }, false, member.Default()];
+        // A program can test the type of a field only by a filter, which starts at the document.
+        bool canTest = member.FormerSamples.Count > 0 && member.Steps[0].Parent!.IsDocument;
+        return canTest ? ["if", new BsonArray { "matches", member.TakesFormer() }, either, own] : either;
     }
 
     private static BsonArray Load(Term term, Expression source)

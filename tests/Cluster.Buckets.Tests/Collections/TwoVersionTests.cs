@@ -124,6 +124,48 @@ public sealed class TwoVersionTests : StoreTest
         Assert.Equal(["bo!", "ada!", "al!"], (await renamed.ToListAsync()).Select(user => user.Email));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_leaves_a_former_field_of_another_type_alone(bool hasIndex)
+    {
+        var counted = Store.Collection<Cased<int>>("box");
+        await Of<string>().InsertAsync(new(1, "ada"));
+        await Of<long>().InsertAsync(new(2, 7));
+        await Of<int[]>().InsertManyAsync([new(3, [7]), new(4, [])]);
+        await Of<int?>().InsertAsync(new(5, null));
+        await Of<Box<int>>().InsertAsync(new(6, new(1, 7)));
+        if (hasIndex) await counted.EnsureIndexAsync(own => own.Value, unique: true);
+        await Of<string>().InsertAsync(new(7, "ada"));
+        await counted.InsertAsync(new(8, -1));
+        Assert.Equal([0, 7, 0, 0, 0, 0, 0, -1], (await counted.OrderBy(own => own.Id).ToListAsync()).Select(own => own.Value));
+        await AssertAsLinqAsync(counted, own => own.Value == 0, own => own.Value == 7, own => own.Value < 7, own => own.Value + 1 == 1);
+        await AssertAsLinqAsync(Store.Collection<Cased<bool>>("box").Where(own => own.Id < 8), own => !own.Value);
+        await AssertAsLinqAsync(Store.Collection<Cased<string?>>("box").Where(own => own.Id < 8), own => own.Value == null);
+        await AssertAsLinqAsync(Store.Collection<Cased<Box<int>?>>("box").Where(own => own.Id < 8), own => own.Value == null);
+        var lists = Store.Collection<Cased<int[]?>>("box").Where(own => own.Id < 8 && own.Value != null);
+        Assert.Equal([1, 0], (await lists.OrderBy(own => own.Id).ToListAsync()).Select(own => own.Value!.Length));
+        Assert.Equal([8, 1, 3, 4, 5, 6, 7, 2], (await counted.OrderBy(own => own.Value).ToListAsync()).Select(own => own.Id));
+        Assert.Equal([-1, 0, 7], (await counted.DistinctAsync(own => own.Value)).Order());
+        await counted.Where(own => own.Id < 3).UpdateAllAsync(u => u.Increment(own => own.Value, 1));
+        Assert.Equal((1, 8), ((await counted.GetAsync(1))!.Value, (await counted.GetAsync(2))!.Value));
+        Assert.Equal("ada", (await Of<string>().GetAsync(1))!.Value);
+    }
+
+    [Fact]
+    public async Task Extension_data_keeps_a_former_field_whether_or_not_a_member_loads_from_it()
+    {
+        var keeping = Store.Collection<Keeping>("box");
+        await Of<string>().InsertAsync(new(1, "ada"));
+        await Of<long>().InsertAsync(new(2, 7));
+        var loaded = await keeping.ToListAsync();
+        Assert.Equal(["ada", null], loaded.Select(own => own.Text));
+        foreach (var own in loaded) await keeping.ReplaceAsync(own with { Text = "new" });
+        Assert.Equal(["new", "new"], (await keeping.ToListAsync()).Select(own => own.Text));
+        Assert.Equal("ada", (await Of<string>().GetAsync(1))!.Value);
+        Assert.Equal(7, (await Of<long>().GetAsync(2))!.Value);
+    }
+
     [Fact]
     public async Task A_unique_index_counts_the_value_with_which_an_older_document_loads()
     {
@@ -200,7 +242,7 @@ public sealed class TwoVersionTests : StoreTest
         async Task<object> UnreadableAsync() => (await FailsAsync(BucketError.InvalidInput, () => boxes.ToListAsync())).DocumentId!;
     }
 
-    private static async Task AssertAsLinqAsync<T>(DocumentCollection<T> collection, params Expression<Func<T, bool>>[] filters)
+    private static async Task AssertAsLinqAsync<T>(DocumentQuery<T> collection, params Expression<Func<T, bool>>[] filters)
         where T : class
     {
         var all = await collection.ToListAsync();
@@ -214,6 +256,14 @@ public sealed class TwoVersionTests : StoreTest
     private DocumentCollection<Box<T>> Of<T>() => Store.Collection<Box<T>>("box");
 
     private sealed record Box<T>(int Id, T Value);
+
+    private sealed record Cased<T>(int Id, [property: JsonPropertyName("Value")] T Value);
+
+    private sealed record Keeping(int Id, [property: JsonPropertyName("Value")] string? Text)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; init; }
+    }
 
     private sealed record Keyed(string Id);
 

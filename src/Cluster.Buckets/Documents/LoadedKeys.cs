@@ -39,7 +39,7 @@ internal sealed class LoadedKeys
         _behindNull = Array.ConvertAll(index.Fields, BehindNull);
     }
 
-    /// <summary>Checks a client's rules, and keeps of the stored ones what they do not name: its class may be the older one.</summary>
+    /// <summary>Checks a client's rules. A part that is null removes the stored one, and one that they do not name stays.</summary>
     public static byte[]? Merge(byte[]? stored, BsonDocument? given)
     {
         if (given is not { ElementCount: > 0 }) return stored;
@@ -49,15 +49,19 @@ internal sealed class LoadedKeys
             if (element.Value is not BsonDocument rule || !rule.All(IsValid))
                 throw BucketException.Invalid($"the rule for {element.Name} takes {Former}, {Like}, {Default} and {Names}");
             string path = FieldPath.Parse(element.Name).Text;
-            rules[path] = rules.GetValue(path, new BsonDocument()).AsBsonDocument.Merge(rule, overwriteExistingElements: true);
+            var parts = rules.GetValue(path, new BsonDocument()).AsBsonDocument.Merge(rule, overwriteExistingElements: true);
+            var kept = new BsonDocument(parts.Where(part => !part.Value.IsBsonNull));
+            if (kept.ElementCount > 0) rules[path] = kept;
+            else rules.Remove(path);
         }
 
+        if (rules.ElementCount == 0) return null;
         byte[] merged = RawBson.Encode(rules);
         RawBson.Validate(merged);
         return merged;
 
         static bool IsValid(BsonElement part) => part is { Name: Default } or { Name: Former, Value: BsonString }
-            or { Name: Like, Value: BsonArray }
+            or { Name: Like, Value: BsonArray } or { Name: Names, Value: BsonNull }
             || (part is { Name: Names, Value: BsonDocument names } && names.Values.All(number => number is BsonInt32 or BsonInt64));
     }
 

@@ -18,11 +18,12 @@ internal static class LoadRules
             var rule = new BsonDocument();
             if (renamed.Contains(step)) rule.Add(LoadedKeys.Former, step.FormerName).Add(LoadedKeys.Like, step.FormerSamples);
             // An initializer that makes a new value each time gives no two objects the same key.
-            if (step.Default() is { IsBsonNull: false } value && !Initializers.IsUnknown(value, out _) && value == step.Default())
-                rule[LoadedKeys.Default] = value;
-            if ((step.Kind == JsonTypeInfoKind.Enumerable ? step.Element : step) is { MayBeText: true } number)
-                rule[LoadedKeys.Names] = NamesOf(number);
-            if (rule.ElementCount > 0) rules[step.FullPath] = rule;
+            var value = step.Default();
+            rule[LoadedKeys.Default] = !Initializers.IsUnknown(value, out _) && value == step.Default() ? value : BsonNull.Value;
+            var single = step.Kind == JsonTypeInfoKind.Enumerable ? step.Element : step;
+            if (single.MayBeText) rule[LoadedKeys.Names] = NamesOf(single);
+            else if (!IsNumber(single)) rule[LoadedKeys.Names] = BsonNull.Value;
+            rules[step.FullPath] = rule;
         }
 
         return rules;
@@ -31,6 +32,9 @@ internal static class LoadRules
     /// <summary>Finds the documents that have a place under its former name.</summary>
     public static BsonDocument HasFormerName(StoredMember step) =>
         new(step.FullPath[..^step.Name.Length] + step.FormerName, new BsonDocument("$exists", true));
+
+    /// <summary>A number or an enum that loads no text has no say in what the texts of another class mean.</summary>
+    private static bool IsNumber(StoredMember member) => Type.GetTypeCode(member.ValueType) is >= TypeCode.SByte and <= TypeCode.Decimal;
 
     private static BsonDocument NamesOf(StoredMember member)
     {

@@ -207,6 +207,30 @@ public sealed class TwoVersionTests : StoreTest
     }
 
     [Fact]
+    public async Task A_unique_index_forgets_the_names_of_an_enum_that_became_a_string()
+    {
+        await Of<Named>().EnsureIndexAsync(box => box.Value, unique: true);
+        await Of<Named>().InsertAsync(new(0, Named.Paid));
+        await FailsAsync(BucketError.DuplicateKey, () => Of<string>().InsertAsync(new(0, "paid")));
+        Assert.False(await Of<string>().EnsureIndexAsync(box => box.Value, unique: true));
+        await Of<string>().InsertManyAsync([new(0, "paid"), new(0, "1")]);
+        await FailsAsync(BucketError.DuplicateKey, () => Of<string>().InsertAsync(new(0, "Paid")));
+        File.Verify();
+    }
+
+    [Fact]
+    public async Task A_unique_index_forgets_an_initializer_that_the_class_has_lost()
+    {
+        var (members, guests) = (Store.Collection<Member>("c"), Store.Collection<Guest>("c"));
+        await Store.Collection<User>("c").InsertAsync(new(0, "ada"));
+        await members.EnsureIndexAsync(user => user.Tenant, unique: true);
+        await FailsAsync(BucketError.DuplicateKey, () => guests.InsertAsync(new(0, "bo", 1)));
+        await guests.EnsureIndexAsync(user => user.Tenant, unique: true);
+        await guests.InsertAsync(new(0, "bo", 1));
+        await FailsAsync(BucketError.DuplicateKey, () => guests.InsertAsync(new(0, "cy", 1)));
+    }
+
+    [Fact]
     public async Task A_unique_index_on_the_elements_of_a_list_counts_their_added_members()
     {
         await Of<List<User>>().InsertAsync(new(0, [new(0, "ada"), new(0, "bo")]));
@@ -272,6 +296,8 @@ public sealed class TwoVersionTests : StoreTest
     private sealed record User(int Id, string Mail);
 
     private sealed record Member(int Id, string Mail, int Tenant = 1);
+
+    private sealed record Guest(int Id, string Mail, int? Tenant);
 
     private sealed record WritesText(
         int Id, [property: JsonNumberHandling(JsonNumberHandling.WriteAsString | JsonNumberHandling.AllowReadingFromString)] int Value);

@@ -10,6 +10,9 @@ namespace Cluster.Buckets.Collections;
 /// </summary>
 internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWrite> writes) : IDisposable
 {
+    /// <summary>No document has it, so all tie in a sort by it.</summary>
+    private const string NoField = "(none)";
+
     /// <summary>For each collection that was copied: the position of the next write to run on the copy.</summary>
     private readonly Dictionary<string, int> _next = [];
     private FileChannel? _copy;
@@ -48,16 +51,33 @@ internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWr
     private async Task CopyAsync(string collection, CancellationToken cancellation)
     {
         await SkipTakenIdsAsync(collection, cancellation).ConfigureAwait(false);
-        var documents = new SortedDictionary<byte[], BsonDocument>(KeyOrder.Ascending);
-        foreach (var write in writes.Where(write => write.Collection == collection && write.Arguments.Contains("filter")))
+        var seen = new HashSet<BsonValue>();
+        var documents = new BsonArray();
+        foreach (var query in QueriesFor(collection))
         {
-            var query = new BsonDocument { ["filter"] = write.Arguments["filter"], [CollectionCommands.Argument] = collection };
-            foreach (var document in (await store.ReadAllAsync("find", query, cancellation).ConfigureAwait(false)).Select(RawBson.Decode))
-                documents[KeyBuffer.Encode(document[RawBson.IdName])] = document;
+            query.Add(CollectionCommands.Argument, collection);
+            var found = await store.ReadAllAsync("find", query, cancellation).ConfigureAwait(false);
+            documents.AddRange(found.Select(RawBson.Decode).Where(document => seen.Add(KeyOf(document))));
         }
 
-        var insert = new BsonDocument { ["documents"] = new BsonArray(documents.Values), [CollectionCommands.Argument] = collection };
+        var insert = new BsonDocument { ["documents"] = documents, [CollectionCommands.Argument] = collection };
         await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
+
+        static BsonBinaryData KeyOf(BsonDocument document) => new(KeyBuffer.Encode(document[RawBson.IdName]).ToArray());
+    }
+
+    /// <summary>Ties come in the order of insertion. If a write takes only some matches, the copy is filled in that order.</summary>
+    private List<BsonDocument> QueriesFor(string collection)
+    {
+        var own = writes.Where(write => write.Collection == collection).Select(write => write.Arguments).ToList();
+        var filters = own.Where(arguments => arguments.Contains("filter")).Select(arguments => arguments["filter"].AsBsonDocument);
+        if (!own.Exists(arguments => arguments.Contains("limit") || arguments.Contains("offset")))
+            return [.. filters.Select(filter => new BsonDocument("filter", filter))];
+
+        // A replaced document keeps its position.
+        var replaced = own.Where(arguments => arguments.Contains("id")).Select(arguments => BucketQuery.ById(arguments["id"]).Filter);
+        var any = new BsonDocument("$or", new BsonArray(filters.Concat(replaced).Distinct()));
+        return [new() { ["filter"] = any, ["sort"] = NoField }];
     }
 
     /// <summary>The copy must not give a new object the number of a document that it lacks, or one that the batch brings.</summary>

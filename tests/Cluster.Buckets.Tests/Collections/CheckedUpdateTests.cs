@@ -72,6 +72,20 @@ public sealed class CheckedUpdateTests : StoreTest
         Assert.Equal([1, 0, 7, 6, 5, 4], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_batch_checks_the_first_of_several_ties_that_the_store_will_take(bool hasIndex)
+    {
+        if (hasIndex) await Items.EnsureIndexAsync(item => item.Floor);
+        await Items.InsertManyAsync([new() { Id = 9, Stock = 1, Floor = 5 }, new() { Id = 2, Stock = 0 }]);
+        var first = Items.Where(item => item.Floor == 0).OrderBy(item => item.Share).Take(1);
+        await Store.CreateBatch().Replace(Items, new Item { Id = 9, Stock = 3 }).UpdateAll(first, Take(1)).CommitAsync();
+        var breaking = Store.CreateBatch().UpdateAll(first, Take(2)).UpdateAll(first, u => u.Increment(item => item.Reserved, 1));
+        Assert.Equal(new BsonInt32(9), (await FailsAsync(BucketError.InvalidInput, () => breaking.CommitAsync())).DocumentId);
+        Assert.Equal([0, 2], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
+    }
+
     [Fact]
     public async Task A_large_increment_succeeds_although_another_writer_follows_each_check()
     {

@@ -8,8 +8,10 @@ namespace Cluster.Buckets.Collections;
 /// <param name="Complete">Gets the reply after the commit, and gives new objects their numbers.</param>
 internal sealed record CollectionWrite(string Command, BsonDocument Arguments, Action<BsonDocument>? Complete = null)
 {
-    /// <summary>Each repeat means that another writer has succeeded.</summary>
-    private const int ChecksMax = 100;
+    /// <summary>
+    /// For checks in a row that give the same update. One that gives another has seen a writer succeed, so it is repeated without limit.
+    /// </summary>
+    private const int EqualChecksMax = 100;
 
     /// <summary>A step just before it, which changes nothing and may fail the transaction.</summary>
     public CollectionWrite? Guard { get; init; }
@@ -50,8 +52,11 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
     private static async Task<BsonDocument[]> SendCheckedAsync(
         IBucketChannel channel, IReadOnlyList<CollectionWrite> writes, bool isBatch, CancellationToken cancellation)
     {
-        for (int attempt = 1; ; attempt++)
+        BsonArray? sent = null;
+        int equalChecks = 0;
+        while (true)
         {
+            cancellation.ThrowIfCancellationRequested();
             using var rehearsal = new Rehearsal(channel, writes);
             var steps = new List<(int Write, CollectionWrite Step)>();
             int position = 0;
@@ -64,7 +69,7 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
                     if (write.Check is { } check)
                     {
                         var source = await rehearsal.StateBeforeAsync(position, cancellation).ConfigureAwait(false);
-                        var update = await check.RunAsync(source, widens: attempt > 1, cancellation).ConfigureAwait(false);
+                        var update = await check.RunAsync(source, widens: sent is not null, cancellation).ConfigureAwait(false);
                         write = write with { Arguments = new BsonDocument(write.Arguments.Elements).Set("update", update) };
                     }
 
@@ -72,6 +77,8 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
                 }
 
                 BsonArray commands = [.. steps.Select(own => own.Step.AsStep())];
+                equalChecks = commands.Equals(sent) ? equalChecks + 1 : 1;
+                sent = commands;
                 var reply = await channel.WriteAsync("transaction", new("commands", commands), cancellation).ConfigureAwait(false);
                 var replies = new BsonDocument[writes.Count];
                 foreach (var (step, result) in steps.Zip(reply["results"].AsBsonArray)) replies[step.Write] = result.AsBsonDocument;
@@ -80,7 +87,7 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
             catch (BucketException e) when (e.IsFinal && (position < writes.Count || e.CommandIndex is not null))
             {
                 bool isOutdated = e.Message.Contains(ResultCheck.Outdated, StringComparison.Ordinal);
-                if (isOutdated && attempt < ChecksMax) continue;
+                if (isOutdated && e.CommandIndex is not null && equalChecks < EqualChecksMax) continue;
                 position = position < writes.Count ? rehearsal.Failed ?? position : steps[e.CommandIndex!.Value].Write;
                 string reason = e.CommandIndex is null ? e.Message : e.Message.Split("): ", 2)[^1];
                 string message = isBatch ? $"command {position + 1} ({writes[position].Command}): {reason}" : reason;

@@ -106,6 +106,24 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
+    public async Task An_update_is_checked_again_as_long_as_other_writers_outrun_it()
+    {
+        var (meters, others) = (Store.Collection<Meter>(), Store.Collection<PlainMeter>(nameof(Meter)));
+        await meters.InsertAsync(new());
+        const long Step = 10, Rounds = 120;
+        long interferences = 0;
+        Meter.OnLoad.Value = bytes =>
+        {
+            ArgumentOutOfRangeException.ThrowIfNotEqual(bytes % Step, 0); // No range can be widened.
+            if (bytes != (interferences + 1) * Step || interferences == Rounds) return;
+            interferences++;
+            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
+        };
+        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
+        Assert.Equal((Rounds + 1) * Step, (await others.GetAsync(1))!.Bytes);
+    }
+
+    [Fact]
     public async Task A_checked_update_stores_NaN()
     {
         await Items.InsertAsync(new());

@@ -10,6 +10,9 @@ namespace Cluster.Buckets.Collections;
 /// </summary>
 internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWrite> writes) : IDisposable
 {
+    /// <summary>No document has it, so all tie in a sort by it.</summary>
+    private const string NoField = "(none)";
+
     /// <summary>For each collection that was copied: the position of the next write to run on the copy.</summary>
     private readonly Dictionary<string, int> _next = [];
     private FileChannel? _copy;
@@ -47,15 +50,58 @@ internal sealed class Rehearsal(IBucketChannel store, IReadOnlyList<CollectionWr
 
     private async Task CopyAsync(string collection, CancellationToken cancellation)
     {
-        var documents = new SortedDictionary<byte[], BsonDocument>(KeyOrder.Ascending);
-        foreach (var write in writes.Where(write => write.Collection == collection && write.Arguments.Contains("filter")))
+        await SkipTakenIdsAsync(collection, cancellation).ConfigureAwait(false);
+        var seen = new HashSet<BsonValue>();
+        var documents = new BsonArray();
+        foreach (var query in QueriesFor(collection))
         {
-            var query = new BsonDocument { ["filter"] = write.Arguments["filter"], [CollectionCommands.Argument] = collection };
-            foreach (var document in (await store.ReadAllAsync("find", query, cancellation).ConfigureAwait(false)).Select(RawBson.Decode))
-                documents[KeyBuffer.Encode(document[RawBson.IdName])] = document;
+            query.Add(CollectionCommands.Argument, collection);
+            var found = await store.ReadAllAsync("find", query, cancellation).ConfigureAwait(false);
+            documents.AddRange(found.Select(RawBson.Decode).Where(document => seen.Add(KeyOf(document))));
         }
 
-        var insert = new BsonDocument { ["documents"] = new BsonArray(documents.Values), [CollectionCommands.Argument] = collection };
+        var insert = new BsonDocument { ["documents"] = documents, [CollectionCommands.Argument] = collection };
         await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
+
+        static BsonBinaryData KeyOf(BsonDocument document) => new(KeyBuffer.Encode(document[RawBson.IdName]).ToArray());
     }
+
+    /// <summary>Ties come in the order of insertion. If a write takes only some matches, the copy is filled in that order.</summary>
+    private List<BsonDocument> QueriesFor(string collection)
+    {
+        var own = writes.Where(write => write.Collection == collection).Select(write => write.Arguments).ToList();
+        var filters = own.Where(arguments => arguments.Contains("filter")).Select(arguments => arguments["filter"].AsBsonDocument);
+        if (!own.Exists(arguments => arguments.Contains("limit") || arguments.Contains("offset")))
+            return [.. filters.Select(filter => new BsonDocument("filter", filter))];
+
+        // A replaced document keeps its position.
+        var replaced = own.Where(arguments => arguments.Contains("id")).Select(arguments => BucketQuery.ById(arguments["id"]).Filter);
+        var any = new BsonDocument("$or", new BsonArray(filters.Concat(replaced).Distinct()));
+        return [new() { ["filter"] = any, ["sort"] = NoField }];
+    }
+
+    /// <summary>The copy must not give a new object the number of a document that it lacks, or one that the batch brings.</summary>
+    private async Task SkipTakenIdsAsync(string collection, CancellationToken cancellation)
+    {
+        var own = writes.Where(write => write.Collection == collection).Select(write => write.Arguments).ToList();
+        if (!own.Exists(arguments => arguments.Contains("idMax"))) return;
+        var last = CommandArguments.Query(new BucketQuery { Sort = $"-{RawBson.IdName}", Limit = 1 });
+        last.Add(CollectionCommands.Argument, collection);
+        var stored = await store.ReadAllAsync("find", last, cancellation).ConfigureAwait(false);
+        var highest = own.SelectMany(DocumentsOf).Concat(stored.Select(RawBson.Decode))
+            .Select(document => document.GetValue(RawBson.IdName, null)).Where(id => id is { IsNumeric: true }).Max();
+        if (highest is null) return;
+
+        // The id of a deleted document is not used again.
+        var placeholder = new BsonDocument(RawBson.IdName, highest);
+        var insert = new BsonDocument { ["documents"] = new BsonArray { placeholder }, [CollectionCommands.Argument] = collection };
+        var delete = new BsonDocument { ["filter"] = placeholder, [CollectionCommands.Argument] = collection };
+        await _copy!.WriteAsync("insert", insert, cancellation).ConfigureAwait(false);
+        await _copy.WriteAsync("delete", delete, cancellation).ConfigureAwait(false);
+    }
+
+    private static IEnumerable<BsonDocument> DocumentsOf(BsonDocument arguments) =>
+        arguments.GetValue("document", null) is BsonDocument replacement
+            ? [replacement]
+            : arguments.GetValue("documents", new BsonArray()).AsBsonArray.Cast<BsonDocument>();
 }

@@ -16,8 +16,8 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
     /// <summary>The store's refusal of a value outside its range.</summary>
     public const string Outdated = "other writers keep changing the documents of the update";
 
-    /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to a million.</summary>
-    private const int WideningsMax = 11;
+    /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to these. Other writers must not outrun it.</summary>
+    private const long LengthStepMax = 1L << 20, NumberStepMax = 1L << 60;
 
     /// <summary>Returns the update with its ranges.</summary>
     /// <param name="widens">Try values around the ranges too, because other writers are at work.</param>
@@ -44,7 +44,7 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         {
             var strict = ProgramOf(bounded, member)!;
             BsonArray isOutside = low is null
-                ? ["NotEqual", strict[1], TypedComputation.Null]
+                ? HasMeasure(member, strict[1])
                 : IsOutside(member, strict[1], Widened(low, member, widens ? -1 : 0), Widened(high!, member, widens ? 1 : 0));
             strict[1] = new BsonArray { "if", isOutside, TypedComputation.Refusal(Outdated), strict[1] };
         }
@@ -66,6 +66,14 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         _ => null,
     };
 
+    /// <summary>Null and NaN have none. Only NaN differs from itself.</summary>
+    private static BsonArray HasMeasure(StoredMember member, BsonValue program)
+    {
+        BsonArray hasValue = ["NotEqual", program, TypedComputation.Null];
+        if (member.ValueType != typeof(double) && member.ValueType != typeof(float)) return hasValue;
+        return ["if", new BsonArray { "Equal", program, program }, hasValue, new BsonArray { "value", nameof(Boolean), false }];
+    }
+
     private static BsonArray IsOutside(StoredMember member, BsonValue program, BsonValue low, BsonValue high)
     {
         bool isText = member.Type == typeof(string);
@@ -82,13 +90,14 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         var last = MeasureOf(end, member)!;
         var trial = end.DeepClone().AsBsonDocument;
         var known = direction == 0 ? [] : FaultsOf(end);
-        for (int i = 0, step = 1; direction != 0 && i < WideningsMax; i++, step *= 4)
+        long stepMax = ValueOf(end, member) is BsonString ? LengthStepMax : NumberStepMax;
+        for (long step = 1; direction != 0 && step <= stepMax; step *= 4)
         {
             var value = ValueOf(end, member)!;
             if (value is BsonString { Value: var text })
-                value = direction > 0 ? text.PadRight(text.Length + step, 'x') : text[..Math.Max(0, text.Length - step)];
+                value = direction > 0 ? text.PadRight(text.Length + (int)step, 'x') : text[..Math.Max(0, text.Length - (int)step)];
             else if (value is BsonInt64 { Value: < long.MinValue / 2 or > long.MaxValue / 2 }) break;
-            else value = UpdateExpressions.Add(value, step, direction);
+            else value = UpdateExpressions.Add(value, step <= int.MaxValue ? (BsonValue)(int)step : step, direction);
             DocumentUpdate.Set(trial, new FieldPath(member.Path), value);
             if (FaultsOf(trial).Except(known).Any()) break;
             last = MeasureOf(trial, member)!;

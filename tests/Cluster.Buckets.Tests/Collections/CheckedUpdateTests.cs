@@ -59,6 +59,79 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
+    public async Task A_new_object_of_a_checked_batch_is_not_taken_for_another_document()
+    {
+        await Items.InsertManyAsync([new() { Stock = 1 }, new() { Stock = 1 }]);
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 }).Replace(Items, new Item { Id = 1, Stock = 2 })
+            .UpdateAll(Items.Where(item => item.Stock == 9), Take(1), expect: 1).CommitAsync();
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 })
+            .UpdateAll(Items.Where(item => item.Id > 3), Take(2), expect: 1).CommitAsync();
+        int reserved = (int)await Items.NextIdAsync();
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 5 }).Insert(Items, new Item { Id = reserved, Stock = 6 })
+            .UpdateAll(Items, Take(1), expect: 6).CommitAsync();
+        Assert.Equal([1, 0, 7, 6, 5, 4], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_batch_checks_the_first_of_several_ties_that_the_store_will_take(bool hasIndex)
+    {
+        if (hasIndex) await Items.EnsureIndexAsync(item => item.Floor);
+        await Items.InsertManyAsync([new() { Id = 9, Stock = 1, Floor = 5 }, new() { Id = 2, Stock = 0 }]);
+        var first = Items.Where(item => item.Floor == 0).OrderBy(item => item.Share).Take(1);
+        await Store.CreateBatch().Replace(Items, new Item { Id = 9, Stock = 3 }).UpdateAll(first, Take(1)).CommitAsync();
+        var breaking = Store.CreateBatch().UpdateAll(first, Take(2)).UpdateAll(first, u => u.Increment(item => item.Reserved, 1));
+        Assert.Equal(new BsonInt32(9), (await FailsAsync(BucketError.InvalidInput, () => breaking.CommitAsync())).DocumentId);
+        Assert.Equal([0, 2], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
+    }
+
+    [Fact]
+    public async Task A_large_increment_succeeds_although_another_writer_follows_each_check()
+    {
+        var meters = Store.Collection<Meter>();
+        await meters.InsertAsync(new());
+        const long Step = 5_000_000_000;
+        var others = Store.Collection<PlainMeter>(nameof(Meter));
+        long interferences = 0;
+        Meter.OnLoad.Value = bytes =>
+        {
+            if (bytes != (interferences + 1) * Step) return;
+            interferences++;
+            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
+        };
+        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
+        Assert.InRange(interferences, 1, 9);
+        Assert.Equal((interferences + 1) * Step, (await others.GetAsync(1))!.Bytes);
+    }
+
+    [Fact]
+    public async Task An_update_is_checked_again_as_long_as_other_writers_outrun_it()
+    {
+        var (meters, others) = (Store.Collection<Meter>(), Store.Collection<PlainMeter>(nameof(Meter)));
+        await meters.InsertAsync(new());
+        const long Step = 10, Rounds = 120;
+        long interferences = 0;
+        Meter.OnLoad.Value = bytes =>
+        {
+            ArgumentOutOfRangeException.ThrowIfNotEqual(bytes % Step, 0); // No range can be widened.
+            if (bytes != (interferences + 1) * Step || interferences == Rounds) return;
+            interferences++;
+            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
+        };
+        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
+        Assert.Equal((Rounds + 1) * Step, (await others.GetAsync(1))!.Bytes);
+    }
+
+    [Fact]
+    public async Task A_checked_update_stores_NaN()
+    {
+        await Items.InsertAsync(new());
+        var changed = await Items.UpdateFirstAsync(u => u.Set(item => item.Share, item => (double)item.Reserved / item.Stock));
+        Assert.Equal(double.NaN, changed!.Share);
+    }
+
+    [Fact]
     public async Task A_random_value_is_refused_only_for_a_second_document()
     {
         var notes = Store.Collection<Note>();
@@ -85,6 +158,25 @@ public sealed class CheckedUpdateTests : StoreTest
 
     private sealed record Note(int Id, string Text);
 
+    private sealed record PlainMeter(int Id, long Bytes);
+
+    private sealed class Meter
+    {
+        public static readonly AsyncLocal<Action<long>?> OnLoad = new();
+
+        public int Id { get; set; }
+
+        public long Bytes
+        {
+            get;
+            set
+            {
+                OnLoad.Value?.Invoke(value);
+                field = value;
+            }
+        }
+    }
+
     private sealed class Item
     {
         public int Id { get; set; }
@@ -94,6 +186,8 @@ public sealed class CheckedUpdateTests : StoreTest
         public int Reserved { get; set => field = value <= Stock ? value : throw new InvalidOperationException("more than the stock"); }
 
         public int Floor { get; set => field = value == 13 ? 14 : value; }
+
+        public double Share { get; set; }
 
         public SortedSet<string> Tags { get; set; } = [];
     }

@@ -9,7 +9,7 @@ public class DrainScenarios
     [Fact]
     public async Task A_node_shows_a_drain_and_its_cancellation_as_soon_as_it_has_confirmed_them()
     {
-        using var cluster = new GrowingCluster(nodes: 3);
+        using var cluster = new GrowingCluster(nodes: 3, "cluster.drain-keeps-copies=off");
         foreach (var node in cluster.All) await node.StartAsync();
         await cluster.IsSettledOnAsync(cluster.All);
         using var client = cluster.All[1].Connect();

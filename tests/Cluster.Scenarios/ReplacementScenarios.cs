@@ -11,7 +11,7 @@ public class ReplacementScenarios(ITestOutputHelper output)
     [Trait("Guarantee", "G26")]
     public async Task A_node_that_is_permanently_lost_is_replaced_under_load_and_returns_empty_as_a_new_one()
     {
-        using var cluster = new GrowingCluster(nodes: 4, "cluster.replace-after=3s");
+        using var cluster = new GrowingCluster(nodes: 4, "cluster.shards=4", "cluster.replace-after=3s");
         try
         {
             var all = cluster.All;

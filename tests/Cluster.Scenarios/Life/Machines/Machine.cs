@@ -15,6 +15,10 @@ internal sealed class Machine
     private const string Enter = """mount --bind "$0" /etc/hosts && cd "$1" && mount -t tmpfs none .. && mkdir "$1" && """
         + """mount --no-canonicalize --rbind . "$1" && cd "$1/$2" && shift 2 && exec "$@" """;
 
+    /// <summary>All machines share a few cores, so they do not spin, and compile only the hottest code again.</summary>
+    private static readonly (string, string?)[] Frugal =
+        [("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"), ("DOTNET_TC_CallCountThreshold", "FFFF")];
+
     private readonly Host _host;
     private readonly string _hostsFile;
 
@@ -47,7 +51,7 @@ internal sealed class Machine
     public NodeProcess Start(IEnumerable<string> command, IEnumerable<(string, string?)>? variables = null, NodeLog? log = null) =>
         NodeProcess.Start(
             log ?? Log, _host.Namespace, "sh", ["-c", Enter, _hostsFile, Home, WorkingFolder, .. command],
-            [("HOME", Home), ("XDG_DATA_HOME", Path.Combine(Home, "share")), .. variables ?? []]);
+            [("HOME", Home), ("XDG_DATA_HOME", Path.Combine(Home, "share")), .. Frugal, .. variables ?? []]);
 
     public async Task<Printed> RunAsync(IEnumerable<string> command, IEnumerable<(string, string?)>? variables = null)
     {

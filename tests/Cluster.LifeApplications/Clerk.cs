@@ -9,12 +9,9 @@ namespace Cluster.LifeApplications;
 /// </summary>
 internal sealed class Clerk(IShop shop, string instance)
 {
-    /// <summary>All lanes share this rhythm, so their calls overlap although the load is light.</summary>
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(600);
-
     public async Task WorkAsync(int lanes)
     {
-        using var timer = new PeriodicTimer(Pace);
+        using var timer = new PeriodicTimer(shop.Pace);
         while (!await TryOpenAsync()) await timer.WaitForNextTickAsync();
         await await Task.WhenAny(Enumerable.Range(0, lanes).Select(lane => Task.Run(() => WriteAsync(lane))));
     }
@@ -44,7 +41,7 @@ internal sealed class Clerk(IShop shop, string instance)
 
     private async Task WriteAsync(int lane)
     {
-        using var timer = new PeriodicTimer(Pace);
+        using var timer = new PeriodicTimer(shop.Pace);
         for (int number = 1; await timer.WaitForNextTickAsync(); number++)
         {
             string entry = $"{instance}.{lane}.{number}";

@@ -3,6 +3,9 @@ namespace Cluster.LifeApplications;
 /// <summary>An application that stores orders through one of our clients. An order is a unique word, the entry of a ledger.</summary>
 internal interface IShop
 {
+    /// <summary>All lanes share this rhythm, so their calls overlap although the load is light.</summary>
+    TimeSpan Pace => TimeSpan.FromMilliseconds(600);
+
     /// <summary>Prepares for writing. It is repeated until it succeeds.</summary>
     Task OpenAsync();
 

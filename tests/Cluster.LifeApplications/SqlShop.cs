@@ -13,6 +13,9 @@ internal sealed class SqlShop(Access access) : IShop
         .UseClusterSqlite($"Nodes={access.HttpAddresses};Database=shop;User={access.User};Password={access.Password};"
             + $"Root Certificate={access.Authority}").Options);
 
+    /// <summary>All lanes of all instances share one write lock, which must have time to spare on a busy machine.</summary>
+    public TimeSpan Pace => TimeSpan.FromMilliseconds(1500);
+
     public async Task OpenAsync()
     {
         await using var db = await _contexts.CreateDbContextAsync();

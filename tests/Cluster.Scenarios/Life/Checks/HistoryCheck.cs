@@ -10,7 +10,7 @@ namespace Cluster.Scenarios.Life.Checks;
 /// </summary>
 internal sealed class HistoryCheck(World world) : IAsyncDisposable
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(60);
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(120);
 
     private MixedLoad? _load;
 

@@ -10,7 +10,7 @@ namespace Cluster.Scenarios.Life.Checks;
 /// </summary>
 internal static class PlannedCheck
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
 
     public static async Task WhileAsync(World world, Task steps)
     {

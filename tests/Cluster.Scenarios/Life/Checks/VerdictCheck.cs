@@ -10,7 +10,7 @@ internal static class VerdictCheck
     /// <summary>An alarm that outlasts its cause for this long is taken to need its remedy.</summary>
     private static readonly TimeSpan Lingering = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
     /// <summary>Runs for the whole life, also during faults.</summary>
     public static Task WatchAsync(World world, CancellationToken stop) =>

@@ -78,6 +78,7 @@ public sealed class LocalShardTests : IDisposable
         var store = WeakStore();
 
         await _shard.CloseAsync();
+        await Task.Yield(); // The test may have resumed inside CloseAsync, whose stack frame still refers to the store.
 
         Assert.True(SpinWait.SpinUntil(() =>
         {

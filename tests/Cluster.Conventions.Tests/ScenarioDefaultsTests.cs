@@ -19,18 +19,12 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
     private static readonly string[] Both =
     [
         "UpgradeScenarios", "ReleasedBehaviourScenarios", "ReleasedConfigurationScenarios", // each release's defaults
+        "ReshardScenarios", // the same, before the upgrade
         "RestorableScenarios", // nodes with different archives
         "AlarmScenarios", // nodes of older releases, and nodes whose settings differ
         "FailoverScenarios", // a node without a majority that keeps its clients
         "ReaderScenarios", "VerdictScenarios", // nodes that serve after a start without the meta shard
         "TelemetryScenarios", // the routes that adopt the set
-    ];
-
-    /// <summary>These have the older defaults too, although that is not their subject. Move them to the set, and add none.</summary>
-    private static readonly string[] ToBeMoved =
-    [
-        "ApplicationScenarios", "ConsoleScenarios", "JournalScenarios", "LiveMoveScenarios", "MemoryScenarios", "MoveArchiveScenarios",
-        "ReshardScenarios",
     ];
 
     private static readonly string[] WithoutNodes =
@@ -43,15 +37,14 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
             .ToDictionary(file => Path.GetFileNameWithoutExtension(file), File.ReadAllText);
         var asking = classes.Where(pair => AsksForOlderDefaults(pair.Value)).Select(pair => pair.Key);
 
-        Assert.Equal(Older.Concat(Both).Concat(ToBeMoved).Order(), asking.Order());
+        Assert.Equal(Older.Concat(Both).Order(), asking.Order());
         Assert.Empty(WithoutNodes.Except(classes.Keys));
-        int older = Older.Length + ToBeMoved.Length;
-        int recommended = classes.Count - older - Both.Length - WithoutNodes.Length;
-        output.WriteLine($"Of {classes.Count} classes, {recommended} have the recommended defaults, {older} the older ones, "
+        int recommended = classes.Count - Older.Length - Both.Length - WithoutNodes.Length;
+        output.WriteLine($"Of {classes.Count} classes, {recommended} have the recommended defaults, {Older.Length} the older ones, "
             + $"{Both.Length} both, and {WithoutNodes.Length} no node.");
     }
 
     /// <summary>By name, or through a helper whose nodes may lack the set.</summary>
     private static bool AsksForOlderDefaults(string source) =>
-        Regex.IsMatch(source, @"\bOlderDefaults\b|\bRunningBuilds\b|\bBankInstance\b|\bNodeProcess\.StartNode\(");
+        Regex.IsMatch(source, @"\bOlderDefaults\b|\bRunningBuilds\b|\)\.Defaults\b|\brelease\.Defaults\b|\bNodeProcess\.StartNode\(");
 }

@@ -90,8 +90,8 @@ public sealed class ApplicationScenarios(ITestOutputHelper output) : IDisposable
     {
         // The applications keep the machine busy. That must cause neither an election nor a timeout.
         _cluster = new ThreeNodes(
-            Member.OlderDefaults, $"cluster.shards={shards}", $"cluster.identity={identity}", "cluster.balance-leaders-after=0",
-            "cluster.election-timeout=3s", "cluster.write-timeout=20s", "cluster.down-after=60s");
+            $"cluster.shards={shards}", $"cluster.identity={identity}", "cluster.balance-leaders-after=0", "cluster.election-timeout=3s",
+            "cluster.write-timeout=20s", "cluster.down-after=60s");
         try
         {
             await _cluster.StartAsync();

@@ -16,7 +16,7 @@ public sealed class ConsoleScenarios
     {
         using var archive = new Folder();
         using var cluster = new ThreeNodes(
-            Member.OlderDefaults, "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
+            "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
         using var browser = await OpenAsync(cluster);
         await RunAsync(browser, "overview overview-3", "nodePage", "hostileText", "stores", "journals");
         await RunAsync(browser, "tree", "editString", "editElements", "shiftedList", "lostReply", "documents", "sql", "deleteKey");
@@ -39,7 +39,7 @@ public sealed class ConsoleScenarios
     public async Task Many_shards_many_keys_and_a_huge_value_make_small_replies_and_pages()
     {
         var (shards, keys) = Scale.Long ? (256, 1_000_000) : (12, 100_000);
-        using var cluster = ThreeNodes.Patient(Member.OlderDefaults, $"cluster.shards={shards}");
+        using var cluster = ThreeNodes.Patient($"cluster.shards={shards}");
         using var browser = await OpenAsync(cluster);
         for (int first = 0; first < keys; first += 100_000) await RunAsync(browser, $"fill {first}");
         await RunAsync(browser, $"overview overview-{shards}", "largeData", "reshard", "drainAndResume");

@@ -22,8 +22,8 @@ public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
     public async Task A_move_with_Sidekiq_at_work_loses_and_repeats_nothing_when_the_importer_and_a_leader_are_killed()
     {
         var cluster = Keep(new ThreeNodes(
-            Member.OlderDefaults, "cluster.election-timeout=3s", "cluster.write-timeout=20s", "cluster.down-after=60s",
-            Contents.KeepsDates));
+            "cluster.shards=3", "cluster.identity=cluster", "cluster.election-timeout=3s", "cluster.write-timeout=20s",
+            "cluster.down-after=60s", Contents.KeepsDates));
         var source = Keep(await RedisServer.StartAsync("redis-7.0", null, "--repl-backlog-size", "64mb", "--rdbcompression", "no"));
         // The long form has 2 GB, with a hash of 500 MB. They go to the spread database, and Sidekiq's keys to a whole one.
         int values = Scale.Long ? 10_000 : 100;
@@ -240,7 +240,7 @@ public sealed class LiveMoveScenarios(ITestOutputHelper output) : IDisposable
 
     private async Task<int> StartNodeAsync()
     {
-        var node = Keep(new Member("node", Keep(new Folder()).Path, remotingPort: 0, Member.OlderDefaults, Contents.KeepsDates));
+        var node = Keep(new Member("node", Keep(new Folder()).Path, remotingPort: 0, Contents.KeepsDates));
         await node.StartAsync();
         return node.RespPort;
     }

@@ -20,7 +20,7 @@ public class MemoryScenarios(ITestOutputHelper output)
     public async Task A_node_stays_within_its_container_under_every_load_at_once_and_restarts(int mebibytes)
     {
         using var folder = new Folder();
-        using var node = new Member("node-1", folder.Path, 0, Member.OlderDefaults, ShortLog);
+        using var node = new Member("node-1", folder.Path, 0, ShortLog);
         await using var container = new Container(node, mebibytes);
         var load = new MemoryLoad(node);
         try
@@ -54,7 +54,7 @@ public class MemoryScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Leaders_refuse_what_a_smaller_replica_has_no_memory_for_even_while_it_is_down()
     {
-        using var nodes = new ThreeNodes(Member.OlderDefaults, ShortLog);
+        using var nodes = new ThreeNodes(ShortLog);
         var small = nodes.All[2];
         await using var container = new Container(small, 256);
         var load = new MemoryLoad(nodes.All[0], nodes.All[1]);
@@ -86,7 +86,7 @@ public class MemoryScenarios(ITestOutputHelper output)
     public async Task A_node_whose_keys_no_longer_fit_says_so_and_keeps_them()
     {
         using var folder = new Folder();
-        using var node = new Member("node-1", folder.Path, 0, Member.OlderDefaults);
+        using var node = new Member("node-1", folder.Path, 0);
         var load = new MemoryLoad(node);
         await node.StartAsync();
         await load.FillAsync(keysMax: 4_500_000); // 190 MiB

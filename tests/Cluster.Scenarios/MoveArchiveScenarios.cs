@@ -35,8 +35,8 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     [Trait("Guarantee", "G41")]
     public async Task Restores_around_a_split_and_a_join_under_writes_have_each_key_as_it_was()
     {
-        using var source = new Member("source", Path.Combine(_folder.Path, "source"), 0, Member.OlderDefaults, $"cluster.archive.url={Url}",
-            "cluster.archive.rpo-target=200ms", "cluster.shards=1", "cluster.keep-retired-shards=0s", "cluster.write-timeout=60s");
+        using var source = new Member("source", Path.Combine(_folder.Path, "source"), 0, $"cluster.archive.url={Url}",
+            "cluster.archive.rpo-target=200ms", "cluster.keep-retired-shards=0s", "cluster.write-timeout=60s");
         string standby = Path.Combine(_folder.Path, "standby");
         try
         {
@@ -89,7 +89,7 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
     [InlineData(Survives.OnlyParents, "move 1 is undone")]
     public async Task The_survivor_of_an_unsafe_recovery_during_or_after_a_move_has_all_keys_and_can_move_them(Survives state, string text)
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=2");
+        using var cluster = new ThreeNodes("cluster.shards=2");
         var survivor = cluster.All[0];
         try
         {
@@ -180,7 +180,7 @@ public sealed class MoveArchiveScenarios(ITestOutputHelper output) : IDisposable
 
     private async Task CompareAsync(string folder, long time, bool movesAgain)
     {
-        using var node = new Member(Path.GetFileName(folder), folder, 0, Member.OlderDefaults);
+        using var node = new Member(Path.GetFileName(folder), folder, 0);
         try
         {
             await node.StartAsync();

@@ -31,7 +31,6 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
 
     public bool HasProjection => TimesOf("starts").Length > TimesOf("stops").Length;
 
-    /// <summary>Its node has the older defaults, as an embedded node does unless it names the set.</summary>
     /// <param name="seeds">The first one founds the application's cluster.</param>
     public void Start(BankInstance[] seeds, params string[] more)
     {
@@ -42,7 +41,8 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
             "--Logging:LogLevel:Microsoft=None", "--Logging:Console:FormatterName=simple",
             "--Logging:Console:FormatterOptions:SingleLine=true",
             $"--Node:NodeName={name}", $"--Node:DataDirectory={folder}", $"--Node:BootstrapExpect={seeds.Length}",
-            $"--Node:RemotingPort={_port + 2}", $"--Node:Port={_port + 3}", $"--Node:HttpPort={_port + 4}",
+            $"--Node:Settings:{Member.RecommendedDefaults}", $"--Node:RemotingPort={_port + 2}", $"--Node:Port={_port + 3}",
+            $"--Node:HttpPort={_port + 4}",
             $"--Node:Settings:akka.remote.dot-netty.tcp.hostname={host.Address}", "--Node:Settings:cluster.allow-insecure=on",
             .. seeds.Select((seed, i) => $"--Seeds:{i}=akka.tcp://bank@{seed.Address(1)}"),
             .. seeds.Select((seed, i) => $"--Node:SeedNodes:{i}=akka.tcp://cluster@{seed.Address(2)}"),

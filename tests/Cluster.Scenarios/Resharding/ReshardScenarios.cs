@@ -3,6 +3,7 @@ using System.Globalization;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Scenarios.Workloads;
@@ -29,13 +30,14 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
     public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores(string version)
     {
+        var release = PastRelease.Of(version);
         using var cluster = new GrowingCluster(
-            nodes: 5, Member.OlderDefaults, "cluster.shards=1", $"cluster.archive.url={Archive}", "cluster.election-timeout=2s",
-            SqliteApi.Setting);
+            nodes: 5, release.Defaults, "cluster.shards=1", "cluster.identity=cluster", $"cluster.archive.url={Archive}",
+            "cluster.election-timeout=2s", SqliteApi.Setting);
         var timed = default(TimedLoad);
         try
         {
-            await UpgradeAsync(cluster, PastRelease.Of(version));
+            await UpgradeAsync(cluster, release);
             await using (timed = new TimedLoad(cluster)) await MoveUnderLoadAsync(cluster);
             using var client = cluster.All[0].Connect();
             await BulkData.VerifyAsync(client, Enumerable.Range(0, Megabytes));
@@ -95,6 +97,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         await SqliteApi.WriteAsync(first, LedgerLoad.Schema);
         await BucketApi.LinesAsync(first[0], DocumentLoad.Index);
         foreach (var node in cluster.All) node.OwnDefinitions.Add("cluster.keep-retired-shards=20s");
+        if (release.HasSetOfDefaults) await first[0].ConfigureAsync("cluster.keep-retired-shards", "20s");
         foreach (var node in first)
         {
             node.Process!.Send(Signal.Terminate);
@@ -189,7 +192,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     private async Task CheckRestoreAsync(DateTime moment, TimedLoad timed)
     {
         using var folder = new Folder();
-        using var node = new Member("restored", Path.Combine(folder.Path, "restored"), 0, Member.OlderDefaults);
+        using var node = new Member("restored", Path.Combine(folder.Path, "restored"), 0);
         string time = moment.ToString("O", CultureInfo.InvariantCulture);
         var (code, text) = await ArchiveCommand.RunAsync(node.Log, "restore", "--from", Archive, "--time", time, "--to", node.Folder);
         Assert.True(code == 0, text);

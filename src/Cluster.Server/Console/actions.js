@@ -15,6 +15,8 @@ const sizeOf = shards => bytes(sum(shards.map(shard => shard.bytes ?? 0)));
 export async function drain(node) {
   /** @type {Cost | Error} */
   const cost = await ask('drain', { node: node.name }).catch(error => error);
+  // The dialog warns of lost copies, so confirming it accepts them.
+  const order = { node: node.name, 'lose-copies': String(!(cost instanceof Error) && cost.lowersCopies) };
   confirmAction({
     title: `Drain ${node.name}?`,
     preview: [
@@ -29,7 +31,7 @@ export async function drain(node) {
     ],
     verb: 'Drain',
     isDangerous: cost instanceof Error || cost.warnings.length > 0,
-    run: () => request('drain', { node: node.name }, { method: 'POST' }).then(() => 'It has begun. The overview shows its progress.'),
+    run: () => request('drain', order, { method: 'POST' }).then(() => 'It has begun. The overview shows its progress.'),
   });
 }
 

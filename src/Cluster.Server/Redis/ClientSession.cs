@@ -95,6 +95,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>It has sent a command to a shard.</summary>
     public bool HasUsedShards { get; set; }
 
+    /// <summary>What all connections of one client of StackExchange.Redis share. Null unless this one is steered.</summary>
+    internal Guid? MultiplexerId { get; set; }
+
     /// <summary>It sent CLUSTER NODES before any command on keys, as StackExchange.Redis and `redis-cli --cluster` do.</summary>
     public bool BeganWithNodes { get; set; }
 

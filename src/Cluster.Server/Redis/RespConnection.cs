@@ -105,6 +105,9 @@ internal sealed class RespConnection
 
     public bool HasEnded => _hasEnded;
 
+    /// <summary>By <see cref="Environment.TickCount64"/>. Any thread.</summary>
+    public long LastInputAt => Volatile.Read(ref _readAt);
+
     /// <summary>The next command waits for the end of a pause.</summary>
     public bool IsPaused => _isPaused;
 
@@ -408,8 +411,8 @@ internal sealed class RespConnection
             var result = await _input.ReadAsync(CancellationToken.None).ConfigureAwait(false);
             _isInputDue = false;
             _reads++;
-            _readAt = Environment.TickCount64;
             var buffer = result.Buffer;
+            if (!buffer.IsEmpty) _readAt = Environment.TickCount64;
             await WorkLoop.SpendAsync(_received.Length + buffer.Length);
             _services.Metrics.Received(buffer.Length);
             _received.Append(buffer, _parser.BytesNeeded);

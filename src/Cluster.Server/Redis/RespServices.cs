@@ -55,8 +55,6 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     internal ClientRoles? Roles { get; set; }
 
-    internal long LastClientId => Volatile.Read(ref _lastClientId);
-
     /// <summary>The mode in HELLO and INFO.</summary>
     public string Mode => Sentinel is not null ? "sentinel" : Identity == Identity.Cluster ? "cluster" : "standalone";
 

@@ -112,20 +112,6 @@ public sealed partial class Broker
         }
     }
 
-    /// <summary>This node's subscribers of the channels and patterns with that prefix that have a subscriber on that node too.</summary>
-    internal HashSet<ISubscriber> SubscribersAlsoAt(Guid node, ReadOnlySpan<byte> prefix)
-    {
-        HashSet<ISubscriber> found = [];
-        lock (Lock)
-        {
-            foreach (var kind in (ReadOnlySpan<TopicKind>)[TopicKind.Channel, TopicKind.Pattern])
-                foreach (var (name, subscribers) in _subscribers.All(kind))
-                    if (name.AsSpan().StartsWith(prefix) && HasSubscriberAt(node, kind, name)) found.UnionWith(subscribers);
-        }
-
-        return found;
-    }
-
     /// <summary>The number of topics with subscribers on this node.</summary>
     public int CountTopics(TopicKind kind)
     {

@@ -69,8 +69,8 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
 
     internal IEnumerable<NodeView> Readers => Nodes.Where(static node => node.IsReader);
 
-    /// <summary>For clients that know only one primary: the leader of the first shard. All nodes agree on it.</summary>
-    internal NodeView? Primary => Shards is [{ Leader: { } leader }, ..] ? Find(leader) : null;
+    /// <summary>For clients that know only one primary: the leader of the first shard that serves. All nodes agree on it.</summary>
+    internal NodeView? Primary => Serving.FirstOrDefault() is { Leader: { } leader } ? Find(leader) : null;
 
     public static readonly TopologyView Empty = new(0, [], []);
 

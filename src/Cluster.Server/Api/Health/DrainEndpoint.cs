@@ -18,9 +18,11 @@ internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, Comman
     public async Task<CommandReply> BeginAsync(ConsoleRequest request)
     {
         object[] command = ["CLUSTER", "DRAIN", request.Text("node")];
-        if (request.Context.Query("keep-copies") is { } keeps and not "false")
+        var (keeps, loses) = (IsSet(request, "keep-copies"), IsSet(request, "lose-copies"));
+        if (keeps && loses) throw ConsoleRequest.Invalid("lose-copies does not go with keep-copies");
+        if (loses) command = [.. command, "FORCE"];
+        if (keeps)
         {
-            if (keeps != "true") throw ConsoleRequest.Invalid("keep-copies: expected true or false");
             if (request.Caller.IsAnonymous) request.Require(command);
             var (node, cost) = Judge(request);
             if (cost.LowersCopies) throw ConsoleRequest.Invalid($"{cost.Node} is not drained. {cost.Warnings[0]}");
@@ -35,6 +37,13 @@ internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, Comman
 
         return await commands.AdministerAsync(request, command).ConfigureAwait(false);
     }
+
+    private static bool IsSet(ConsoleRequest request, string flag) => request.Context.Query(flag) switch
+    {
+        null or "false" => false,
+        "true" => true,
+        _ => throw ConsoleRequest.Invalid($"{flag}: expected true or false"),
+    };
 
     private (Guid Node, DrainCost Cost) Judge(ConsoleRequest request)
     {

@@ -20,7 +20,7 @@ internal static class InfoCommand
     public static void Info(CommandRouter router, CommandArguments arguments)
     {
         bool asksForRole = arguments.Count == 2 && arguments.Is(1, "REPLICATION"u8) && !router.IsCollecting;
-        if (asksForRole && router.Services.Roles?.LeaderAnswers(router.Session) is { } wait)
+        if (asksForRole && router.Services.Roles?.Ask(router.Session) is { } wait)
             router.Round.EndWithReplyOf(() => ReplicationAfterAsync(wait, new CommandRouter(router.Services, router.Session)));
         else router.Answer(static (ref output, asked, given) => output.Text(TextOf(asked, given)), arguments);
     }

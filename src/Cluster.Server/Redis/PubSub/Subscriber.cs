@@ -18,6 +18,14 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
     private readonly TopicTable<bool> _topics = new();
     private readonly PushQueue _pushes = session.Connection!.Pushes;
 
+    /// <summary>Null until a subscription is muted.</summary>
+    private volatile TopicTable<bool>? _muted;
+
+    private int _version;
+
+    /// <summary>Changes with each subscription that comes or goes. Any thread.</summary>
+    public int Version => Volatile.Read(ref _version);
+
     public bool HasAny => Count(TopicKind.Channel) + Count(TopicKind.Pattern) + Count(TopicKind.ShardChannel) > 0;
 
     public int Count(TopicKind kind) => _topics.All(kind).Count;
@@ -38,10 +46,35 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
         }
     }
 
+    /// <summary>Among the channels and patterns. Any thread.</summary>
+    public List<(TopicKind Kind, byte[] Name)> Find(Func<TopicKind, byte[], bool> matches)
+    {
+        List<(TopicKind, byte[])> found = [];
+        lock (_lock)
+        {
+            foreach (var kind in (ReadOnlySpan<TopicKind>)[TopicKind.Channel, TopicKind.Pattern])
+                foreach (byte[] name in _topics.All(kind).Keys)
+                    if (matches(kind, name)) found.Add((kind, name));
+        }
+
+        return found;
+    }
+
+    /// <summary>A muted subscription delivers nothing. Any thread.</summary>
+    public void SetMuted(TopicKind kind, ReadOnlySpan<byte> name, bool isMuted)
+    {
+        lock (_lock)
+        {
+            if (isMuted && _topics[kind].ContainsKey(name)) (_muted ??= new())[kind].TryAdd(name, true);
+            else _muted?[kind].Remove(name);
+        }
+    }
+
     public void Add(TopicKind kind, ReadOnlySpan<byte> name)
     {
         lock (_lock)
             if (!_topics[kind].TryAdd(name, true)) return;
+        Interlocked.Increment(ref _version);
         // The user's rules may have changed since the command was checked.
         if (session.User.Restrictions?.AllowChannel(name, kind == TopicKind.Pattern) == false) session.Connection!.Close();
         lane.Charge(2 * name.Length + OverheadBytes);
@@ -52,6 +85,8 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
     {
         lock (_lock)
             if (!_topics[kind].Remove(name)) return;
+        SetMuted(kind, name, isMuted: false);
+        Interlocked.Increment(ref _version);
         lane.Charge(-(2 * name.Length + OverheadBytes));
         broker.Unsubscribe(this, kind, name);
     }
@@ -73,7 +108,7 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
 
     public void Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message)
     {
-        if (!_pushes.TryBegin(message.Channel.Length + message.Payload.Length)) return;
+        if (IsMuted(kind, topic) || !_pushes.TryBegin(message.Channel.Length + message.Payload.Length)) return;
         var output = new RespOutput(_pushes, session.Protocol);
         try
         {
@@ -88,5 +123,11 @@ internal sealed class Subscriber(Broker broker, ClientSession session, Connectio
         {
             _pushes.End(ref output);
         }
+    }
+
+    private bool IsMuted(TopicKind kind, ReadOnlySpan<byte> name)
+    {
+        if (_muted is not { } muted) return false;
+        lock (_lock) return muted[kind].ContainsKey(name);
     }
 }

@@ -3,48 +3,74 @@ using Cluster.Actors.PubSub;
 namespace Cluster.Server.Redis.Steering;
 
 /// <summary>
-/// The connection for commands of one ConnectionMultiplexer. It tells the other nodes that it is here, and whether it takes this node for
-/// its primary. Callers hold the lock of <see cref="ClientRoles"/>.
+/// The connections that one ConnectionMultiplexer has to this node. A new one takes the place of an earlier one, which is most likely dead.
+/// Callers hold the lock of <see cref="ClientRoles"/>.
 /// </summary>
-internal sealed class SteeredClient(ClientSession session, Broker broker, ReadOnlySpan<byte> id) : ISubscriber
+internal sealed class SteeredClient
 {
-    private readonly byte[] _connected = [.. id, 0];
-    private readonly byte[] _primary = [.. id, 1];
+    private readonly ClientTopics _topics;
+    private readonly KeyEventFilter _keyEvents;
 
-    public ClientSession Session => session;
+    /// <summary>With RESP2 the library has a second connection for subscriptions.</summary>
+    private ClientSession? _subscriptions;
 
-    /// <summary>False until its first INFO, which its user may have no right to.</summary>
-    public bool WasTold { get; set; }
-
-    /// <summary>What this node last said of its role.</summary>
-    public bool WasToldReplica { get; set; }
-
-    public bool IsPrimary => WasTold && !WasToldReplica;
-
-    /// <summary>For how many ticks it should have been told another role.</summary>
-    public int TicksOutdated { get; set; }
-
-    /// <summary>It may keep a subscription from the time when this node was its primary.</summary>
-    public bool HasLeftThisPrimary { get; set; }
-
-    public bool IsConnectedTo(Guid node) => broker.HasSubscriberAt(node, TopicKind.Client, _connected);
-
-    public bool HasPrimaryAt(Guid node) => broker.HasSubscriberAt(node, TopicKind.Client, _primary);
-
-    public void Announce(bool isPresent)
+    public SteeredClient(Broker broker, Guid id)
     {
-        Announce(_connected, isPresent);
-        Announce(_primary, isPresent && IsPrimary);
+        _topics = new ClientTopics(broker, id);
+        _keyEvents = new KeyEventFilter(_topics);
     }
 
-    void ISubscriber.Deliver(TopicKind kind, ReadOnlySpan<byte> topic, ref Message message) =>
-        throw new InvalidOperationException("nothing is published to a client's topic");
+    /// <summary>Null, like <see cref="Role"/>, if only the connection for subscriptions has come to this node.</summary>
+    public ClientSession? Commands { get; private set; }
 
-    void ISubscriber.EndAsTooCostly() => throw new InvalidOperationException("a client's topic is no pattern");
+    public ClientRole? Role { get; private set; }
 
-    private void Announce(byte[] topic, bool holds)
+    public bool HasEnded => Commands is null && _subscriptions is null;
+
+    private static ReadOnlySpan<byte> ConfigurationChannel => "__Booksleeve_MasterChanged"u8;
+
+    private ClientSession? Listener => Commands is { Protocol: 3 } ? Commands : _subscriptions;
+
+    public void TakeCommands(ClientSession session, ClientRole role) => (Commands, Role) = (session, role);
+
+    public void TakeSubscriptions(ClientSession session) => _subscriptions = session;
+
+    /// <param name="others">The other voters. Empty if this node steers no client.</param>
+    public void Observe(ReadOnlySpan<Guid> others, Guid? leader)
     {
-        if (holds) broker.Subscribe(this, TopicKind.Client, topic);
-        else broker.Unsubscribe(this, TopicKind.Client, topic);
+        if (Commands is { Connection.HasEnded: true }) (Commands, Role) = (null, null);
+        if (_subscriptions is { Connection.HasEnded: true }) _subscriptions = null;
+        Span<NodeClaims> connected = stackalloc NodeClaims[others.Length];
+        int count = 0;
+        foreach (var node in Role is null ? [] : others)
+            if (_topics.ClaimsOf(node) is not Claims.None and var claims) connected[count++] = new NodeClaims(node, claims);
+        Role?.Observe(Environment.TickCount64, Commands!.Connection!.LastInputAt, leader, connected[..count]);
+    }
+
+    public void Announce(bool isSteered)
+    {
+        _topics.Announce(isSteered && Role is { } role ? role.Claims : Claims.None);
+        _keyEvents.Update(Role is null ? null : Listener?.Connection!.Subscriber, Role?.OtherPrimary);
+    }
+
+    /// <summary>It makes the library ask all its servers for their roles.</summary>
+    public void PushNotice()
+    {
+        if (Listener is not { Connection: { } connection } listener || (listener.Protocol == 2 && !connection.IsSubscribed)) return;
+        var subscribed = connection.Subscriber?.Find(static (_, name) => name.AsSpan().EndsWith(ConfigurationChannel));
+        var channel = subscribed is [var prefixed, ..] ? prefixed.Name : ConfigurationChannel;
+        if (!connection.Pushes.TryBegin(channel.Length)) return;
+        var output = new RespOutput(connection.Pushes, listener.Protocol);
+        try
+        {
+            output.PushHeader(3);
+            output.Bulk("message"u8);
+            output.Bulk(channel);
+            output.Bulk("*"u8);
+        }
+        finally
+        {
+            connection.Pushes.End(ref output);
+        }
     }
 }

@@ -15,7 +15,7 @@ internal sealed class Withdrawal(RespServices services, Func<bool> isCutOff)
     internal const int TicksMin = 3;
 
     private int _ticks;
-    private long _lastClientServed;
+    private HashSet<RespConnection> _spared = [];
     private volatile bool _isActive;
 
     /// <summary>Any thread.</summary>
@@ -26,18 +26,27 @@ internal sealed class Withdrawal(RespServices services, Func<bool> isCutOff)
         _ticks = isCutOff() ? Math.Min(_ticks + 1, TicksMin) : 0;
         _isActive = _ticks == TicksMin;
         services.Backend?.Directory.IsWithdrawn = _isActive;
-        if (_ticks == 0) _lastClientServed = services.LastClientId;
-        if (!_isActive) return;
-        foreach (var session in services.Clients.All)
-            if (session.Connection is { } connection && MustLeave(session, connection)) connection.Close();
+        if (_isActive) SendAway();
+        else _spared.Clear();
     }
 
-    /// <summary>A client that came later may have no other address, so it gets the errors of its commands first.</summary>
-    private bool MustLeave(ClientSession session, RespConnection connection)
+    private static bool MustLeave(ClientSession session, RespConnection connection)
     {
         if (session.ReadOnly || session.IsNeverRedirected) return false;
-        if (connection.IsBlocked || connection.IsSubscribed) return true;
-        if (!session.HasUsedShards && !ClientLibraries.IsStackExchange(session)) return false;
-        return session.Id <= _lastClientServed || (!connection.OwesReply && connection.Usage().IdleSeconds > 0);
+        return session.HasUsedShards || connection.IsBlocked || connection.IsSubscribed || ClientLibraries.IsStackExchange(session);
+    }
+
+    /// <summary>A connection that waits for a reply has one more tick to get its error, because its user may have no other address.</summary>
+    private void SendAway()
+    {
+        HashSet<RespConnection> spared = [];
+        foreach (var session in services.Clients.All)
+        {
+            if (session.Connection is not { } connection || !MustLeave(session, connection)) continue;
+            if (connection is { OwesReply: true, IsBlocked: false } && !_spared.Contains(connection)) spared.Add(connection);
+            else connection.Close();
+        }
+
+        _spared = spared;
     }
 }

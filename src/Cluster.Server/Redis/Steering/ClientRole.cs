@@ -1,0 +1,153 @@
+namespace Cluster.Server.Redis.Steering;
+
+/// <summary>How a node makes a client ask for the roles again.</summary>
+internal enum Prompt
+{
+    None,
+    Notice,
+    Close,
+}
+
+/// <summary>
+/// The role of this node for one connection of a client (docs/design/client-steering.md). Pure; times are in milliseconds.
+/// Invariant: the node says replica only while a node of better rank is the client's primary, and has word from it that is about as
+/// recent as the last word here. The node of best rank among those that the client reaches is therefore always a primary.
+/// </summary>
+internal sealed class ClientRole(Guid self, long openedAt)
+{
+    /// <summary>A primary claims word or a question for two ticks, so that no other node's tick misses the claim.</summary>
+    private const long ClaimLasts = 500;
+
+    /// <summary>Until a connection is this old, claimed word may have come over the connection that it replaces.</summary>
+    private const long SettlesAfter = 1000;
+
+    /// <summary>How much older the primary's word may be than that here. With `keepAlive=2` each node gets a PING within 3 s.</summary>
+    private const long WordLasts = 4000;
+
+    /// <summary>The library asks all its addresses at once. This is how much later it may reach another node.</summary>
+    private const long ShortHold = 250;
+
+    /// <summary>Long enough for a prompt of the primary, or for the connection to settle.</summary>
+    private const long LongHold = SettlesAfter + 100;
+
+    /// <summary>The library ignores notices while it connects, or with a channel prefix. It always asks on a new connection.</summary>
+    private const int CloseTicks = 6, CloseTicksInDoubt = 32;
+
+    private Others _others;
+    private long _now;
+    private long _lastWord;
+    private long _askedAt;
+    private bool _isWaiting;
+    private (Guid Node, long At)? _proof;
+    private int _ticksOutdated;
+
+    /// <summary>A node of worse rank that has waited for proof, until it says replica.</summary>
+    private (Guid Node, int Ticks)? _rival;
+
+    /// <summary>What this node last answered. Null until the first question, which the client's user may have no right to.</summary>
+    public bool? ToldReplica { get; private set; }
+
+    /// <summary>The node that should be the client's primary in place of this one. Null if this one should be.</summary>
+    public Guid? OtherPrimary { get; private set; }
+
+    /// <summary>The client takes this node for its primary, and has a connection to one of better rank.</summary>
+    public bool CanHandOver => ToldReplica == false && _others.HasBetter;
+
+    public Claims Claims => Claims.Connected | (_isWaiting ? Claims.Waiting : Claims.None) | ClaimsOfPrimary;
+
+    /// <summary>
+    /// A client that sees two primaries sets one aside, and has none for a moment if the other then becomes a replica. So an answer waits
+    /// briefly for the proof that may be on its way.
+    /// </summary>
+    public bool CanAnswer => !_isWaiting || OtherPrimary is not null || _now - _askedAt >= Hold;
+
+    private bool IsSettled => _now - openedAt >= SettlesAfter;
+
+    private bool HasRecentProof => _proof?.At >= _lastWord - WordLasts;
+
+    private bool WasJustAsked => _now - _askedAt < ClaimLasts;
+
+    private Claims ClaimsOfPrimary => ToldReplica != false ? Claims.None
+        : Claims.Primary | (_now - _lastWord < ClaimLasts ? Claims.Heard : Claims.None) | (WasJustAsked ? Claims.Asked : Claims.None);
+
+    /// <summary>The commands of a client wait behind the answer of its primary. So that waits only for a node that is yet to answer.</summary>
+    private long Hold => ToldReplica switch
+    {
+        false => _others is { HasBetter: true, HasBetterPrimary: false } ? ShortHold : 0,
+        _ when _others.HasBetter => LongHold,
+        null when !_others.Leads => ShortHold,
+        _ => 0,
+    };
+
+    /// <param name="lastWord">When this connection last received something.</param>
+    /// <param name="others">The nodes in reach that have a connection of this client.</param>
+    public void Observe(long now, long lastWord, Guid? leader, ReadOnlySpan<NodeClaims> others)
+    {
+        (_now, _lastWord) = (now, lastWord);
+        var seen = new Others { Leads = leader == self };
+        bool provenStays = false, rivalStays = false;
+        foreach (var (node, claims) in others)
+        {
+            if (!Outranks(node, leader))
+            {
+                if (claims.HasFlag(Claims.Waiting) && _rival?.Node != node) _rival = (node, 0);
+                rivalStays |= _rival?.Node == node && (claims & (Claims.Waiting | Claims.Primary)) != 0;
+                continue;
+            }
+
+            seen.HasBetter = true;
+            if (!claims.HasFlag(Claims.Primary)) continue;
+            seen.HasBetterPrimary = true;
+            if (claims.HasFlag(Claims.Asked) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
+            provenStays |= _proof?.Node == node;
+        }
+
+        if (!provenStays) _proof = null;
+        bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
+        OtherPrimary = isSure ? _proof?.Node : null;
+        if (!rivalStays) _rival = null;
+        _others = seen;
+    }
+
+    /// <summary>The client asks for the role.</summary>
+    public void Ask(long now)
+    {
+        if (!_isWaiting) (_isWaiting, _askedAt) = (true, now);
+    }
+
+    /// <summary>Sets <see cref="ToldReplica"/>.</summary>
+    public void Answer()
+    {
+        ToldReplica = OtherPrimary is not null;
+        (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
+    }
+
+    /// <summary>Once per tick. A node prompts while its answer is outdated. A primary also does for a node that lacks its proof.</summary>
+    public Prompt Tick()
+    {
+        if (_isWaiting || ToldReplica is not { } toldReplica) return Prompt.None;
+        if (toldReplica && !HasRecentProof) return PromptUrgently(_ticksOutdated++);
+        if (toldReplica != OtherPrimary is not null) return PromptPatiently(_ticksOutdated++);
+        _ticksOutdated = 0;
+        if (toldReplica || WasJustAsked || _rival is not { } rival) return Prompt.None;
+        _rival = rival with { Ticks = rival.Ticks + 1 };
+        return PromptPatiently(rival.Ticks);
+    }
+
+    /// <summary>The pause between notices doubles, because the client may ignore them all.</summary>
+    private static Prompt PromptPatiently(int ticks) => ticks == 0 || int.IsPow2(ticks) ? Prompt.Notice : Prompt.None;
+
+    /// <summary>The client may have no primary.</summary>
+    private Prompt PromptUrgently(int ticks) =>
+        ticks >= (_others.HasBetterPrimary ? CloseTicksInDoubt : CloseTicks) ? Prompt.Close : ticks % 2 == 0 ? Prompt.Notice : Prompt.None;
+
+    /// <summary>The leader ranks first, and the others by their ids.</summary>
+    private bool Outranks(Guid node, Guid? leader) => node == leader || (self != leader && node.CompareTo(self) < 0);
+
+    private struct Others
+    {
+        public bool Leads;
+        public bool HasBetter;
+        public bool HasBetterPrimary;
+    }
+}

@@ -1,0 +1,145 @@
+using Cluster.TestSupport;
+using Xunit;
+
+namespace Cluster.Server.Tests.Redis.Steering;
+
+/// <summary>The rule of steering, against a model of the library over random layouts and broken connections.</summary>
+public sealed class ClientRoleTests
+{
+    private static readonly ClientHabits Recommended = new(IsBusy: true, KeepAlive: 2000, Timeout: 2000, IsDeaf: false, HasProxy: true);
+    private static readonly ClientHabits IdleWithDefaults = Recommended with { IsBusy = false, KeepAlive = 60_000, Timeout = 5000 };
+
+    [Fact]
+    public void A_client_with_the_recommended_options_never_lacks_a_primary_for_10_s_and_ends_with_the_best_node()
+    {
+        for (int seed = 0; seed < Loops.Of(2000); seed++)
+        {
+            var random = new Random(seed);
+            var habits = Recommended with { IsBusy = random.Next(2) == 0, HasProxy = random.Next(2) == 0 };
+            var model = AfterFailures(habits, random);
+            Run(model, seconds: 60); // The library replaces a silent connection only after four timeouts.
+
+            Assert.True(model.LongestWithoutPrimary < 10_000, $"seed {seed}: no primary for {model.LongestWithoutPrimary} ms");
+            AssertOnePrimary(model, seed);
+        }
+    }
+
+    [Fact]
+    public void Any_client_ends_with_the_best_node_as_its_one_primary_and_is_then_left_alone()
+    {
+        for (int seed = 0; seed < Loops.Of(500); seed++)
+        {
+            var random = new Random(seed);
+            var habits = (random.Next(2) == 0 ? Recommended : IdleWithDefaults) with
+            {
+                IsBusy = random.Next(2) == 0, HasProxy = random.Next(2) == 0, IsDeaf = random.Next(4) == 0,
+            };
+            var model = AfterFailures(habits, random);
+            Run(model, seconds: 200);
+            int prompts = model.Prompts;
+            Run(model, seconds: 120);
+
+            // Nothing proves what a client reaches that ignores prompts and seldom sends a PING, so it may keep more primaries.
+            if (habits is { IsDeaf: true, KeepAlive: > 2000 }) Assert.Subset(model.Primaries.ToHashSet(), BestOf(model));
+            else AssertOnePrimary(model, seed);
+            if (habits.IsDeaf) continue;
+            Assert.True(model.Prompts - prompts <= 2 * model.Reached.Count(), $"seed {seed}: {model.Prompts - prompts} prompts, {habits}");
+        }
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void The_only_address_of_a_client_never_says_replica_although_its_earlier_connections_stay_open(bool isBusy)
+    {
+        var random = new Random(1);
+        var nodes = Nodes(5, random);
+        var model = new ClientModel([nodes], Recommended with { IsBusy = isBusy }, random) { Leader = nodes[0] };
+        for (int reset = 0; reset < 200; reset++)
+        {
+            Run(model, seconds: 2 + (3 * random.NextDouble()));
+            model.Break(Assert.Single(model.Primaries), clientNotices: true);
+        }
+
+        Assert.Equal(0, model.ReplicaAnswers);
+    }
+
+    [Fact]
+    public void An_idle_client_with_default_options_has_one_primary_all_the_time_and_is_prompted_only_after_it_has_connected()
+    {
+        var random = new Random(1);
+        var nodes = Nodes(3, random);
+        var model = new ClientModel([.. nodes.Select(node => new[] { node })], IdleWithDefaults, random) { Leader = nodes[1] };
+        Run(model, seconds: 0.1);
+
+        while (model.Now < 600_000)
+        {
+            Assert.Equal([nodes[1]], model.Primaries);
+            model.Advance();
+        }
+
+        Assert.InRange(model.Prompts, 0, 2);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_node_that_returns_never_becomes_a_second_primary(bool isBusy)
+    {
+        var random = new Random(1);
+        var nodes = Nodes(3, random);
+        var habits = IdleWithDefaults with { IsBusy = isBusy };
+        var model = new ClientModel([.. nodes.Select(node => new[] { node })], habits, random) { Leader = nodes[1] };
+        Run(model, seconds: 10);
+        model.Unreachable.Add(nodes[0]);
+        model.Kill(nodes[0]);
+        Run(model, seconds: 10);
+
+        model.Unreachable.Clear();
+
+        while (model.Now < 30_000)
+        {
+            model.Advance();
+            Assert.Equal([nodes[1]], model.Primaries);
+        }
+
+        Assert.Equal(3, model.Reached.Count());
+    }
+
+    private static Guid[] Nodes(int count, Random random) =>
+        [.. Enumerable.Range(0, count).Select(_ => new Guid(random.GetItems<byte>([.. Enumerable.Range(0, 256).Select(i => (byte)i)], 16)))];
+
+    /// <summary>Each address leads to one node, or balances over several. Some nodes may have none.</summary>
+    private static ClientModel AfterFailures(ClientHabits habits, Random random)
+    {
+        var nodes = Nodes(random.Next(1, 8), random);
+        var named = nodes.Take(random.Next(1, nodes.Length + 1));
+        Guid[][] addresses = [.. named.Chunk(random.Next(3) == 0 ? random.Next(1, 8) : 1)];
+        var model = new ClientModel(addresses, habits, random) { Leader = AnyNode() };
+        for (int failures = random.Next(12); failures > 0; failures--)
+        {
+            Run(model, seconds: 6 * random.NextDouble() * random.NextDouble());
+            var node = AnyNode();
+            if (random.Next(3) == 0) model.Unreachable.Add(node);
+            switch (random.Next(6))
+            {
+                case 0: model.Leader = random.Next(4) == 0 ? null : node; break;
+                case 1: model.Kill(node); break;
+                case 2: model.Unreachable.Clear(); break;
+                default: model.Break(node, clientNotices: random.Next(2) == 0); break;
+            }
+        }
+
+        return model;
+
+        Guid AnyNode() => nodes[random.Next(nodes.Length)];
+    }
+
+    /// <summary>Empty if the client reaches no node.</summary>
+    private static HashSet<Guid> BestOf(ClientModel model) =>
+        [.. model.Reached.OrderBy(node => node != model.Leader).ThenBy(node => node).Take(1)];
+
+    private static void AssertOnePrimary(ClientModel model, int seed) => Assert.True(
+        BestOf(model).SetEquals(model.Primaries), $"seed {seed}: {model.Primaries.Count()} primaries, or not the best node");
+
+    private static void Run(ClientModel model, double seconds)
+    {
+        for (long end = model.Now + (long)(1000 * seconds); model.Now < end;) model.Advance();
+    }
+}

@@ -13,6 +13,7 @@ namespace Cluster.Scenarios;
 public sealed class SteeringScenarios
 {
     private const string Settings = "cluster { balance-leaders-after = 0s, resp.notify-keyspace-events = KEA }";
+    private const string Id = "0123456789abcdef";
 
     [Theory]
     [InlineData("resp2")]
@@ -42,13 +43,75 @@ public sealed class SteeringScenarios
             using var there = Connect(leader);
             await Poll.UntilAsync("the client is subscribed at the leader", async () =>
                 (await there.AnswerAsync("CLIENT", "LIST")).Text is var clients && clients.Contains(" psub=1 ") ? null : clients);
-            await Poll.UntilAsync("it is subscribed nowhere else", async () =>
-                (await direct.AnswerAsync("PUBLISH", "__keyevent@0__:set", "probe")).Text is not "1" and var count ? count : null);
-            await all.GetDatabase().StringSetAsync(key, 1);
-            await all.GetDatabase().StringSetAsync(key + ":end", 1);
-            await Poll.UntilAsync("the events arrive", () => events.Contains(key + ":end"));
-            Assert.Single(events, key);
+            await EventsComeOnceAsync(direct, events, key);
         }
+    }
+
+    [Theory]
+    [InlineData("resp2")]
+    [InlineData("resp3")]
+    public async Task A_client_without_the_address_of_the_leader_has_one_primary_also_after_a_node_has_returned(string protocol)
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        TestNode[] followers = [.. cluster.Nodes.Where(node => node != leader)];
+        using var direct = Connect(leader);
+        await using var client = await ConnectAsync(followers, $"protocol={protocol}");
+        var events = new ConcurrentQueue<string>();
+        (await client.GetSubscriber().SubscribeAsync(RedisChannel.KeyEvent(KeyNotificationType.Set)))
+            .OnMessage(message => events.Enqueue(message.Message!));
+        await Poll.UntilAsync("it has one primary", () => PrimariesOf(client).Count() == 1);
+        var primary = followers.Single(node => PrimariesOf(client).Contains(node.Endpoint));
+        var other = followers.Single(node => node != primary);
+        await EventsComeOnceAsync(direct, events, "first");
+
+        await other.KillAsync();
+        other.Start();
+
+        await Poll.UntilAsync("it has both connections", () => client.GetServers().All(server => server.IsConnected));
+        await HasPrimaryAsync(client, primary);
+        await EventsComeOnceAsync(direct, events, "returned");
+    }
+
+    [Fact]
+    public async Task A_subscription_that_the_library_has_left_at_a_replica_is_muted_until_the_primary_is_gone()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        var follower = cluster.Nodes.First(node => node != leader);
+        using RespClient atLeader = Connect(leader), atFollower = Connect(follower), admin = Connect(leader);
+        using RespClient left = Connect(follower), current = Connect(leader);
+        foreach (var listener in new[] { left, current }) await ListenAsync(listener, "__keyevent@0__:set");
+        await ShakeHandsAsync(atLeader);
+        await ShakeHandsAsync(atFollower);
+
+        await Poll.UntilAsync("the follower delivers nothing", async () => await ReachesFollowerAsync() ? "it does" : null);
+        current.Dispose();
+        await Poll.UntilAsync("the follower delivers again", async () => await ReachesFollowerAsync() ? null : "it does not");
+
+        // Messages of one node keep their order, so the second shows that the first is not on its way.
+        async Task<bool> ReachesFollowerAsync()
+        {
+            await atLeader.CallAsync("PING");
+            await admin.CallAsync("PUBLISH", "__keyevent@0__:set", "probe");
+            await admin.CallAsync("PUBLISH", "__Booksleeve_MasterChanged", "end");
+            List<string> messages = [];
+            while (messages is not [.., "end"]) messages.Add((await left.ReceiveAsync(1))[0].Items![2].Text);
+            return messages.Contains("probe");
+        }
+    }
+
+    [Fact]
+    public async Task A_follower_says_primary_to_a_client_whose_connection_to_the_leader_is_open_but_silent()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        using RespClient stale = Connect(leader), current = Connect(cluster.Nodes.First(node => node != leader));
+        await ShakeHandsAsync(stale);
+        await ShakeHandsAsync(current);
+
+        await Poll.UntilAsync("the follower says primary", async () =>
+            (await current.CallAsync("INFO", "replication")).Text is var info && info.Contains("role:master") ? null : info);
     }
 
     [Fact]
@@ -58,8 +121,7 @@ public sealed class SteeringScenarios
         var old = await cluster.LeaderAsync();
         var next = cluster.Nodes.First(node => node != old);
         using RespClient atOld = Connect(old), atNext = Connect(next), listener = Connect(old), admin = Connect(old);
-        await listener.CallAsync("CLIENT", "SETINFO", "lib-name", "SE.Redis");
-        await listener.CallAsync("SUBSCRIBE", "__Booksleeve_MasterChanged");
+        await ListenAsync(listener);
         await ShakeHandsAsync(atOld);
         await admin.AnswerAsync("CLUSTER", "TRANSFER", "0", next.Name);
         await ShakeHandsAsync(atNext);
@@ -67,13 +129,6 @@ public sealed class SteeringScenarios
         var notices = await listener.ReceiveAsync(4);
 
         Assert.All(notices, notice => Assert.Equal("__Booksleeve_MasterChanged", notice.Items![1].Text));
-
-        static async Task ShakeHandsAsync(RespClient client)
-        {
-            await client.SendAsync(
-                [["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["INFO", "replication"], ["ECHO", "0123456789abcdef"]]);
-            await client.ReceiveAsync(4);
-        }
     }
 
     [Fact]
@@ -96,6 +151,9 @@ public sealed class SteeringScenarios
         using var late = Connect(leader);
         Assert.StartsWith("LOADING this node reaches no leader", (await late.CallAsync("PING")).Text);
         Assert.Contains("redis_version", (await late.CallAsync("INFO")).Text);
+        using var busy = Connect(leader);
+        await Poll.UntilAsync("a busy client that came later is sent away too", async () =>
+            await Record.ExceptionAsync(() => busy.CallAsync("INCR", "count")) is IOException ? null : "it is still connected");
         Assert.Equal(("PONG", "before"), ((await stale.CallAsync("PING")).Text, (await stale.CallAsync("GET", "key")).Text));
 
         leader.Heal();
@@ -119,6 +177,38 @@ public sealed class SteeringScenarios
             (await Record.ExceptionAsync(() => command.ExecuteNonQueryAsync().WaitAsync(Poll.Patience)))?.Message);
     }
 
+    /// <summary>As the library does on its connection for commands.</summary>
+    private static async Task ShakeHandsAsync(RespClient client)
+    {
+        await client.SendAsync([["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["INFO", "replication"], ["ECHO", Id]]);
+        await client.ReceiveAsync(4);
+    }
+
+    /// <summary>As the library does on its connection for subscriptions.</summary>
+    private static async Task ListenAsync(RespClient client, params string[] channels)
+    {
+        await client.SendAsync([["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["ECHO", Id]]);
+        await client.ReceiveAsync(3);
+        foreach (string channel in channels.Prepend("__Booksleeve_MasterChanged")) await client.CallAsync("SUBSCRIBE", channel);
+    }
+
+    /// <summary>The last write gives the events of the others time to arrive.</summary>
+    private static async Task EventsComeOnceAsync(RespClient writer, ConcurrentQueue<string> events, string name)
+    {
+        int attempt = 0;
+        await Poll.UntilAsync("each of ten events comes once", async () =>
+        {
+            string[] keys = [.. Enumerable.Range(0, 11).Select(i => $"{name}:{attempt}:{i}")];
+            attempt++;
+            foreach (string key in keys) await writer.AnswerAsync("SET", key, "1");
+            int[] counts = [.. keys[..^1].Select(key => events.Count(one => one == key))];
+            return counts.All(count => count == 1) ? null : string.Join(", ", counts);
+        });
+    }
+
+    private static IEnumerable<string> PrimariesOf(ConnectionMultiplexer client) =>
+        client.GetServers().Where(server => server is { IsConnected: true, IsReplica: false }).Select(server => $"{server.EndPoint}");
+
     private static RespClient Connect(TestNode node) => RespClient.Connect(IPEndPoint.Parse(node.Endpoint).Port);
 
     /// <summary>With the library's own timeouts, which a busy machine meets.</summary>
@@ -126,7 +216,5 @@ public sealed class SteeringScenarios
         ConnectionMultiplexer.ConnectAsync($"{string.Join(',', nodes.Select(node => node.Endpoint))},abortConnect=false,{options}");
 
     private static Task<TimeSpan> HasPrimaryAsync(ConnectionMultiplexer client, TestNode node) => Poll.UntilAsync(
-        $"{node.Name} is the only primary",
-        () => client.GetServers().Where(server => server is { IsConnected: true, IsReplica: false }).Select(server => $"{server.EndPoint}")
-            .SequenceEqual([node.Endpoint]));
+        $"{node.Name} is the only primary", () => PrimariesOf(client).SequenceEqual([node.Endpoint]));
 }

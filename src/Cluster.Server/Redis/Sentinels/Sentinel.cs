@@ -5,8 +5,8 @@ using Cluster.Server.Redis.Commands;
 namespace Cluster.Server.Redis.Sentinels;
 
 /// <summary>
-/// Tells Sentinel clients which node to use. Any node would serve them, so an outdated answer does no harm. It names the leader of the first
-/// shard that serves, because all nodes agree on it and it reaches a majority.
+/// Tells Sentinel clients which node to use. Any node would serve them, so an outdated answer does no harm. It names the leader of the
+/// first shard that serves, because all nodes agree on it and it reaches a majority.
 /// </summary>
 internal sealed class Sentinel(string masterName, ITopologyView topology)
 {

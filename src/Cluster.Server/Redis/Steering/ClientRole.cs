@@ -70,7 +70,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private Claims ClaimsOfPrimary => ToldReplica != false ? Claims.None
         : Claims.Primary | (_now - _lastWord < ClaimLasts ? Claims.Heard : Claims.None) | (WasJustAsked ? Claims.Asked : Claims.None);
 
-    /// <summary>The commands of a client wait behind the answer of its primary. So that waits only for a node that is yet to answer.</summary>
+    /// <summary>Commands wait behind the answer of a primary. So a primary waits only for a node that is yet to answer.</summary>
     private long Hold => ToldReplica switch
     {
         false => _others is { HasBetter: true, HasBetterPrimary: false } ? ShortHold : 0,

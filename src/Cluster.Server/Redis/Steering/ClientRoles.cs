@@ -10,7 +10,7 @@ internal sealed class ClientRoles(RespServices services)
 {
     private const int IdBytes = 16;
 
-    /// <summary>A quiet client that has lost its way here is noticed sooner by TCP's probes than by its next word at another node.</summary>
+    /// <summary>If a quiet client loses its way here, TCP's probes show that sooner than its next word at another node.</summary>
     private static readonly TimeSpan ProbeAfter = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan StopWait = TimeSpan.FromSeconds(2);

@@ -36,7 +36,7 @@ internal sealed class Withdrawal(RespServices services, Func<bool> isCutOff)
         return session.HasUsedShards || connection.IsBlocked || connection.IsSubscribed || ClientLibraries.IsStackExchange(session);
     }
 
-    /// <summary>A connection that waits for a reply has one more tick to get its error, because its user may have no other address.</summary>
+    /// <summary>A connection that waits for a reply has one more tick to get its error. Its user may have no other address.</summary>
     private void SendAway()
     {
         HashSet<RespConnection> spared = [];

@@ -103,7 +103,7 @@ public sealed class ClientRoleTests
     }
 
     private static Guid[] Nodes(int count, Random random) =>
-        [.. Enumerable.Range(0, count).Select(_ => new Guid(random.GetItems<byte>([.. Enumerable.Range(0, 256).Select(i => (byte)i)], 16)))];
+        [.. Enumerable.Range(0, count).Select(_ => new Guid(random.Next(), 0, 0, new byte[8]))];
 
     /// <summary>Each address leads to one node, or balances over several. Some nodes may have none.</summary>
     private static ClientModel AfterFailures(ClientHabits habits, Random random)

@@ -18,6 +18,7 @@ public sealed class FeedClient : IDisposable
     private readonly Uri[] _nodes;
     private readonly TimeSpan _retryFor;
     private readonly HttpClient _http;
+    private readonly bool _takesEdits;
     private int _preferred;
 
     /// <param name="slot">One name for each consumer.</param>
@@ -30,6 +31,7 @@ public sealed class FeedClient : IDisposable
         (_slot, _nodes, _retryFor) = (Uri.EscapeDataString(slot), [.. nodes], options.RetryFor);
         if (_nodes is [] || !Array.TrueForAll(_nodes, static node => node is { IsAbsoluteUri: true, Scheme: "http" or "https" }))
             throw new ArgumentException("Expected one or more addresses such as http://HOST:8379.", nameof(nodes));
+        _takesEdits = options.TakesEdits;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
         _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = TimeSpan.FromSeconds(30) };
         if (options.Password is not { } password) return;
@@ -38,8 +40,11 @@ public sealed class FeedClient : IDisposable
     }
 
     /// <summary>Creates the slot unless it exists. From now on the cluster keeps all changes that are not confirmed.</summary>
-    public Task CreateAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(HttpMethod.Post, $"api/slots/{_slot}?kind=elements", cancellationToken);
+    public async Task CreateAsync(CancellationToken cancellationToken = default)
+    {
+        if (_takesEdits && await TryCreateWithEditsAsync(cancellationToken).ConfigureAwait(false)) return;
+        await CallAsync(HttpMethod.Post, $"api/slots/{_slot}?kind=elements", cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Drops the slot, which frees its log.</summary>
     public Task DropAsync(CancellationToken cancellationToken = default) =>
@@ -110,6 +115,20 @@ public sealed class FeedClient : IDisposable
         string error = shards.EnumerateArray().Select(static row => row.TryGetProperty("error", out var text) ? $"{text}" : "").Max()!;
         kind = error.Split(' ')[0] switch { "ERR" => FeedError.Refused, "SLOTLOST" => FeedError.Gap, _ => FeedError.Unavailable };
         return new(kind, error);
+    }
+
+    /// <summary>False for an older cluster, or a slot of elements with this name. Any other refusal comes again for such a slot.</summary>
+    private async Task<bool> TryCreateWithEditsAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await CallAsync(HttpMethod.Post, $"api/slots/{_slot}?kind=edits", cancellation).ConfigureAwait(false);
+            return true;
+        }
+        catch (FeedException e) when (e.Error == FeedError.Refused)
+        {
+            return false;
+        }
     }
 
     private async Task CallAsync(HttpMethod method, string target, CancellationToken cancellation)

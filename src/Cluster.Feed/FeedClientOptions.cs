@@ -11,6 +11,12 @@ public sealed class FeedClientOptions
     /// <summary>How long the client tries the nodes in turn before it fails with <see cref="FeedError.Unavailable"/>.</summary>
     public TimeSpan RetryFor { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// The consumer also applies "setrange" and "lrem", and a "flush" with a new copy at any time. <see cref="FeedClient.CreateAsync"/>
+    /// then makes a slot of edits if the cluster can, with which a write costs only the size of its change.
+    /// </summary>
+    public bool TakesEdits { get; init; }
+
     /// <summary>For a private certificate authority, for example. The client does not dispose it.</summary>
     public HttpMessageHandler? Handler { get; init; }
 }

@@ -15,7 +15,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     /// <summary>The message about a peer with an incompatible protocol.</summary>
     private const string Refusal = "run the same version on both";
 
-    private const int HighestLevel = 9;
+    private const int HighestLevel = 10;
     private const string OlderLevels = "1-1";
 
     private static readonly string LevelRefusal =

@@ -6,6 +6,7 @@ using Cluster.Actors.Slots.Changes;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Slots.Changes;
 using Cluster.Storage;
+using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
@@ -32,7 +33,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     public IAsyncEnumerable<FeedPiece> ReadAsync(int shard, string slot, FeedPosition from, CancellationToken cancellation) =>
         from.Stage == FeedStage.Reading
             ? FollowAsync(shard, slot, from, cancellation)
-            : CopyAsync(shard, slot, isRepeated: from.Stage == FeedStage.Copying, cancellation);
+            : CopyAsync(shard, slot, from, cancellation);
 
     private static ChangeFeedException Passed(int shard) => new(
         $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again without a cursor",
@@ -41,7 +42,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     private async IAsyncEnumerable<FeedPiece> FollowAsync(
         int shard, string slot, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (position.Lsn < await OriginAsync(shard, slot, cancellation).ConfigureAwait(false))
+        long origin = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+        if (position.Lsn < origin)
             throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again without a cursor", false);
         var reader = new ElementReader();
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
@@ -56,21 +58,26 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
                 };
             }
 
+            reader.TakesEdits = reader.TakesEdits || TakesEdits(shard, slot, origin);
             var pieces = reader.Read(records, position);
             // A slow consumer must not keep other readers from their turn at large records.
             records.Dispose();
             foreach (var piece in pieces) yield return piece;
             position = pieces[^1].Position;
-            if (position.Stage == FeedStage.Ended) yield break;
+            if (position.Stage != FeedStage.Reading) yield break;
         }
     }
 
+    /// <summary>This replica publishes a slot before it serves any later record.</summary>
+    private bool TakesEdits(int shard, string slot, long origin) => node.Shards?.Directory[shard].Slots.Slots
+        .Any(one => one.Slot.Kind == ReplicationSlotKind.Edits && one.Slot.Name == slot && one.Slot.Created.Value == origin) == true;
+
     private async IAsyncEnumerable<FeedPiece> CopyAsync(
-        int shard, string slot, bool isRepeated, [EnumeratorCancellation] CancellationToken cancellation)
+        int shard, string slot, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var pieces = Channel.CreateBounded<FeedPiece>(1);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var copying = SendCopyAsync(shard, slot, isRepeated, pieces.Writer, end.Token);
+        var copying = SendCopyAsync(shard, slot, from, pieces.Writer, end.Token);
         try
         {
             await foreach (var piece in pieces.Reader.ReadAllAsync(cancellation).ConfigureAwait(false)) yield return piece;
@@ -83,14 +90,14 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         }
     }
 
-    private async Task SendCopyAsync(int shard, string slot, bool isRepeated, ChannelWriter<FeedPiece> to, CancellationToken cancellation)
+    private async Task SendCopyAsync(int shard, string slot, FeedPosition from, ChannelWriter<FeedPiece> to, CancellationToken cancellation)
     {
-        bool hasTurn = false;
+        bool hasTurn = false, isRepeated = from.Stage == FeedStage.Copying;
         try
         {
             await _copying.WaitAsync(cancellation).ConfigureAwait(false);
             hasTurn = true;
-            var least = new Lsn(await OriginAsync(shard, slot, cancellation).ConfigureAwait(false));
+            var least = new Lsn(Math.Max(from.Lsn, await OriginAsync(shard, slot, cancellation).ConfigureAwait(false)));
             least = Lsn.Max(least, await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw Passed(shard));
             for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)
             {

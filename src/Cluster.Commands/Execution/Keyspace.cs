@@ -266,7 +266,8 @@ public sealed partial class Keyspace
         if (TryCopyString(from, to, stored, deletes: true)) return;
         var value = ReadStored(from);
         Release(to);
-        if (stored.Type != KeyType.String) Note.Copied(from, to);
+        // A large string that is new in this record is read from it whole.
+        if (stored.Type != KeyType.String || !RecordNote.IsNew(StringHead.Read(value.Span).Owner, Note.NewestOwner)) Note.Copied(from, to);
         Staged.Delete(from);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);

@@ -27,10 +27,12 @@ internal static class ListSearch
         long rank = backwards ? list.Tree.Count - 1 : 0;
         for (; removed < most && (rank = Find(list.Tree, rank, backwards, call[3])) >= 0; removed++)
         {
+            if (removed == 0) list.Notes.BeginRemovingByValue(most == long.MaxValue ? 0 : count, call[3]);
             list.Tree.RemoveRange(rank, 1);
             if (backwards) rank--;
         }
 
+        list.Notes.EndRemovingByValue();
         if (removed > 0) call.Keys.Notify(KeyEvent.List, "lrem"u8, call[1]);
         call.Reply.Integer(removed);
     }

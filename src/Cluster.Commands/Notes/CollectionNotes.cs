@@ -11,6 +11,9 @@ internal sealed class CollectionNotes(Keyspace keys, Collection collection)
     /// <summary>The key's expiry time as a consumer has it.</summary>
     private long _expiresAt;
 
+    /// <summary>One item stands for the removals that are under way.</summary>
+    private bool _removesByValue;
+
     /// <summary>It is noted whole when it is staged.</summary>
     public bool IsReplaced { get; set; }
 
@@ -43,11 +46,20 @@ internal sealed class CollectionNotes(Keyspace keys, Collection collection)
     /// <summary>For any tree. Only a list is changed by ranks alone, so the other types take their own notes.</summary>
     public void Removing(long rank, long count)
     {
-        if (!IsOn || collection.Type != KeyType.List || count == 0) return;
+        if (!IsOn || collection.Type != KeyType.List || count == 0 || _removesByValue) return;
         if (rank == 0) Begin(NoteCode.LPop)!.Add(count);
         else if (rank + count == collection.Tree.Count) Begin(NoteCode.RPop)!.Add(count);
         else for (; count > 0; count--) Begin(NoteCode.LRemAt)!.Add(rank);
     }
+
+    /// <summary>For a list, before the removals of one LREM.</summary>
+    public void BeginRemovingByValue(long count, scoped ReadOnlySpan<byte> element)
+    {
+        _removesByValue = keys.Note.HasEdits;
+        if (_removesByValue) Begin(NoteCode.LRem)?.Add(count).Add(element);
+    }
+
+    public void EndRemovingByValue() => _removesByValue = false;
 
     /// <summary>For any table. A field keeps its expiry time, which HSET would remove.</summary>
     public void Setting(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
@@ -82,7 +94,7 @@ internal sealed class CollectionNotes(Keyspace keys, Collection collection)
 
     public void Reset()
     {
-        (IsReplaced, _expiresAt) = (false, 0);
+        (IsReplaced, _expiresAt, _removesByValue) = (false, 0, false);
         Written?.Clear();
     }
 

@@ -43,4 +43,8 @@ internal enum NoteCode : byte
     AddEvent = 34,
     DeleteEvents = 35,
     DeletePartition = 36,
+
+    // Only for slots of edits.
+    SetRange = 37,
+    LRem = 38,
 }

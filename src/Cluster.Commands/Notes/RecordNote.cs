@@ -9,14 +9,17 @@ namespace Cluster.Commands.Notes;
 /// Invariants:
 /// N1 A note is stored in the record that it describes, and is dropped with the staged writes.
 /// N2 It has every change of a collection and every deletion of a key, in order. The values of strings are in the record itself.
-/// N3 A record that has only strings and deletions gets none.
+/// N3 A record that has only whole strings and deletions gets none.
 /// </summary>
 internal sealed class RecordNote(Keyspace keys)
 {
     public const byte Version = 1;
 
-    /// <summary>Leaves room for the version, and for the length of the last argument.</summary>
-    public const int BytesMax = KeyOperationFormat.ValueBytesMax - 16;
+    /// <summary>A note with <see cref="HasEdits"/>. <see cref="NewestOwner"/> follows the version.</summary>
+    public const byte VersionWithEdits = 2;
+
+    /// <summary>Leaves room for the header, and for the length of the last argument.</summary>
+    public const int BytesMax = KeyOperationFormat.ValueBytesMax - 32;
 
     public static readonly PageOwner Owner = new(0, 0xFEED);
 
@@ -34,14 +37,28 @@ internal sealed class RecordNote(Keyspace keys)
 
     public bool IsOn { get; set; }
 
+    /// <summary>All slots know the changes that came with feature level 10.</summary>
+    public bool HasEdits { get; set; }
+
+    /// <summary>The last owner that the staged writes have made. None if they have made none.</summary>
+    public PageOwner NewestOwner { get; set; }
+
     /// <summary>N3.</summary>
     public bool IsNeeded { get; private set; }
 
     public bool HasOverflowed => _items.HasOverflowed;
 
-    public int Length => 1 + _items.Bytes.Length;
+    public int Length => HeaderBytes + _items.Bytes.Length;
+
+    private int HeaderBytes => HasEdits ? 1 + PageOwner.Bytes : 1;
 
     public static bool IsKey(ReadOnlySpan<byte> key) => key.SequenceEqual(Page.Span) || key.SequenceEqual(SystemKey);
+
+    /// <summary>Whether one record has made both owners. An owner from before a move can have the same LSN, but a higher number.</summary>
+    public static bool IsNew(PageOwner owner, PageOwner newest) => owner.Lsn == newest.Lsn && owner.Number <= newest.Number;
+
+    /// <summary>Its pages in the record are its changes, and the note says how to read them.</summary>
+    public void StagedLargeString() => IsNeeded |= HasEdits;
 
     /// <summary>Begins an item of a key in the selected database. Null while no notes are taken.</summary>
     public NoteWriter? Begin(NoteCode code, scoped ReadOnlySpan<byte> name)
@@ -77,14 +94,16 @@ internal sealed class RecordNote(Keyspace keys)
     /// <param name="databaseOf">Null for a space that a flush has abandoned.</param>
     public void WriteTo<T>(Span<byte> to, T table, Func<T, int, int?> databaseOf)
     {
-        var items = to[1..];
-        to[0] = Version;
+        var items = to[HeaderBytes..];
+        to[0] = HasEdits ? VersionWithEdits : Version;
+        if (HasEdits) NewestOwner.Write(to[1..]);
         _items.Bytes.CopyTo(items);
         foreach (int at in _spacesAt) items[at] = (byte)(databaseOf(table, items[at]) ?? DatabaseTable.None);
     }
 
     public void Clear()
     {
+        NewestOwner = default;
         if (!IsOn) return;
         _items.Clear();
         _name.Reset();

@@ -85,6 +85,7 @@ internal ref struct StoredString
     public void Write(int offset, scoped ReadOnlySpan<byte> bytes, bool isRenewal = false)
     {
         int length = Math.Max(Length, offset + bytes.Length);
+        bool onlyPads = bytes.IsEmpty && length > Length;
         ChooseForm(length, isRenewal);
         _head = _head with { Length = length };
         if (!HasPages)
@@ -93,6 +94,8 @@ internal ref struct StoredString
             return;
         }
 
+        // A feed learns the new length from the last page.
+        if (onlyPads && _keys.Note.HasEdits) Patch(length - 1, [0]);
         for (int done = 0; done < bytes.Length;) done += Patch(offset + done, bytes[done..]);
         if (_head.BaseBytes > 0 && _head.Covered << _head.PageBits >= _head.BaseBytes)
         {
@@ -108,6 +111,7 @@ internal ref struct StoredString
         bool isRenewal = _expiresAt != 0 && at != 0;
         _expiresAt = at;
         Write(0, [], isRenewal);
+        if (at == 0 && HasPages) _keys.Note.Begin(NoteCode.Persist, _key);
     }
 
     /// <summary>A range that exists, in the buffer of <see cref="IStagedKeys.Borrow"/>.</summary>

@@ -22,7 +22,7 @@ internal static class ChangesVerb
 
     public static Command Create()
     {
-        var slot = new Argument<string>("slot") { Description = "A slot from `cluster slot create NAME --kind elements`." };
+        var slot = new Argument<string>("slot") { Description = "A slot from `cluster slot create NAME --kind edits`, or elements." };
         var at = SharedOptions.Http();
         var file = new Option<string?>("--cursor-file")
         {

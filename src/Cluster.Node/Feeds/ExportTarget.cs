@@ -10,6 +10,7 @@ namespace Cluster.Node.Feeds;
 /// Invariants:
 /// X1 Every change of the target is a transaction that also stores the state. So a kill leaves a cursor that fits the data.
 /// X2 Only the run that has claimed the hash last changes the target. A transaction of an earlier one fails its WATCH.
+/// X3 A transaction in which a change has failed also stores that, if the target runs scripts. So no kill hides the failure.
 /// </summary>
 internal sealed class ExportTarget : IDisposable
 {
@@ -17,25 +18,50 @@ internal sealed class ExportTarget : IDisposable
 
     private const int SlotHostCharsMax = 32;
 
+    /// <summary>X3. The server's count of errors includes those of other clients, so a mark is only a suspicion.</summary>
+    private const string MarkIfFailed = """
+        local errors = string.match(redis.call('INFO', 'stats'), 'total_error_replies:(%d+)')
+        if ARGV[1] and errors ~= ARGV[1] then redis.call('HSET', KEYS[1], 'failure', ARGV[2]) end
+        return errors
+        """;
+
+    private const string Suspicion = "a command failed in the last transaction of a run that was killed";
+
+    private readonly SourceAddress _address;
     private readonly RespChannel _channel;
     private readonly string _name, _run = Guid.NewGuid().ToString("N");
+
+    /// <summary>Counts the runs that have claimed the hash.</summary>
+    private readonly long _claim;
+
     private readonly ByteBuffer _queued = new();
     private int _commands, _database;
     private bool _isOwner = true;
 
+    /// <summary>The errors that the server had sent when it was last asked. Null if it does not tell a script.</summary>
+    private string? _errors;
+
     /// <exception cref="ImportException">It cannot hold the data, or has other data.</exception>
     public ExportTarget(SourceAddress address, bool mustExist)
+        : this(address, mustExist, earlierClaim: long.MaxValue)
     {
-        (_name, _channel) = (address.Seed, address.Connect(address.Seed));
+    }
+
+    private ExportTarget(SourceAddress address, bool mustExist, long earlierClaim)
+    {
+        (_address, _name, _channel) = (address, address.Seed, address.Connect(address.Seed));
         try
         {
             CheckServer();
             if (Call("EXISTS", StateKey).Number == 0) Begin(mustExist);
+            if (Call("HINCRBY", StateKey, "claims", 0).Number > earlierClaim) throw Superseded();
+            _claim = Call("HINCRBY", StateKey, "claims", 1).Number;
             Call("HSET", StateKey, "run", _run);
             Call("WATCH", StateKey);
             State = Call("HGETALL", StateKey).Items!.Chunk(2).ToDictionary(static pair => pair[0].Text, static pair => pair[1].Text);
             _isOwner = State["run"] == _run;
             if (State.TryGetValue("failure", out string? failure)) throw Diverged(failure);
+            _errors = _channel.Ask("EVAL", MarkIfFailed, 1, StateKey) is { IsError: false, Text: [_, ..] errors } ? errors : null;
         }
         catch
         {
@@ -52,6 +78,20 @@ internal sealed class ExportTarget : IDisposable
     public string StartOver => $"To start over, run `cluster slot drop {Slot}`, and FLUSHALL and FUNCTION FLUSH on {_name}";
 
     public static bool IsState(int database, ReadOnlySpan<byte> key) => database == 0 && Ascii.Equals(key, StateKey);
+
+    /// <summary>Null while the server does not answer, or loads its data.</summary>
+    /// <exception cref="ImportException">Another run has taken over meanwhile.</exception>
+    public ExportTarget? TryReconnect()
+    {
+        try
+        {
+            return new ExportTarget(_address, mustExist: false, earlierClaim: _claim);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Adds a command to the next transaction.</summary>
     public void Queue(int database, params ReadOnlySpan<object> words) => Queue(database, words, []);
@@ -73,18 +113,27 @@ internal sealed class ExportTarget : IDisposable
     public void Commit(bool isLast = false)
     {
         if (!_isOwner) throw Superseded();
+        bool checks = _errors is not null && _commands > 0 && !isLast;
         if (!isLast) Queue(0, ["HSET", StateKey, .. State.SelectMany(static field => new[] { field.Key, field.Value })]);
+        if (checks) Queue(0, "EVAL", MarkIfFailed, 1, StateKey, _errors!, Suspicion);
         int queued = _commands + 2;
         _queued.Append([.. Encode("EXEC"), .. Encode("SELECT", 0), .. Encode("WATCH", StateKey), .. Encode("HGET", StateKey, "run")]);
         _channel.Write([.. Encode("MULTI"), .. Encode("SELECT", 0), .. Encode("DEL", StateKey)], _queued.Span);
         _queued.Reset(keptBytesMax: 1 << 20);
         (_commands, _database) = (0, 0);
         var replies = Enumerable.Range(0, queued + 5).Select(_ => _channel.Input.Reply()).ToList();
-        if (replies.Find(static reply => reply.IsError) is { } refusal) throw Refused(refusal.Text);
+        if (replies.Find(static reply => reply.IsError) is { } refusal) throw WhileLoading(refusal.Text) ?? Refused(refusal.Text);
         _isOwner = replies[^1].Text == _run;
-        if ((replies[^4].Items ?? throw Superseded()).Find(static reply => reply.IsError) is not { } failure) return;
-        Call("HSET", StateKey, "failure", failure.Text);
-        throw Diverged(failure.Text);
+        var results = replies[^4].Items ?? throw Superseded();
+        if (results.Find(static reply => reply.IsError) is { } failure)
+        {
+            Call("HSET", StateKey, "failure", failure.Text);
+            throw Diverged(failure.Text);
+        }
+
+        if (!checks || results[^1].Text == _errors) return;
+        _errors = results[^1].Text;
+        Commit(); // The errors were those of another client, so the state is stored again without the mark.
     }
 
     /// <summary>Sends commands that only read, and returns their replies.</summary>
@@ -121,8 +170,10 @@ internal sealed class ExportTarget : IDisposable
     private static byte[] Encode(params ReadOnlySpan<object> words) => RespChannel.Encode(words);
 
     private RespReply Call(params ReadOnlySpan<object> words) => _channel.Ask(words) is var reply && reply.IsError
-        ? throw new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
+        ? throw WhileLoading(reply.Text) ?? new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
         : reply;
+
+    private static Exception? WhileLoading(string error) => error.Split(' ')[0] == "LOADING" ? new IOException(error) : null;
 
     private Dictionary<string, string> Info() => Call("INFO").Text.Split('\n', StringSplitOptions.TrimEntries)
         .Select(static line => line.Split(':', 2)).Where(static parts => parts.Length == 2)
@@ -131,7 +182,7 @@ internal sealed class ExportTarget : IDisposable
     private void CheckServer()
     {
         var info = Info();
-        string? problem = !_channel.Ask("CLUSTER", "POLICY", "quorum").IsError ? "is a node of Cluster: fill it from a backup"
+        string? problem = info.ContainsKey("cluster_version") ? "is a node of Cluster: fill it from a backup"
             : info.GetValueOrDefault("cluster_enabled") == "1" ? "is part of a Redis Cluster, but the export needs a single server"
             : Version.TryParse(info.GetValueOrDefault("redis_version"), out var version) && version.Major < 7
                 ? $"has version {version}, but the export needs Redis 7.0 or Valkey"

@@ -32,7 +32,7 @@ internal sealed class FeedAccess : HttpMessageHandler
         return access;
     }
 
-    public FeedClient ClientOf(string slot) => new(slot, _nodes, new FeedClientOptions { Handler = this });
+    public FeedClient ClientOf(string slot) => new(slot, _nodes, new FeedClientOptions { Handler = this, TakesEdits = true });
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) => _handlers
         .GetOrAdd(request.RequestUri!.Authority, static _ => new(AdminClient.NewHandler(followsRedirects: false)))

@@ -24,6 +24,8 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         return redis.call('LSET', KEYS[1], ARGV[2], ARGV[3])
         """;
 
+    private static readonly TimeSpan ReconnectPause = TimeSpan.FromMilliseconds(500);
+
     private readonly string _placeholder = Guid.NewGuid().ToString("N");
     private long _changes;
     private bool _hasMetJournal;
@@ -33,7 +35,38 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         var address = AddressOf(into);
         using var access = FeedAccess.OpenAsync(at, stop).GetAwaiter().GetResult();
         if (access.IsPartial) throw new NodeRefusedException("an export needs a user who may read all keys (~*) of all databases");
-        using var target = new ExportTarget(address, mustExist: finishes);
+        for (var target = new ExportTarget(address, mustExist: finishes); ; target = AwaitReturn(target, stop))
+        {
+            try
+            {
+                using (target) Run(access, target, finishes, log, stop);
+                return;
+            }
+            catch (IOException e)
+            {
+                // The feed's client reports its own connections as FeedException.
+                if (finishes) throw new IOException($"{address.Seed}: {e.Message}", e);
+                log.Say($"waiting for {address.Seed}: {e.Message.TrimEnd('.')}");
+            }
+        }
+    }
+
+    /// <summary>Ends an export whose cluster or slot is lost. Returns false if the target has only a part of the copy.</summary>
+    public static bool Detach(string into, ImportLog log, CancellationToken stop)
+    {
+        using var target = new ExportTarget(AddressOf(into), mustExist: true);
+        var (slot, isCopied) = (target.Slot, target.State.ContainsKey(IsCopied));
+        target.State[IsFinishing] = IsDetached;
+        target.Commit();
+        HeldTimes.Release(target, target.State.ContainsKey(HasFieldTimes), stop);
+        target.Commit(isLast: true);
+        log.Say(isCopied ? "expiry is on. The target may lack the cluster's last writes" : "expiry is on, but the copy was not complete");
+        log.Say($"if the cluster runs again, drop its replication slot {slot}");
+        return isCopied;
+    }
+
+    private static void Run(FeedAccess access, ExportTarget target, bool finishes, ImportLog log, CancellationToken stop)
+    {
         using var feed = access.ClientOf(target.Slot);
         var export = new LiveExport(feed, target, log, stop);
         try
@@ -52,25 +85,17 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
                 IsFinal = true,
             };
         }
-        catch (IOException e)
-        {
-            // The feed's client reports its own connections as FeedException.
-            throw new IOException($"{address.Seed}: {e.Message}", e);
-        }
     }
 
-    /// <summary>Ends an export whose cluster or slot is lost. Returns false if the target has only a part of the copy.</summary>
-    public static bool Detach(string into, ImportLog log, CancellationToken stop)
+    /// <summary>Waits without a limit, like a replica for its primary. The slot's limits end the export if that takes too long.</summary>
+    private static ExportTarget AwaitReturn(ExportTarget lost, CancellationToken stop)
     {
-        using var target = new ExportTarget(AddressOf(into), mustExist: true);
-        var (slot, isCopied) = (target.Slot, target.State.ContainsKey(IsCopied));
-        target.State[IsFinishing] = IsDetached;
-        target.Commit();
-        HeldTimes.Release(target, target.State.ContainsKey(HasFieldTimes), stop);
-        target.Commit(isLast: true);
-        log.Say(isCopied ? "expiry is on. The target may lack the cluster's last writes" : "expiry is on, but the copy was not complete");
-        log.Say($"if the cluster runs again, drop its replication slot {slot}");
-        return isCopied;
+        while (true)
+        {
+            stop.WaitHandle.WaitOne(ReconnectPause);
+            stop.ThrowIfCancellationRequested();
+            if (lost.TryReconnect() is { } target) return target;
+        }
     }
 
     private static SourceAddress AddressOf(string into) => new(into.Contains("://") ? into : "redis://" + into, isTarget: true);
@@ -85,9 +110,10 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         var (confirmedAt, hasCaughtUp, newest) = (Environment.TickCount64, range == FeedRange.UntilNow, (DateTimeOffset?)null);
         foreach (var batch in feed.ReadAsync(cursor, range, stop).ToBlockingEnumerable(stop))
         {
-            foreach (var change in batch.Changes) Queue(change);
+            Queue(batch.Changes);
             target.State[Cursor] = batch.Cursor;
-            if (!batch.IsCopying) target.State[IsCopied] = "1";
+            if (batch.IsCopying) target.State.Remove(IsCopied);
+            else target.State[IsCopied] = "1";
             target.Commit();
             newest = batch.Changes is [.., { Time: { } time }] ? time : newest;
             Show(batch, batch.Behind == 0 ? null : DateTimeOffset.UtcNow - newest);
@@ -120,6 +146,31 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
             log.Show($"following: {_changes} changes applied, {behind} records and {Math.Max(0, lag?.TotalSeconds ?? 0):0.0} s behind");
     }
 
+    private void Queue(IReadOnlyList<FeedChange> changes)
+    {
+        for (int i = 0; i < changes.Count; i++)
+        {
+            if (i + 1 < changes.Count && TryQueueRename(changes[i], changes[i + 1])) i++;
+            else Queue(changes[i]);
+        }
+    }
+
+    /// <summary>A copy whose source is then deleted would cost the target the size of the value.</summary>
+    private bool TryQueueRename(FeedChange copy, FeedChange next)
+    {
+        if (copy.Operation != "copyfrom" || next.Operation != "del" || ExportTarget.IsState(copy.Database, copy.Key.Span)) return false;
+        if (next.Database != NumberOf(copy.Arguments[1]) || !next.Key.Span.SequenceEqual(copy.Arguments[0].Span)) return false;
+        if (next.Database == copy.Database) target.Queue(copy.Database, "RENAME", next.Key, copy.Key);
+        else if (!next.Key.Span.SequenceEqual(copy.Key.Span)) return false;
+        else
+        {
+            target.Queue(copy.Database, "UNLINK", copy.Key);
+            target.Queue(next.Database, "MOVE", next.Key, copy.Database);
+        }
+
+        return true;
+    }
+
     private void Queue(FeedChange change)
     {
         var (database, key, words) = (change.Database, change.Key, change.Arguments);
@@ -130,6 +181,9 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
             case "pexpireat" or "hpexpireat":
                 if (change.Operation == "hpexpireat") target.State[HasFieldTimes] = "1";
                 target.Queue(database, [change.Operation, key, HeldTimes.Hold(NumberOf(words[0]))], [.. words.Skip(1)]);
+                break;
+            case "del":
+                target.Queue(database, "UNLINK", key);
                 break;
             case "copyfrom":
                 target.Queue((int)NumberOf(words[1]), "COPY", words[0], key, "DB", database, "REPLACE");

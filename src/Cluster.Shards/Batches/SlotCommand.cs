@@ -72,6 +72,6 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
         var limits = command.Limits;
         return Enum.IsDefined(command.Kind) && command.Lsn >= Lsn.None && limits.Records >= 0 && limits.Bytes >= 0 && limits.IdleMicros >= 0
             && (command.Kind != SlotCommandKind.Create
-                || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Consumer or ReplicationSlotKind.Elements);
+                || command.SlotKind == ReplicationSlotKind.Archiver || command.SlotKind.ReadsChanges());
     }
 }

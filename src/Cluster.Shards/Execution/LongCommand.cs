@@ -73,6 +73,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>A change feed may have come or gone meanwhile.</summary>
     public bool WritesLike(Keyspace shard) => Stager.Staged.Keyspace is var own
         && own.Note.IsOn == _store.ReplicationSlots.Newest.WantsElements
+        && own.Note.HasEdits == _store.ReplicationSlots.Newest.WantsEdits
         && own.PagesStrings == shard.PagesStrings && own.SplitsRenewed() == shard.SplitsRenewed();
 
     /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL. Returns its kind then.</summary>

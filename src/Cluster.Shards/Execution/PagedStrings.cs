@@ -16,10 +16,14 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
     private const int PartsOnActorMax = 128;
 
     /// <summary>A feed takes each new value from the record that wrote it.</summary>
-    public static bool HasFeed(ShardStore store)
+    public static bool HasFeed(ShardStore store, bool countsEdits = true)
     {
         foreach (var slot in store.ReplicationSlots.Newest.Slots)
-            if (slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName }) return true;
+        {
+            if (slot is not { IsValid: true, Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName }) continue;
+            if (countsEdits || slot.Kind != ReplicationSlotKind.Edits) return true;
+        }
+
         return false;
     }
 

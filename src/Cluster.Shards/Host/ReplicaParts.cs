@@ -52,7 +52,8 @@ internal sealed class ReplicaParts
         appender.Keyspace.StringPageBits = services.Settings.StringPageBits;
         appender.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
         appender.Keyspace.KeepsStringsWhole = () =>
-            store.ReplicationSlots.Newest.WantsElements || (services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store));
+            store.ReplicationSlots.Newest.ForbidsEdits
+            || (services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store, countsEdits: false));
         appender.Keyspace.SplitsRenewed = () => !PagedStrings.HasFeed(store);
         var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
 

@@ -72,10 +72,11 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        if (command.SlotKind == ReplicationSlotKind.Elements && (!context.Features.Allows(Feature.ElementSlots) || !command.Lsn.IsNone))
+        var needed = command.SlotKind == ReplicationSlotKind.Edits ? Feature.EditSlots : Feature.ElementSlots;
+        if (command.SlotKind.HasElements() && (!context.Features.Allows(needed) || !command.Lsn.IsNone))
         {
             batch.Reject(command.Lsn.IsNone
-                ? Encoding.UTF8.GetBytes($"ERR a slot of elements needs {Features.Lacking(Feature.ElementSlots)}")
+                ? Encoding.UTF8.GetBytes($"ERR a slot of {SlotLabels.Of(command.SlotKind)} needs {Features.Lacking(needed)}")
                 : "ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
             return;
         }
@@ -94,7 +95,7 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        if (command.Kind is SlotCommandKind.Origin or SlotCommandKind.Mark && slot!.Kind != ReplicationSlotKind.Elements)
+        if (command.Kind is SlotCommandKind.Origin or SlotCommandKind.Mark && !slot!.Kind.HasElements())
         {
             batch.Reject(Encoding.UTF8.GetBytes($"ERR the slot '{name}' has no elements: create another one with --kind elements"));
             return;
@@ -216,7 +217,7 @@ internal sealed class ReplicaSlots(
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
         // No failover may bring back a parent's changes once its consumer has gone on to the children.
-        bool isFinal = slot.Kind is ReplicationSlotKind.Consumer or ReplicationSlotKind.Elements && FeedSlots.HasSeal(_store);
+        bool isFinal = slot.Kind.ReadsChanges() && FeedSlots.HasSeal(_store);
         _keeper.Confirmed(slot, request.Through, isFinal ? _store.LastLsn : _store.CommitLsn, context.Stamp());
         var newest = _keeper.Newest(slot);
         if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) PassOnSignOfLife(slot.Name, now);

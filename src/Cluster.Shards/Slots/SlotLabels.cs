@@ -11,6 +11,7 @@ public static class SlotLabels
         ReplicationSlotKind.Replica => "replica",
         ReplicationSlotKind.Archiver => "archiver",
         ReplicationSlotKind.Elements => "elements",
+        ReplicationSlotKind.Edits => "edits",
         _ => "consumer",
     };
 

@@ -189,4 +189,7 @@ internal enum Feature
 
     /// <summary>A node reports that it rebuilds its SQLite databases or buckets.</summary>
     RebuildReports,
+
+    /// <summary>A slot asks for edits, and notes then describe large strings and removals by value.</summary>
+    EditSlots = 1000,
 }

@@ -9,7 +9,7 @@ internal readonly record struct Features(int Level, int RequiredLevel) : IFeatur
     public const int FirstLevel = 1;
 
     /// <summary>The level of the last <see cref="Feature"/>.</summary>
-    public const int HighestLevel = 9;
+    public const int HighestLevel = 10;
 
     public static Features None => default;
 

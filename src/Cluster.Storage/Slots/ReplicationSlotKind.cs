@@ -15,6 +15,16 @@ public enum ReplicationSlotKind : byte
 
     /// <summary>Reads changes with the elements of collections. While it is valid, records carry notes of those.</summary>
     Elements = 4,
+
+    /// <summary>Like <see cref="Elements"/>, for a consumer that also knows changes within strings, and removals by value.</summary>
+    Edits = 5,
+}
+
+internal static class ReplicationSlotKinds
+{
+    public static bool HasElements(this ReplicationSlotKind kind) => kind is ReplicationSlotKind.Elements or ReplicationSlotKind.Edits;
+
+    public static bool ReadsChanges(this ReplicationSlotKind kind) => kind == ReplicationSlotKind.Consumer || kind.HasElements();
 }
 
 /// <summary>Why a slot no longer retains log. The values are on disk: append only.</summary>

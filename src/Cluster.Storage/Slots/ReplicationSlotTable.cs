@@ -31,7 +31,8 @@ public sealed class ReplicationSlotTable
         {
             if (slot.IsValid)
                 floor = Lsn.Min(floor, slot.Restart);
-            WantsElements |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
+            WantsElements |= slot.IsValid && slot.Kind.HasElements();
+            ForbidsEdits |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
         }
 
         Floor = floor;
@@ -46,8 +47,13 @@ public sealed class ReplicationSlotTable
     /// <summary>The lowest restart LSN of a valid slot; <see cref="Unheld"/> if there is none.</summary>
     public Lsn Floor { get; }
 
-    /// <summary>A valid slot has the kind <see cref="ReplicationSlotKind.Elements"/>.</summary>
+    /// <summary>A valid slot reads the elements of collections.</summary>
     internal bool WantsElements { get; }
+
+    /// <summary>One of those does not know <see cref="ReplicationSlotKind.Edits"/>.</summary>
+    internal bool ForbidsEdits { get; }
+
+    internal bool WantsEdits => WantsElements && !ForbidsEdits;
 
     /// <summary>Sorted by name, ordinally.</summary>
     public ImmutableArray<ReplicationSlot> Slots => _slots;

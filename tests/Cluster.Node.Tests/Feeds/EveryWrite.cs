@@ -36,6 +36,8 @@ internal static class EveryWrite
         DELIFEQ @s6 b | DELEX @s7
         INCR @n | INCRBY @n 5 | DECR @n | DECRBY @n 2 | INCRBYFLOAT @f 1.5 | APPEND @s8 more | SETRANGE @large 100000 x | APPEND @large y
         EXPIRE @large 90000 | RENAME @large @large2 | SETBIT @b1 9 1 | BITFIELD @b2 SET u8 0 255 | BITOP OR @b3 @b1 @b2
+        SETRANGE @large3 90000 x | EXPIRE @large3 90000 | SETBIT @large3 999999 0 | PERSIST @large3
+        COPY @large3 @large4 | APPEND @large4 z | RENAME @large4 @large5
         PFADD @p1 a b | PFADD @p2 c | PFMERGE @p3 @p1 @p2 | PFCOUNT @p3 | PFDEBUG TODENSE @p2 | SET @bin\xff \x00\xfe
         HSET @h a 1 b 2 c 3 d 4 e 5 f 6 g 7 h 8 i 9 \xff \xfe | HMSET @h j 10 | HSETNX @h k 11 | HDEL @h k | HEXPIRE @h 90000 FIELDS 2 a b
         HPEXPIRE @h 90000000 FIELDS 2 c d | HEXPIREAT @h {{Seconds}} FIELDS 1 e | HPEXPIREAT @h {{Millis}} FIELDS 1 f | HINCRBY @h a 5

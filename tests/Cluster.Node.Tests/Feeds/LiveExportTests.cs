@@ -13,6 +13,8 @@ namespace Cluster.Node.Tests.Feeds;
 [Trait("Needs", "valkey")]
 public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
 {
+    private const int SigStop = 19;
+
     private static readonly string[] Flushes = ["FLUSHALL", "FLUSHDB"];
 
     [Fact]
@@ -96,6 +98,45 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         Assert.Equal(await ContentsAsync(Port), await ContentsAsync(valkey.Port));
     }
 
+    [Theory, Trait("Tier", "2"), InlineData("yes"), InlineData("no")]
+    public async Task The_export_waits_for_a_target_that_restarts_with_or_without_its_data(string appendOnly)
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9", null, "--appendonly", appendOnly, "--appendfsync", "always");
+        await RunAsync([.. SampleData.AllTypes()]);
+        using var exporter = await FollowAsync(Port, valkey);
+
+        valkey.Kill();
+        await RunAsync("RPUSH meanwhile a b");
+        Assert.StartsWith("waiting for", await exporter.LineAsync());
+        await valkey.RestartAsync();
+
+        Assert.StartsWith(appendOnly == "yes" ? "resuming" : "copying", await exporter.LineAsync());
+        await FinishAsync(Port, valkey);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task The_transaction_of_a_failed_change_marks_the_target_but_the_errors_of_other_clients_do_not()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        using var exporter = await FollowAsync(Port, valkey);
+        await valkey.RunAsync("NOSUCHCOMMAND", "SET taken text");
+        await RunAsync("SET harmless 1");
+        await Poll.UntilAsync("the change has arrived, and no mark stays", async () =>
+            await valkey.RunAsync("EXISTS harmless", "HEXISTS cluster:export failure") is [{ Text: "1" }, { Text: "0" }] ? null : "no");
+
+        // The export reads no further reply, as if it were killed while the transaction runs.
+        await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
+        await RunAsync("RPUSH taken element");
+        await Poll.UntilAsync("the transaction waits", async () =>
+            (await valkey.RunAsync("INFO clients"))[0].Text.Contains("blocked_clients:1") ? null : "not yet");
+        Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigStop));
+        await valkey.RunAsync("CLIENT UNPAUSE");
+
+        await Poll.UntilAsync("the target is marked", async () =>
+            (await valkey.RunAsync("HEXISTS cluster:export failure"))[0].Text == "1" ? null : "not yet");
+        await ExpectAsync(1, "differs from the cluster", Export("--follow", Port, valkey));
+    }
+
     [Theory, Trait("Tier", "2"), InlineData("~a*"), InlineData("~* db=0")]
     public async Task A_user_who_may_not_read_all_keys_gets_no_export(string rules)
     {
@@ -140,10 +181,10 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         }
     }
 
-    private static string[] Export(string mode, int port, RedisServer into) =>
+    internal static string[] Export(string mode, int port, RedisServer into) =>
         ["export", mode, "--at", $"127.0.0.1:{port}", "--into", $"127.0.0.1:{into.Port}"];
 
-    private static async Task<NodeProcess> FollowAsync(int port, RedisServer into)
+    internal static async Task<NodeProcess> FollowAsync(int port, RedisServer into)
     {
         var exporter = NodeProcess.Start(Export("--follow", port, into));
         Assert.StartsWith("copying", await exporter.LineAsync());

@@ -7,6 +7,7 @@ namespace Cluster.Scenarios.Import;
 internal sealed class RedisServer : IDisposable
 {
     private readonly Folder _folder = new();
+    private ProcessStartInfo _start = null!;
     private Process _process = null!;
 
     public int Port { get; } = Ports.Take();
@@ -25,16 +26,24 @@ internal sealed class RedisServer : IDisposable
             "valkey-9" => "valkey-server",
             _ => $"{Environment.GetEnvironmentVariable("CLUSTER_REDIS_RELEASES")}/{release}/bin/redis-server",
         };
-        File.WriteAllText(server.PathOf("log"), "");
-        server._process = Process.Start(program,
+        server._start = new ProcessStartInfo(program,
         [
             "--bind", "127.0.0.1", "--port", $"{server.Port}", "--save", "", "--dir", server.PathOf(""), "--logfile", "log",
             "--repl-diskless-sync-delay", "0", .. options,
         ]);
-        await Poll.UntilAsync($"{release} is ready", () => server._process.HasExited
-            ? throw new InvalidOperationException(File.ReadAllText(server.PathOf("log")))
-            : File.ReadAllText(server.PathOf("log")).Contains("Ready to accept"));
+        await server.RestartAsync();
         return server;
+    }
+
+    /// <summary>After <see cref="Kill"/>, with the same port and folder.</summary>
+    public async Task RestartAsync()
+    {
+        File.WriteAllText(PathOf("log"), "");
+        _process?.Dispose();
+        _process = Process.Start(_start)!;
+        await Poll.UntilAsync($"{_start.FileName} is ready", () => _process.HasExited
+            ? throw new InvalidOperationException(File.ReadAllText(PathOf("log")))
+            : File.ReadAllText(PathOf("log")).Contains("Ready to accept"));
     }
 
     public string PathOf(string name) => Path.Combine(_folder.Path, name);

@@ -48,7 +48,7 @@ internal static class SlotVerb
         var kind = new Option<string>("--kind")
         {
             Description = "What the slot is for.",
-            HelpName = "archiver|consumer|elements",
+            HelpName = "archiver|consumer|elements|edits",
             DefaultValueFactory = _ => "consumer",
         };
         var from = new Option<long?>("--from")

@@ -115,7 +115,7 @@ internal sealed class HttpGuard
 
     /// <summary>A feed of elements shows all stored keys, unlike the feed that release 0.2.0 gave to anonymous callers.</summary>
     private static bool ShowsKeys(HttpContext context, Right right) => right == Right.Keys
-        || (right == Right.Feed && (!AnonymousRoutes.Contain(HttpRoute.Of(context)) || context.Query("kind") == "elements"));
+        || (right == Right.Feed && (!AnonymousRoutes.Contain(HttpRoute.Of(context)) || context.Query("kind") is "elements" or "edits"));
 
     private static Task DenyAsync(HttpContext context, Caller caller, Right right, string name)
     {

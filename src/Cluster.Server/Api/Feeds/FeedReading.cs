@@ -48,7 +48,8 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
                 {
                     var piece = await TakeAsync(shard, source, end.Token).ConfigureAwait(false);
                     var (stage, lsn, _) = piece.Position;
-                    if (stage == FeedStage.Ended || lsn >= ends?.GetValueOrDefault(shard)) ends?.Remove(shard);
+                    bool hasReachedEnd = stage == FeedStage.Reading && lsn >= ends?.GetValueOrDefault(shard);
+                    if (stage == FeedStage.Ended || hasReachedEnd) ends?.Remove(shard);
                     yield return piece.Items;
                 }
             }

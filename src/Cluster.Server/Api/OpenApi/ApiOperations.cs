@@ -113,7 +113,7 @@ internal static class ApiOperations
         "PUT /api/slots" => new(
             "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
         "POST /api/slots/{slot}" => OnSlot(
-            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver", "elements"),
+            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver", "elements", "edits"),
             Number("from", "The first LSN that it needs."), MaxBytes, MaxRecords, MaxIdle),
         "PUT /api/slots/{slot}" => OnSlot(
             "advanceSlot", "Acknowledge changes", Number("through", "The last LSN that is no longer needed.").Required(),

@@ -20,7 +20,7 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
     private const string LocalView = Path + "?view=local";
 
     private const string Usage =
-        "expected POST with kind=archiver, consumer or elements, and optionally from=LSN, maxRecords=N, maxBytes=N, "
+        "expected POST with kind=archiver, consumer, elements or edits, and optionally from=LSN, maxRecords=N, maxBytes=N, "
         + "maxIdle=SECONDS; or PUT, or DELETE";
 
     private string Name => context.RouteValue("slot");
@@ -30,11 +30,16 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
     public Task CreateAsync()
     {
         string? kind = context.Query("kind");
-        if (kind is not (null or "" or "archiver" or "consumer" or "elements") || !context.TryNumber("from", out long from)
+        if (kind is not (null or "" or "archiver" or "consumer" or "elements" or "edits") || !context.TryNumber("from", out long from)
             || !TryLimits(out long records, out long bytes, out long idle))
             return InvalidAsync(Usage);
         var command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
-        return ChangeAsync(kind == "elements" ? command with { SlotKind = ReplicationSlotKind.Elements } : command);
+        return ChangeAsync(kind switch
+        {
+            "elements" => command with { SlotKind = ReplicationSlotKind.Elements },
+            "edits" => command with { SlotKind = ReplicationSlotKind.Edits },
+            _ => command,
+        });
     }
 
     public Task AdvanceAsync() => context.Query("through") is not null && context.TryNumber("through", out long through)
@@ -104,7 +109,7 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
             return;
         }
 
-        var refusal = command.SlotKind == ReplicationSlotKind.Elements ? await GapInAsync(slots).ConfigureAwait(false) : null;
+        var refusal = command.SlotKind.HasElements() ? await GapInAsync(slots).ConfigureAwait(false) : null;
         var replies = refusal is { } refused ? [refused]
             : only < 0 ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
             : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];

@@ -6,6 +6,7 @@ using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Memory;
 using Cluster.Storage.Time;
@@ -156,6 +157,7 @@ internal sealed class StagedKeys : IStagedKeys
         _database = _space = 0;
         Table.Open(view);
         Keyspace.Note.IsOn = _store.ReplicationSlots.Newest.WantsElements;
+        Keyspace.Note.HasEdits = _store.ReplicationSlots.Newest.WantsEdits;
         HasReadStringPages = Nested.AwaitsCode = false;
     }
 
@@ -370,7 +372,7 @@ internal sealed class StagedKeys : IStagedKeys
 
     void IStagedKeys.SetHeat(ReadOnlySpan<byte> key, KeyHeat heat) => Accesses.Restore(_store.HashOf(Stored(key)), heat);
 
-    public PageOwner NewOwner() => new(_ownerLsn, _owners++);
+    public PageOwner NewOwner() => Keyspace.Note.NewestOwner = new(_ownerLsn, _owners++);
 
     public void Checkpoint()
     {
@@ -491,6 +493,7 @@ internal sealed class StagedKeys : IStagedKeys
             else if (Table.DatabaseOf(SpaceKeys.SpaceOf(key)) is { } database) Events.NotifyCreated(database, SpaceKeys.NameOf(key));
         }
 
+        if (tag == StringHead.Tag) Keyspace.Note.StagedLargeString();
         return Writes.Put(key, length, expiresAt, tag, kept);
     }
 

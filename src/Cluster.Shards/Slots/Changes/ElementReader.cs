@@ -12,13 +12,16 @@ namespace Cluster.Shards.Slots.Changes;
 /// <summary>
 /// Turns committed records into the changes of elements (docs/design/feed.md). A record gives its swaps, then its note, then its strings.
 /// Invariants:
-/// E1 A change that the record cannot describe ends the feed.
+/// E1 A change that the record cannot describe ends the feed. A slot of edits gets a new copy if the note was too large.
 /// E2 A flush begins its piece, so a consumer may carry it out before it stores anything of that piece.
 /// E3 Nothing follows the seal of a move, and no position lies at or after it.
 /// </summary>
 internal sealed class ElementReader
 {
     private readonly NoteWriter _items = new(int.MaxValue);
+
+    /// <summary>The slot has the kind that knows edits.</summary>
+    public bool TakesEdits { get; set; }
 
     /// <param name="word">A further argument, or empty.</param>
     public static void AddFlush(NoteWriter to, KeyRange keys, int? database, ReadOnlySpan<byte> word = default)
@@ -41,6 +44,12 @@ internal sealed class ElementReader
         {
             var record = RecordView.FromTrusted(rest[..RecordView.LengthAt(rest)]);
             rest = rest[record.Length..];
+            if (TakesEdits && HasLostNote(record))
+            {
+                if (!_items.Bytes.IsEmpty) EndPiece();
+                return [.. pieces, new FeedPiece(new(FeedStage.Copying, record.Lsn.Value), [])]; // E1
+            }
+
             var ofDatabases = DatabaseChanges.Of(records.Shard, records.Keys, record, only: null);
             if (ofDatabases is [{ Kind: ChangeKind.Flush }] && !_items.Bytes.IsEmpty) EndPiece(); // E2
             if (record.Kind is RecordKind.Keys or RecordKind.FlushKeys) _items.Begin(NoteCode.Write).Add(record.Timestamp);
@@ -72,6 +81,13 @@ internal sealed class ElementReader
         return true;
     }
 
+    private static bool HasLostNote(in RecordView record)
+    {
+        for (var rest = record.Kind == RecordKind.Keys ? record.Payload : []; TryTake(ref rest, out var operation);)
+            if (operation.Kind == KeyOperationKind.Delete && RecordNote.IsKey(operation.Key)) return true;
+        return false;
+    }
+
     private static ChangeFeedException Undescribed(CommittedRecords records, Lsn lsn, string why) =>
         new($"the write at LSN {lsn} of shard {records.Shard} {why}: start again without a cursor", isTransient: false);
 
@@ -81,7 +97,8 @@ internal sealed class ElementReader
     /// <summary>Returns true if the record seals the shard.</summary>
     private bool AddKeys(CommittedRecords records, in RecordView record)
     {
-        bool hasNote = TryAddNote(records, record), seals = false;
+        bool hasNote = TryAddNote(records, record, out var newest), seals = false;
+        PagedStringChanges? paged = null;
         for (var rest = record.Payload; TryTake(ref rest, out var operation);)
         {
             bool isPut = operation.Kind == KeyOperationKind.Put;
@@ -94,6 +111,8 @@ internal sealed class ElementReader
                     _items.Begin(NoteCode.LoadLibrary, 0, default).Add(library).Add(operation.Value);
             }
             else if (PageKey.Is(operation.Key) || operation.Database == DatabaseTable.None) continue;
+            else if (isPut && operation.Tag == StringHead.Tag && newest is { } owner)
+                AddEdits(records, record, operation, paged ??= PagedStringChanges.Of(record.Payload, owner));
             else if (isPut && KeyTags.TypeOf(operation.Tag) == KeyType.String) AddString(records, record, operation);
             else if (hasNote) continue;
             else if (isPut) throw Unnoted(records, record.Lsn);
@@ -104,8 +123,10 @@ internal sealed class ElementReader
     }
 
     /// <summary>Also adds the deletions of libraries, because a new library may take the names of their functions.</summary>
-    private bool TryAddNote(CommittedRecords records, in RecordView record)
+    /// <param name="newest">Null unless the note has edits.</param>
+    private bool TryAddNote(CommittedRecords records, in RecordView record, out PageOwner? newest)
     {
+        newest = null;
         bool hasNote = false;
         for (var rest = record.Payload; TryTake(ref rest, out var operation);)
         {
@@ -114,8 +135,15 @@ internal sealed class ElementReader
             if (!RecordNote.IsKey(operation.Key)) continue;
             if (operation.Kind == KeyOperationKind.Delete)
                 throw Undescribed(records, record.Lsn, $"has changed more elements than fit into {RecordNote.BytesMax} bytes");
-            if (operation.Value is not [RecordNote.Version, ..]) throw Undescribed(records, record.Lsn, "has a note of an unknown version");
-            _items.AddItems(operation.Value[1..]);
+            if (operation.Value is not [RecordNote.Version or RecordNote.VersionWithEdits, .. var items])
+                throw Undescribed(records, record.Lsn, "has a note of an unknown version");
+            if (operation.Value[0] == RecordNote.VersionWithEdits)
+            {
+                newest = TakesEdits ? PageOwner.Read(items) : throw Unnoted(records, record.Lsn);
+                items = items[PageOwner.Bytes..];
+            }
+
+            _items.AddItems(items);
             hasNote = true;
         }
 
@@ -134,6 +162,18 @@ internal sealed class ElementReader
     {
         var value = operation.Tag == StringHead.Tag ? BaseOf(records, record, StringHead.Read(operation.Value)) : operation.Value;
         _items.Begin(NoteCode.Set, operation.Database, SpaceKeys.NameOf(operation.Key)).Add(value);
+        AddExpiry(records, operation);
+    }
+
+    private void AddEdits(CommittedRecords records, in RecordView record, in KeyOperationView operation, PagedStringChanges paged)
+    {
+        _items.Begin(NoteCode.Key).AddKey(operation.Database, SpaceKeys.NameOf(operation.Key));
+        paged.Add(_items, record.Payload, StringHead.Read(operation.Value));
+        AddExpiry(records, operation);
+    }
+
+    private void AddExpiry(CommittedRecords records, in KeyOperationView operation)
+    {
         if (!operation.HasExpiry) return;
         long micros = HybridClock.Shift(HeldExpiry.Release(operation.ExpiresAt), -records.ExpiryOffset);
         _items.Begin(NoteCode.PExpireAt).Add((micros - 1) / 1000 + 1);

@@ -39,6 +39,13 @@ public struct PageKey
     [UnscopedRef]
     public readonly ReadOnlySpan<byte> Span => this;
 
+    internal readonly PageOwner Owner => PageOwner.Read(Span[PrefixBytes..]);
+
+    internal readonly uint Number => BinaryPrimitives.ReadUInt32LittleEndian(Span[^sizeof(uint)..]);
+
+    internal static PageKey Read(ReadOnlySpan<byte> key) =>
+        new(PageOwner.Read(key[PrefixBytes..]), BinaryPrimitives.ReadUInt32LittleEndian(key[^sizeof(uint)..]));
+
     public static PageKey MarkerOf(PageOwner owner) => new(owner, MarkerNumber);
 
     public static bool Is(ReadOnlySpan<byte> key) => key.Length == Bytes && BinaryPrimitives.ReadUInt64LittleEndian(key) == Prefix;
@@ -65,7 +72,7 @@ public struct PageKey
         return new PageKey(new PageOwner((long)lsn, (uint)numbers), (uint)(numbers >> 32));
     }
 
-    internal static PageOwner OwnerOf(in KeyHash hash) => PageOwner.Read(OfHash(hash).Span[PrefixBytes..]);
+    internal static PageOwner OwnerOf(in KeyHash hash) => OfHash(hash).Owner;
 
     /// <summary>For a directory of owners. It is the hash of a visible key in space 0.</summary>
     internal static KeyHash HashOf(PageOwner owner)

@@ -41,6 +41,9 @@ internal readonly record struct StringHead(PageOwner Owner, int PageBits, int Le
         return to[..Bytes];
     }
 
+    /// <summary>The number of a patch. Null for a base.</summary>
+    public static int? PatchOf(PageKey key) => (key.Number & PatchFlag) == 0 ? null : (int)(key.Number & ~PatchFlag);
+
     public PageKey Patch(int number) => new(Owner, (uint)number | PatchFlag);
 
     /// <summary>Prepares the room for the bytes from that offset on, before their parts are copied into it.</summary>

@@ -1,4 +1,4 @@
-# One node. docs/operations/deployment.md says how to run it.
+# One node. docs/operations/production.md says how to run it.
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 ARG TARGETARCH
 WORKDIR /source

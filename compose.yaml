@@ -1,4 +1,4 @@
-# Three nodes, published on this machine's loopback address. See docs/operations/deployment.md.
+# Three nodes, published on this machine's loopback address. See docs/operations/production.md.
 name: cluster
 
 x-node: &node
@@ -8,7 +8,7 @@ x-node: &node
   secrets: [cluster-secret]
   environment:
     # For `docker compose exec node-1 cluster status`.
-    CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/operations/deployment.md shows}
+    CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/operations/production.md shows}
     # Optional: the password of the clients.
     CLUSTER_CLIENT_PASSWORD:
   configs:

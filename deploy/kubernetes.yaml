@@ -1,4 +1,4 @@
-# Three nodes. Build the image and create the Secret "cluster" first: see docs/operations/kubernetes.md.
+# Three nodes. Build the image and create the Secret "cluster" first: see docs/operations/helm.md.
 # kustomization.yaml adds TLS and users.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 # kubernetes.yaml for production: TLS on every port, ACL users, and one pod to a machine. Apply it with `kubectl apply -k deploy`.
-# Create the Secrets "cluster" and "cluster-tls" first: see docs/operations/kubernetes.md.
+# Create the Secrets "cluster" and "cluster-tls" first: see docs/operations/helm.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [kubernetes.yaml]

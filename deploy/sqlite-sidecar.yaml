@@ -1,5 +1,5 @@
 # An application with a SQLite file, and a sidecar that restores and replicates that file. It needs Kubernetes 1.29 or later.
-# docs/sqlite/sidecar.md says what to change. Create the Secret "app-replica" first.
+# docs/sqlite/README.md says what to change. Create the Secret "app-replica" first.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: app-replica}

@@ -57,7 +57,7 @@ voters:
   # true = an upgrade restarts no voter, and a pod gets the new values when you delete it. For mending a voter that is down.
   manualRestarts: false
 
-# The nodes that follow the shards without a vote (docs/operations/readers.md). The values mean the same as those of the voters.
+# The nodes that follow the shards without a vote (docs/operations/nodes.md). The values mean the same as those of the voters.
 readers:
   count: 0
   # They follow only the shards of these databases. Empty = all.
@@ -139,7 +139,7 @@ stopped: false
 # true = the voters found a new cluster if all their volumes are empty. false = they wait for a node that has data, also for a reader.
 bootstrap: true
 
-# For `helm template` only (docs/operations/helm-jobs.md).
+# For `helm template` only (docs/operations/helm.md).
 job:
   # verify, repair, report, recover, restore, restore-keys, plan-restore, list-archive or verify-archive.
   task: ""

@@ -16,4 +16,9 @@ public class KnownFaultTests
         Assert.Distinct(labels);
         Assert.Empty(labels.Except(Enumerable.Range(1, next - 1).Select(number => $"**{number}**")));
     }
+
+    /// <summary>A limit for each entry keeps the page short without making a further fault costly to list.</summary>
+    [Fact]
+    public void No_known_fault_takes_more_than_three_lines() =>
+        Assert.DoesNotMatch(@"\n- .*(\n  .*){3}", Repository.Text("docs", "known-faults.md"));
 }

@@ -75,11 +75,6 @@ public partial class TidyTests
         }
     }
 
-    [Fact]
-    public void The_page_of_the_persistence_plugin_shows_the_compiled_example() => Assert.Contains(
-        File.ReadAllText(Repository.Path("examples", "akka-persistence", "Program.cs")),
-        File.ReadAllText(Repository.Path("docs", "akka", "persistence.md")));
-
     private static string NamespaceOf(string file)
     {
         string[] path = Name(file).Split(Path.DirectorySeparatorChar);

@@ -12,6 +12,7 @@ public class GuideTests(ITestOutputHelper log)
     private const string Commands = "```console\n";
 
     [Theory, Trait("Tier", "2"), Trait("Needs", "redis")]
+    [InlineData("buckets")]
     [InlineData("operations")]
     [InlineData("redis")]
     [InlineData("sqlite")]
@@ -30,13 +31,15 @@ public class GuideTests(ITestOutputHelper log)
     }
 
     [Theory]
-    [InlineData("aspire.md", "aspire/apphost")]
-    [InlineData("embedding.md", "embedded")]
-    [InlineData("journal.md", "bank")]
-    [InlineData("testing.md", "failover-tests")]
-    public void The_first_code_of_a_guide_is_from_its_example(string guide, string example)
+    [InlineData("embedding.md", "# Run a node inside your application", "embedded")]
+    [InlineData("embedding.md", "## Aspire", "aspire/apphost")]
+    [InlineData("journal.md", "## On embedded nodes", "bank")]
+    [InlineData("journal.md", "## In a local folder", "akka-persistence")]
+    [InlineData("testing.md", "# Test your application through a failover", "failover-tests")]
+    public void The_first_code_below_a_heading_is_from_its_example(string guide, string heading, string example)
     {
-        string shown = Regex.Match(Repository.Text("docs", "akka", guide), "```csharp\n(.+?)```", RegexOptions.Singleline).Groups[1].Value;
+        string section = Repository.Text("docs", "akka", guide).Split(heading + "\n")[1];
+        string shown = Regex.Match(section, "```csharp\n(.+?)```", RegexOptions.Singleline).Groups[1].Value;
         Assert.NotEmpty(shown);
         Assert.Contains(Repository.Sources("examples", example), file => Unindent(Repository.Text(file)).Contains(Unindent(shown)));
     }

@@ -41,11 +41,19 @@ public class ReadmeTests(ITestOutputHelper log)
     }
 
     [Fact]
-    public void The_readme_and_the_tour_have_no_code_but_their_commands_and_the_compiled_example()
+    public void The_readme_and_the_tour_have_no_code_but_their_commands_and_compiled_examples()
     {
         string example = $"```csharp\n{Repository.Text("examples", "embedded", "Program.cs")}```";
         Assert.Contains(example, Tour);
-        string prose = Regex.Replace(Readme + Tour.Replace(example, ""), @"```console\n\$ .*?```", "", RegexOptions.Singleline);
+
+        var excerpt = Regex.Match(Readme, "```csharp\n(.+?)\n```", RegexOptions.Singleline);
+        string[] lines = [.. excerpt.Groups[1].Value.Split('\n').Where(line => line is not ("" or ['/', '/', ..]))];
+        string compiled = string.Concat(Repository.Sources("examples").Select(file => Repository.Text(file)));
+        Assert.NotEmpty(lines);
+        Assert.All(lines, line => Assert.Contains(line, compiled));
+
+        string pages = Readme.Replace(excerpt.Value, "") + Tour.Replace(example, "");
+        string prose = Regex.Replace(pages, @"```console\n\$ .*?```", "", RegexOptions.Singleline);
         Assert.DoesNotMatch(@"```|\n    |`(\./cluster|dotnet|redis-cli|curl) ", prose.Replace(WithoutBash, ""));
     }
 }

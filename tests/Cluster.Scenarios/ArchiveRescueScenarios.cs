@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Recovers deleted data and a lost cluster with the command line alone, following docs/operations/restore.md.</summary>
+/// <summary>Recovers deleted data and a lost cluster with the command line alone, following docs/operations/backup.md.</summary>
 [Trait("Tier", "3")]
 public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposable
 {

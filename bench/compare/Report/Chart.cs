@@ -5,7 +5,7 @@ using Cluster.Bench.Compare.Parts;
 namespace Cluster.Bench.Compare.Report;
 
 /// <summary>
-/// The README's chart: four panels of bars, each with a scale of its own that begins at 0. It paints its background, so it stays legible
+/// The manual's chart: four panels of bars, each with a scale of its own that begins at 0. It paints its background, so it stays legible
 /// where a page's theme differs from the system's.
 /// </summary>
 internal static class Chart

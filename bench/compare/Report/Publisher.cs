@@ -3,10 +3,10 @@ using Cluster.Bench.Compare.Servers;
 
 namespace Cluster.Bench.Compare.Report;
 
-/// <summary>Writes the report and, unless the options forbid it, the tables of the docs and the README's chart.</summary>
+/// <summary>Writes the report and, unless the options forbid it, the published tables and the manual's chart.</summary>
 internal static class Publisher
 {
-    private const string Docs = "docs", Readme = "README.md", ChartName = "performance.svg";
+    private const string SummaryPage = "docs/performance.md", TablesPage = "bench/results.md", ChartFile = "docs/performance.svg";
 
     public static void Write(Session session, Results results, IEnumerable<string> versions)
     {
@@ -23,14 +23,17 @@ internal static class Publisher
         File.WriteAllText(file, report);
         if (options.Report is not null || options.At is not []) return;
 
-        string path = Path.Combine(Docs, "performance.md");
-        File.WriteAllText(path, tables.Aggregate(File.ReadAllText(path), (page, table) => Page.Replace(
-            page, table.Name, options.IsWhole && table.Name != "summary" ? table.Text : $"{table.Text}\n\n{caption}")));
+        // Counts serve to compare two builds, so only the report has them.
+        foreach (var table in tables.Where(table => !table.Name.StartsWith("counts-", StringComparison.Ordinal)))
+        {
+            bool isSummary = table.Name == "summary";
+            string page = isSummary ? SummaryPage : TablesPage;
+            string text = options.IsWhole && !isSummary ? table.Text : $"{table.Text}\n\n{caption}";
+            File.WriteAllText(page, Page.Replace(File.ReadAllText(page), table.Name, text));
+        }
+
         if (!options.IsWhole) return;
-        File.WriteAllText(
-            Path.Combine(Docs, ChartName), Chart.Draw(results, $"All servers and clients share {Environment.ProcessorCount} cores."));
-        File.WriteAllText(Readme, Page.Replace(File.ReadAllText(Readme), "chart",
-            $"![Operations per second of one and of three nodes, beside Valkey, Garnet and etcd]({Docs}/{ChartName})"));
+        File.WriteAllText(ChartFile, Chart.Draw(results, $"All servers and clients share {Environment.ProcessorCount} cores."));
     }
 
     private static string Machine(Options options)

@@ -13,7 +13,7 @@ Every node gets the same limit, which the smallest volume decides.
 {{- if .Values.readers.count }}
 {{- $volume = min $volume (include "cluster.mebibytes" .Values.readers.storage) }}
 {{- end }}
-{{- /* Merges of a busy shard wait for up to 768 MiB of garbage (docs/operations/disks.md). */}}
+{{- /* Merges of a busy shard wait for up to 768 MiB of garbage (docs/operations/sizing.md). */}}
 {{- if lt (div $volume $shards) 2048 }}
 {{- fail (printf "storage: each shard needs 2Gi, so set at least %dGi" (mul 2 $shards)) }}
 {{- end }}

@@ -46,7 +46,7 @@ If a Job were part of a release, a rollback would repeat it, and the next upgrad
 `helm template` counts as an installation too, but it gets no list from the server, not even an empty one.
 */}}
 {{- if and .Values.job.task (or .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace "")) }}
-{{- fail "job: render Jobs with `helm template`, as docs/operations/helm-jobs.md shows" }}
+{{- fail "job: render Jobs with `helm template`, as docs/operations/helm.md shows" }}
 {{- end }}
 
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}

@@ -4,7 +4,7 @@ using MongoDB.Bson;
 namespace Cluster.Buckets;
 
 /// <summary>
-/// A bucket in a file or in a cluster (docs/buckets/client.md). Thread-safe. <see cref="BucketClient"/> opens one.
+/// A bucket in a file or in a cluster (docs/buckets/cluster.md). Thread-safe. <see cref="BucketClient"/> opens one.
 /// A document is a BsonDocument, a string (JSON), a byte[] (BSON), or a type for System.Text.Json.
 /// </summary>
 public interface IBucket : IAsyncDisposable, IDisposable

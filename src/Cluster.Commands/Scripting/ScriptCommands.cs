@@ -4,7 +4,7 @@ using static Cluster.Commands.CommandTraits;
 
 namespace Cluster.Commands.Scripting;
 
-/// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/redis/scripts.md).</summary>
+/// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/redis/commands.md).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ScriptCommands
 {

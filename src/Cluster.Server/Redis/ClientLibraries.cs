@@ -1,6 +1,6 @@
 namespace Cluster.Server.Redis;
 
-/// <summary>The libraries that need special treatment because leaders move here (docs/details/clients.md#workarounds).</summary>
+/// <summary>The libraries that need special treatment because leaders move here (docs/redis/README.md).</summary>
 internal static class ClientLibraries
 {
     public static bool IsStackExchange(ClientSession session) => session.LibraryName.StartsWith("SE.Redis", StringComparison.Ordinal);

@@ -1,6 +1,6 @@
 namespace Cluster.Server.Users;
 
-/// <summary>What a route needs of its caller (docs/operations/users.md).</summary>
+/// <summary>What a route needs of its caller (docs/operations/security.md).</summary>
 internal enum Right
 {
     /// <summary>Nobody has it, so a route that names no right is closed.</summary>

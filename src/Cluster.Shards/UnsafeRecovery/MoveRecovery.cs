@@ -6,7 +6,7 @@ using Cluster.Shards.Topology;
 namespace Cluster.Shards.UnsafeRecovery;
 
 /// <summary>
-/// What an unsafe recovery does to a move (docs/operations/repair.md#during-a-change-of-the-shards). The replicas that go on alone may
+/// What an unsafe recovery does to a move (docs/operations/repair.md). The replicas that go on alone may
 /// have lost marks. They get marks that agree with one outcome, and the move's driver reaches that outcome once the nodes run. Pure.
 /// Invariants:
 /// V1 No child serves a partial copy. One that must serve without its Ready mark is emptied, and filled from its parents (M34).

@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Memory;
 
-/// <summary>How a node divides its memory (docs/operations/memory.md).</summary>
+/// <summary>How a node divides its memory (docs/operations/sizing.md).</summary>
 /// <param name="Bytes">All that the node may use.</param>
 /// <param name="HeapBytes">The part of it that the managed heap may take.</param>
 internal sealed record MemoryPlan(long Bytes, long HeapBytes)

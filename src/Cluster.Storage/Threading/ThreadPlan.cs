@@ -1,6 +1,6 @@
 namespace Cluster.Storage.Threading;
 
-/// <summary>How many threads a node has for each kind of work (docs/operations/sizing.md).</summary>
+/// <summary>How many threads a node has for each kind of work (`cluster.threads` in hocon/reference.conf).</summary>
 /// <param name="EventLoops">They serve sockets, direct reads and short turns of shards.</param>
 /// <param name="Sync">They write and sync the logs.</param>
 /// <param name="Merge">They collect garbage in the shards' files.</param>

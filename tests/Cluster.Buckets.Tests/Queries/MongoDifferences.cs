@@ -2,7 +2,7 @@ using Cluster.Buckets.Tests.Support;
 
 namespace Cluster.Buckets.Tests.Queries;
 
-/// <summary>Recognizes the rows of "Differences from MongoDB" in docs/details/bucket-queries.md. Null if none applies.</summary>
+/// <summary>Recognizes the rows of "Differences from MongoDB" in docs/design/buckets.md. Null if none applies.</summary>
 internal static class MongoDifferences
 {
     private const string Order = "order of documents and binary data";

@@ -95,6 +95,15 @@ public sealed class ReleasedConfigurationScenarios : IDisposable
     [Theory, MemberData(nameof(Versions))]
     public void The_SQLite_replicator_knows_the_example_the_keys_and_the_defaults_of_its_manual(string version)
     {
+        // After 0.5.0, a sample file with every key at its default has taken the place of the manual's tables.
+        string sample = Path.Join(PastRelease.Of(version).PathOf("examples"), "replicate.yml");
+        if (File.Exists(sample))
+        {
+            const string Least = "dbs: [{path: /data/app.db, replica: {url: 'file:///backup/app'}}]";
+            Assert.Equal(Describe(Read(Least)), Describe(Read(File.ReadAllText(sample))));
+            return;
+        }
+
         string manual = File.ReadAllText(Directory.GetFiles(PastRelease.Of(version).PathOf("docs"), "*.md", SearchOption.AllDirectories)
             .Single(file => Regex.IsMatch(file, "sqlite.configuration.md$")));
         var key = AgeIdentity.Generate();

@@ -37,7 +37,7 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
     public async Task The_page_leads_to_a_safe_cluster_that_outlives_its_first_node_and_is_restored_from_what_was_kept()
     {
         Prepare();
-        await FollowAsync("Found the cluster");
+        await FollowAsync("Create the cluster");
         Assert.Contains("still has the archive's private key", await RunAsync("db1", "cluster status"));
         Directory.Move(In("db1/data/keep"), In("laptop/keep"));
         Assert.DoesNotContain("advice", await FollowAsync("Add two nodes"));

@@ -96,7 +96,7 @@ internal sealed class DiskDamage(SimulatedWorld world, SimulationRandom random)
         var segment = Array.Find(store.Log.Segments, segment => segment.Path == path);
         if (segment is not null)
         {
-            // Damage after the stored synced LSN looks like a torn write (docs/details/storage.md). A failed sync stores nothing.
+            // Damage after the stored synced LSN looks like a torn write (docs/operations/repair.md). A failed sync stores nothing.
             var stored = store.Log.Failure is null ? files : files.AfterPowerLoss(new Random(0));
             var synced = Lsn.Min(ShardStateFile.Peek(stored, folder).Synced, store.CommitLsn);
             (first, last, to) = (segment.First, segment.First - 1, SegmentHeader.Bytes);

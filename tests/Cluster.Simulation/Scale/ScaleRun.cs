@@ -32,7 +32,7 @@ internal sealed record ScaleResult(
 }
 
 /// <summary>
-/// The measurement of docs/operations/sizing.md. A cluster starts, gets a key in each shard, idles, gains a node, splits a shard and
+/// The measurement of bench/results.md. A cluster starts, gets a key in each shard, idles, gains a node, splits a shard and
 /// loses the leader of its meta shard. The run fails unless it settles after each, and then has every key and one topology.
 /// </summary>
 internal sealed class ScaleRun(ScaleWorld world)

@@ -6,7 +6,7 @@ namespace Cluster.Storage.Tests.Threading;
 
 public class ThreadPlanTests
 {
-    /// <summary>The examples of docs/operations/sizing.md.</summary>
+    /// <summary>The rules of `cluster.threads` in hocon/reference.conf.</summary>
     [Theory]
     [InlineData(1, 1, 0, 1, 1, 1, 1, 4, 2)]
     [InlineData(2, 3, 4, 1, 1, 1, 1, 4, 4)]

@@ -16,7 +16,7 @@ internal sealed record Diagnosis(
     Dictionary<string, UsageSample[]>? Day, DiagnosisDocument.NodeRow[]? Nodes);
 
 /// <summary>
-/// `diagnose` (docs/operations/diagnosis.md). It reads each reply into its record and writes that, so a field that a later release adds
+/// `diagnose` (docs/operations/monitoring.md). It reads each reply into its record and writes that, so a field that a later release adds
 /// cannot bring a key or a secret into the file.
 /// </summary>
 internal static class DiagnoseVerb

@@ -41,7 +41,8 @@ internal static class ArchiveRestoreVerb
         var keepExpired = new Option<bool>("--keep-expired")
         {
             Description =
-                "Removes the expiry from keys that were live at the restore point. Otherwise keys that have expired since are deleted.",
+                "Removes the expiry from keys that were live at the restore point. Otherwise keys that have expired since are deleted, "
+                + "but with --into they return with the time to live that they had.",
         };
         var acceptGap = new Option<bool>("--accept-gap")
         {

@@ -25,7 +25,7 @@ internal enum AlarmKind
     FewCopies,
 
     /// <summary>Two running nodes have no link.</summary>
-    /// <remarks>Fix the network or their certificates. See docs/details/nodes.md.</remarks>
+    /// <remarks>Fix the network or their certificates. See docs/operations/nodes.md.</remarks>
     CutLink,
 
     /// <summary>A node of an older release has an alarm, or cannot report any.</summary>
@@ -37,15 +37,15 @@ internal enum AlarmKind
     NotReady,
 
     /// <summary>A node rejects writes.</summary>
-    /// <remarks>Free some space. See docs/operations/disks.md.</remarks>
+    /// <remarks>Free some space. See docs/operations/repair.md.</remarks>
     DiskFull,
 
     /// <summary>A test write hangs or fails.</summary>
-    /// <remarks>Check the disk. If it is broken, replace the node. See docs/operations/disks.md.</remarks>
+    /// <remarks>Check the disk. If it is broken, replace the node. See docs/operations/repair.md.</remarks>
     DiskUnfit,
 
     /// <summary>Memory is short.</summary>
-    /// <remarks>Delete keys, or add memory. See docs/operations/memory.md.</remarks>
+    /// <remarks>Delete keys, or add memory. See docs/operations/sizing.md.</remarks>
     Memory,
 
     /// <summary>The named command has held its shard for 2 s.</summary>
@@ -65,7 +65,7 @@ internal enum AlarmKind
     CertificateUntrusted,
 
     /// <summary>A replica has stopped after an error.</summary>
-    /// <remarks>Fix the cause in the log, and restart the node. See docs/operations/alarms.md.</remarks>
+    /// <remarks>Fix the cause in the log, and restart the node. See docs/operations/repair.md.</remarks>
     ReplicaStopped,
 
     /// <summary>A replica's log differs from the leader's.</summary>
@@ -109,7 +109,7 @@ internal enum AlarmKind
     Heartbeat,
 
     /// <summary>A slot nears a limit, or fills the disk.</summary>
-    /// <remarks>Start its consumer, or drop it. See docs/operations/slots.md.</remarks>
+    /// <remarks>Start its consumer, or drop it. See docs/operations/feed.md.</remarks>
     SlotAtRisk,
 
     /// <summary>A slot has passed a limit.</summary>

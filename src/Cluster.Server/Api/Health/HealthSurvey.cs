@@ -25,7 +25,7 @@ internal sealed record NodeFindings(
 
     /// <summary>Release 0.3.0 sends only the texts of its alarms.</summary>
     public static NodeFindings OfOlder(string[] alarms) => new([.. alarms.Select(text => Alarm.Of(
-        AlarmKind.OlderRelease, text, "Upgrade that node. Until then, look its messages up in docs/operations/alarms.md."))]);
+        AlarmKind.OlderRelease, text, "Upgrade that node. Until then, look its messages up in the manual of its release."))]);
 
     /// <summary>For such a release.</summary>
     public string[] Texts() => [.. Alarms.Select(alarm => alarm.Text)];

@@ -7,7 +7,7 @@ using Cluster.Server.Http.Serving;
 
 namespace Cluster.Server.Api.Slots;
 
-/// <summary>A change as one line of JSON (docs/operations/slots.md). Fields may be added but never changed.</summary>
+/// <summary>A change as one line of JSON (docs/operations/feed.md). Fields may be added but never changed.</summary>
 internal static class ChangeJson
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

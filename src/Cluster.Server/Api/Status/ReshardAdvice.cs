@@ -1,6 +1,6 @@
 namespace Cluster.Server.Api.Status;
 
-/// <summary>What would help the shards (docs/operations/resharding.md#advice). A line is a finding, a colon, and the remedy.</summary>
+/// <summary>What would help the shards (docs/operations/resharding.md). A line is a finding, a colon, and the remedy.</summary>
 internal static class ReshardAdvice
 {
     /// <summary>A shard stands out from this many times the mean of the others on. Splitting one of equal shards gives at most 2.</summary>

@@ -1,6 +1,6 @@
 namespace Cluster.Server.Redis.Steering;
 
-/// <summary>What docs/redis/failover.md recommends, and why.</summary>
+/// <summary>What docs/redis/README.md recommends, and why.</summary>
 internal static class RecommendedConnection
 {
     public const string StackExchangeOptions = "abortConnect=false,connectTimeout=2000,syncTimeout=2000,keepAlive=2";

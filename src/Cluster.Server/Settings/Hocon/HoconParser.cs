@@ -4,7 +4,7 @@ using Akka.Configuration.Hocon;
 namespace Cluster.Server.Settings.Hocon;
 
 /// <summary>
-/// Parses the HOCON of docs/details/configuration.md. Akka's own parser has no line numbers and silently misreads mistakes: a stray
+/// Parses the HOCON of docs/operations/configuration.md. Akka's own parser has no line numbers and silently misreads mistakes: a stray
 /// brace ends the file, and a missing value swallows the next line.
 /// </summary>
 internal sealed class HoconParser

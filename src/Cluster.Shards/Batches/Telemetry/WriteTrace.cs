@@ -4,7 +4,7 @@ using System.Text;
 namespace Cluster.Shards.Batches.Telemetry;
 
 /// <summary>
-/// The spans of a sampled batch on one node (docs/operations/telemetry.md#traces). The batch is always in one step, and each step becomes a
+/// The spans of a sampled batch on one node (docs/operations/monitoring.md). The batch is always in one step, and each step becomes a
 /// child of the span "write" on the client's node. Only the batch's holder calls this.
 /// Invariants:
 /// I1 Nothing that a shard decides depends on a trace.

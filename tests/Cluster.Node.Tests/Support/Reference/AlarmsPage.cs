@@ -11,7 +11,7 @@ internal static class AlarmsPage
     {
         var page = new ReferencePage("Alarms", """
             `cluster status` prints each alarm with a remedy that has the real names in its commands. The kind is in `verdict.alarms` of
-            `status --json`, and is the label of the metric `cluster_alarms`. [Log lines](../operations/alarms.md) have their own page.
+            `status --json`, and is the label of the metric `cluster_alarms`. [Monitoring](../operations/monitoring.md) covers alerts.
             """);
         string source = Repository.Text("src", "Cluster.Server", "Api", "Health", "Alarm.cs");
         foreach (var kind in Enum.GetValues<AlarmKind>())

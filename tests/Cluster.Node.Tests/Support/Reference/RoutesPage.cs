@@ -8,7 +8,7 @@ internal static class RoutesPage
     {
         var page = new ReferencePage("HTTP routes", """
             Every node serves these on its HTTP port. `GET /api/openapi.json` also has the parameters' meanings and the schemas, in
-            OpenAPI 3.1. [Users](../operations/users.md#rights-on-http) lists the rules that give the rights.
+            OpenAPI 3.1. [Security](../operations/security.md#rights-on-http) lists the rules that give the rights.
             """);
         var operations = from path in openApi["paths"]!.AsObject()
                          from method in path.Value!.AsObject()

@@ -6,9 +6,15 @@ internal static class VerbsPage
 {
     public static ReferencePage Write()
     {
-        var page = new ReferencePage("Verbs", """
-            These are the commands of the program `cluster`. `cluster help VERB` prints the same.
-            [Command line](../operations/command-line.md) says how a verb finds the cluster, and what its exit code means.
+        var page = new ReferencePage("Command line", """
+            These are the commands of the program `cluster`. `cluster help COMMAND` prints the same.
+            [Configuration](../operations/configuration.md#reach-a-cluster-from-the-command-line) says how a command finds the cluster.
+
+            The exit code is 0 for success or a clean stop, 1 for a failure or an alarm, and 130 after Ctrl-C. It is 2 if the command was
+            refused: a wrong option or setting, a port or folder in use, a folder without a node's data, or no node in reach of `status`.
+            One line on stderr then names the cause. The `sqlite` commands exit with 1 on every error. `reshard` exits with 1 if the move
+            was cancelled, a dry run does not fit, `--cancel` came too late, or no node answered for a minute. `unsafe-recover` does so
+            if it has only printed its plan.
             """);
         foreach (var verb in ClusterProgram.AllVerbs()) Add(page, verb, "cluster", level: 2);
         return page;

@@ -138,7 +138,7 @@ public sealed class SharedWalTests
         Assert.Empty(bench.WalFiles);
     }
 
-    /// <summary>Only the newest round cannot be told from a torn one (docs/details/storage.md).</summary>
+    /// <summary>Only the newest round cannot be told from a torn one (docs/operations/repair.md).</summary>
     [Fact, Trait("Guarantee", "G6")]
     public void No_flipped_byte_before_the_last_round_loses_a_record_unnoticed()
     {

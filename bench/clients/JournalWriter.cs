@@ -11,6 +11,7 @@ internal sealed class JournalWriter(string nodes) : Writer("journal")
 
     private readonly ActorSystem _system = ActorSystem.Create("bench", ConfigurationFactory.ParseString($"""
         akka.loglevel = off
+        akka.persistence.replicated.tls = {(Environment.GetEnvironmentVariable("BENCH_AUTHORITY") is null ? "off" : "on")}
         akka.persistence.replicated.endpoints = ["{nodes.Replace(",", "\",\"", StringComparison.Ordinal)}"]
         """).WithFallback(ReplicatedPersistence.DefaultConfiguration()));
 

@@ -1,10 +1,15 @@
-// Like Writer.cs, with ioredis. Its arguments are the Sentinels' hosts.
+// Like Writer.cs, with ioredis. Its arguments are the Sentinels' hosts, or that of a load balancer.
 const Redis = require('ioredis');
 
+const hosts = process.argv.slice(2);
+const tls = process.env.BENCH_AUTHORITY && { ca: require('node:fs').readFileSync(process.env.BENCH_AUTHORITY) };
+const sentinels = {
+  sentinels: hosts.map(host => ({ host, port: 26379 })), name: 'mymaster', sentinelCommandTimeout: 1000,
+  enableTLSForSentinelMode: Boolean(tls), sentinelTLS: tls,
+};
 const redis = new Redis({
-  sentinels: process.argv.slice(2).map(host => ({ host, port: 26379 })), name: 'mymaster',
-  connectTimeout: 2000, socketTimeout: 2000, sentinelCommandTimeout: 1000,
-  autoResendUnfulfilledCommands: false, commandTimeout: 5000,
+  ...hosts.length > 1 ? sentinels : { host: hosts[0], port: 7379 }, tls,
+  connectTimeout: 2000, socketTimeout: 2000, autoResendUnfulfilledCommands: false, commandTimeout: 5000,
 });
 redis.on('error', error => console.error(error.message));
 let ended = false;

@@ -1,5 +1,6 @@
-"""Like Writer.cs, with redis-py. Its arguments are the Sentinels' hosts."""
+"""Like Writer.cs, with redis-py. Its arguments are the Sentinels' hosts, or that of a load balancer."""
 import itertools
+import os
 import select
 import sys
 
@@ -8,8 +9,11 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 once = Retry(NoBackoff(), 0)
-sentinel = redis.Sentinel([(host, 26379) for host in sys.argv[1:]], sentinel_kwargs={"socket_timeout": 1, "retry": once})
-master = sentinel.master_for("mymaster", socket_timeout=2, retry=once)
+hosts = sys.argv[1:]
+tls = {"ssl": True, "ssl_ca_certs": os.environ["BENCH_AUTHORITY"]} if "BENCH_AUTHORITY" in os.environ else {}
+sentinel = redis.Sentinel([(host, 26379) for host in hosts], sentinel_kwargs={"socket_timeout": 1, "retry": once, **tls})
+options = {"socket_timeout": 2, "retry": once, **tls}
+master = sentinel.master_for("mymaster", **options) if len(hosts) > 1 else redis.Redis(hosts[0], 7379, **options)
 acknowledged: set[int] = set()
 for number in itertools.count(1):
     try:

@@ -12,7 +12,7 @@ Run("CREATE TABLE IF NOT EXISTS fields (db, key, field, value, PRIMARY KEY (db, 
 Run("CREATE TABLE IF NOT EXISTS progress (id PRIMARY KEY, cursor)");
 string? stored = (string?)Run("SELECT cursor FROM progress");
 
-using var feed = new FeedClient("hashes", args[1..].Select(address => new Uri(address)));
+using var feed = new FeedClient("hashes", args[1..].Select(address => new Uri(address)), new() { TakesEdits = true });
 if (stored is null) await feed.CreateAsync();
 
 using var system = ActorSystem.Create("mirror");

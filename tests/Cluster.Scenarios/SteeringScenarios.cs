@@ -126,9 +126,11 @@ public sealed class SteeringScenarios
         await admin.AnswerAsync("CLUSTER", "TRANSFER", "0", next.Name);
         await ShakeHandsAsync(atNext);
 
-        var notices = await listener.ReceiveAsync(4);
+        var notices = listener.ReceiveAsync(4);
+        await Poll.UntilAsync("the notices come while the client talks to the new leader", async () =>
+            (await atNext.CallAsync("INFO", "replication")).Text is var info && notices.IsCompleted ? null : info);
 
-        Assert.All(notices, notice => Assert.Equal("__Booksleeve_MasterChanged", notice.Items![1].Text));
+        Assert.All(await notices, notice => Assert.Equal("__Booksleeve_MasterChanged", notice.Items![1].Text));
     }
 
     [Fact]

@@ -7,7 +7,7 @@ public static class LargeValues
 
     public static readonly string[] Filling =
     [
-        Script("redis.call('rpush',KEYS[1],i%10==0\tand\t'gone'\tor\ti)", "@l"), Script("redis.call('hset',KEYS[1],i,i)", "@h"),
+        Script("redis.call('rpush',KEYS[1],math.fmod(i,10)==0\tand\t'gone'\tor\ti)", "@l"), Script("redis.call('hset',KEYS[1],i,i)", "@h"),
         Script("redis.call('sadd',KEYS[1],'m'..i)", "@t"), Script("redis.call('zadd',KEYS[1],i,'m'..i)", "@z"),
         Script("redis.call('xadd',KEYS[1],i,'f',i)", "@x"), "XGROUP CREATE @x g 0", "SETRANGE @s 4000000 x", "BITOP NOT @b @s",
     ];

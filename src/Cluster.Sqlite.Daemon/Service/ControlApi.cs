@@ -10,7 +10,20 @@ using Reply = (int Status, object Body);
 
 namespace Cluster.Sqlite.Daemon.Service;
 
-/// <summary>The routes of the control socket, with the status codes and the bodies of Hanzo Replicate 0.7.</summary>
+/// <summary>
+/// The routes of the control socket, with the status codes and the bodies of Hanzo Replicate 0.7. Its /debug routes are missing.
+/// <code>
+/// POST /sync          path, wait          status (synced, synced_local, no_change), path, txid, replicated_txid
+/// POST /start, /stop  path                status (started, stopped), path
+/// POST /register      path, replica_url   status (registered, already_exists), path
+/// POST /unregister    path                status (unregistered), path
+/// GET  /txid?path=                        txid
+/// GET  /list                              databases, each with path, status (replicating, stopped), last_sync_at
+/// GET  /info                              version, pid, uptime_seconds, started_at, database_count
+/// </code>
+/// Every POST also takes timeout, in seconds. An error is {"error": "…"}, with 400 for a bad request and otherwise 500. /sync and /txid
+/// return 404 for an unknown database, and /sync returns 409 for a stopped one.
+/// </summary>
 internal sealed class ControlApi(DatabaseRegistry databases, SqliteConfig config)
 {
     public const int DefaultTimeoutSeconds = 30;

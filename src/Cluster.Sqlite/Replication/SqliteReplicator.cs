@@ -137,6 +137,11 @@ public sealed class SqliteReplicator : IAsyncDisposable
     }
 
     /// <summary>Starts with the REPLICATE_* variables. Null if neither REPLICATE_URL nor REPLICATE_S3_ENDPOINT is set.</summary>
+    /// <remarks>
+    /// Each name begins with REPLICATE_. URL is a folder or URL. Without it, S3_ENDPOINT, S3_BUCKET, S3_PATH and S3_REGION name the
+    /// replica. The last three default to "replicate", the host name and "us-central1". S3_ACCESS_KEY and S3_SECRET_KEY are the
+    /// credentials. AGE_RECIPIENT or AGE_IDENTITY encrypts, and an empty one without the other throws. SYNC_INTERVAL defaults to 1s.
+    /// </remarks>
     /// <exception cref="FormatException">A variable has an invalid value.</exception>
     public static async Task<SqliteReplicator?> StartFromEnvironmentAsync(
         string path, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default) =>

@@ -25,6 +25,7 @@ internal readonly record struct DatabaseRules(int[]? Listed)
 
     public bool Allow(int database) => Listed is null || Array.BinarySearch(Listed, database) >= 0;
 
+    /// <summary>Unlike in Valkey 9.1, MOVE and COPY need the selected database too, and not only the one that they name.</summary>
     /// <param name="selected">The database in which the command runs.</param>
     public Denial? Check(CommandInfo command, AclCategory categories, CommandArguments arguments, int selected)
     {

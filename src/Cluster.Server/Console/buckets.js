@@ -1,4 +1,5 @@
 // The documents of a bucket, page by page. They stay text, because parsing would round their 64-bit numbers.
+// Each page runs the query again with an offset, so writes in between can shift the documents.
 /** @import { Page } from './parts.js' */
 import { ask, request } from './api.js';
 import { fill, h, patch } from './dom.js';

@@ -1,4 +1,5 @@
 // Changes to a key. Each one keeps the key's expiry, and is written only if what it replaces is still there.
+// Deleting the whole key has no such check.
 /** @import { Content } from './dom.js' */
 /** @import { Value } from './value.js' */
 import { ApiError, ask } from './api.js';

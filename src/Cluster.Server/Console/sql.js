@@ -1,4 +1,5 @@
 // Runs one SQL statement on a SQLite database, through the route that libSQL's clients use.
+// Each page runs the query again with an offset. So writes can shift its rows, and only a sort by something unique orders them stably.
 /** @import { Content } from './dom.js' */
 /** @import { Page } from './parts.js' */
 import { ask } from './api.js';

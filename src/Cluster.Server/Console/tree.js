@@ -1,4 +1,5 @@
 // Keys as a tree of their prefixes. It is built from a bounded scan, which the visitor can extend.
+// The scan goes shard by shard, so an incomplete tree may lack a whole prefix that has a hash tag.
 /** @import { KeyList, KeyRow } from './keys.js' */
 /** @import { Query } from './api.js' */
 /** @import { Content } from './dom.js' */

@@ -8,10 +8,13 @@ namespace Cluster.Actors.Topology;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeStatus
 {
+    /// <summary>Not yet a member of the Akka cluster. It may serve already.</summary>
     Joining,
     Up,
     Unreachable,
     Leaving,
+
+    /// <summary>It has left, or has been unreachable for cluster.down-after.</summary>
     Down,
 }
 

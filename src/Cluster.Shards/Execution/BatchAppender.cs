@@ -72,6 +72,9 @@ internal sealed class BatchAppender
 
     public CommandStager Stager { get; }
 
+    /// <summary>Commands that the replica has evaluated since it started, as a leader or for READONLY batches.</summary>
+    public long Commands { get; set; }
+
     public Keyspace Keyspace => _staged.Keyspace;
 
     public LongReplies RecentReplies => _sessions.RecentReplies;
@@ -98,6 +101,7 @@ internal sealed class BatchAppender
     /// <inheritdoc cref="StagedKeys.TurnSteps"/>
     public long TurnSteps { get => _staged.TurnSteps; set => _staged.TurnSteps = value; }
 
+    /// <summary>Data commands wait for the next turn, so that the actor gets to its other messages.</summary>
     public bool IsTurnSpent => TurnSteps > StepsMax;
 
     /// <summary>Cluster time, read when a client's command first needs it. So all its keys expire at one time. 0 resets it.</summary>

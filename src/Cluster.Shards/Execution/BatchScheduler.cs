@@ -2,6 +2,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Replica;
@@ -13,11 +14,11 @@ namespace Cluster.Shards.Execution;
 /// <summary>
 /// Evaluates the batches that a leader has accepted. A batch is held while it needs a value from disk or another turn, or while writes are
 /// throttled. Later batches of its lane are held behind it. All batches are held while a long command runs alone (C19),
-/// or while a move pauses the shard.
+/// or while a move pauses the shard. It lasts for one term.
 /// </summary>
 internal sealed class BatchScheduler(
     ReplicaContext context, BatchAppender appender, WaitingBatches waiting, ColdReads coldReads, WriteThrottle throttle,
-    PolicyCheck policies, LargeRecords largeRecords, MoveGate move)
+    PolicyCheck policies, LargeRecords largeRecords, MoveGate move) : ReplicaPart
 {
     /// <summary>A command is rejected after this many fetches: its key keeps being written, or its value keeps moving.</summary>
     private const int FetchAttemptsMax = 32;
@@ -46,20 +47,18 @@ internal sealed class BatchScheduler(
 
     public LongCommands Long => field ??= new LongCommands(context, appender, _held);
 
-    /// <summary>Commands evaluated since the replica started.</summary>
-    public long Commands { get; private set; }
-
     public bool HasHeld => _held.Count > 0;
 
     public bool HasUnanswered => waiting.Count + _held.Count > 0 || coldReads.HasLeaderReads;
 
-    /// <summary>Data commands wait for <see cref="BeginTurn"/>, so that the actor gets to its other messages.</summary>
-    public bool IsTurnSpent => appender.IsTurnSpent;
+    /// <summary>No transfer, long command or move needs the keys to stay as they are.</summary>
+    public bool AdmitsUpkeep => _leadership.CanAppend && !RunsAlone && move.Serves;
 
-    /// <inheritdoc cref="StagedKeys.TurnSteps"/>
-    public long TurnSteps => appender.TurnSteps;
+    public override bool IsBusy => HasUnanswered;
 
-    public void BeginTurn() => appender.TurnSteps = 0;
+    public override long DueAt => HasHeld ? Math.Min(waiting.NextTimeoutAt, context.NextPollAt) : waiting.NextTimeoutAt;
+
+    private bool IsTurnSpent => appender.IsTurnSpent;
 
     public void Execute(CommandBatch batch)
     {
@@ -98,9 +97,9 @@ internal sealed class BatchScheduler(
         waiting.Add(batch, ReplyDependency.Look(Lsn.None));
     }
 
+    /// <summary>The fetch is done. It may be one of an earlier term.</summary>
     public void ValuesFetched(ValueFetch fetch)
     {
-        fetch.IsDone = true;
         var held = fetch.For!;
         if (held.Fetch != fetch) fetch.Release();
         else if (fetch.Damage is { } damage) AwaitRepair(held, damage);
@@ -141,21 +140,23 @@ internal sealed class BatchScheduler(
         if (HasHeld && _leadership.CanAppend) ResumeLanes();
     }
 
-    public void Tick(long now)
+    public void CommitAdvanced()
+    {
+        Long.Start();
+        if (HasHeld) context.Mailbox.Post(Wake.Instance);
+    }
+
+    public override void Advance(long now)
     {
         waiting.Expire(context.Core, now, _leadership.Term);
-        if (HasHeld)
-        {
-            Long.Tick(now);
-            if (!RunsAlone)
-                foreach (var slow in _held.Overdue(now, context.WriteTimeoutMicros / 2, toDefer: true)) DeferRest(slow);
-            long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
-            foreach (var held in _held.Overdue(now, heldMax)) RejectRest(held, HoldReason);
-            Long.Start();
-            if (_leadership.CanFinishAccepted) ResumeLanes();
-        }
-
-        appender.Watched.Tick(now);
+        if (!HasHeld) return;
+        Long.Tick(now);
+        if (!RunsAlone)
+            foreach (var slow in _held.Overdue(now, context.WriteTimeoutMicros / 2, toDefer: true)) DeferRest(slow);
+        long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
+        foreach (var held in _held.Overdue(now, heldMax)) RejectRest(held, HoldReason);
+        Long.Start();
+        if (_leadership.CanFinishAccepted) ResumeLanes();
     }
 
     /// <summary>Removes all accepted batches that have no reply yet, in no particular order.</summary>
@@ -193,7 +194,7 @@ internal sealed class BatchScheduler(
         batch.Trace?.Enter(WriteTrace.Execute, context.Self);
         byte[]? impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
         var evaluation = appender.Evaluate(batch, _leadership.Term, held, held?.Run, impossible);
-        Commands += evaluation.Next - from;
+        appender.Commands += evaluation.Next - from;
         context.Cell.Counters.Evaluated(batch, from, evaluation.Next);
         if (batch.Trace is { } trace)
         {

@@ -37,9 +37,6 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// <summary>The batch whose next command runs alone, or waits for the commit of all earlier writes in order to.</summary>
     public HeldBatch? Alone { get; private set; }
 
-    /// <summary>The node stops, and waits only one write timeout for replies. A command gets no more time than fits into that.</summary>
-    public bool IsLeaving { get; set; }
-
     public bool Any => _begun.Count > 0;
 
     /// <summary>A retry of such a batch would need the stored replies of its earlier commands (C20).</summary>
@@ -121,7 +118,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         {
             if (!held.IsLong) continue;
             if (now - (MayOutlastTimeout ? held.LongSince : held.Batch.Progress.SubmittedAt) > LimitMicros) StopAtLimit(held);
-            else if (IsLeaving && now - held.LongSince > context.WriteTimeoutMicros / 5 * 4)
+            else if (context.Leadership.IsNodeLeaving && now - held.LongSince > context.WriteTimeoutMicros / 5 * 4)
                 held.Run!.Stop("ERR the command was stopped and changed nothing: the shard's leader is shutting down");
             if (Alone is null && held.Run is { Beside.IsWarmWrite: true, IsUndisturbed: true }) Alone = held;
         }

@@ -1,11 +1,12 @@
 using Cluster.Actors.Topology;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;
 
 /// <summary>The meta shard's requests: topology proposals, leadership checks and subscriptions. They are rare and may allocate.</summary>
-internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
+internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) : ReplicaPart
 {
     private readonly ReleaseQueue<Waiter> _release = new();
     private readonly List<Waiter> _waiting = [];
@@ -31,7 +32,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
 
     public bool WantsTicket => _release.WantsTicket;
 
-    public long NextTimeoutAt => _waiting.Count > 0 ? _waiting[0].ExpiresAt : long.MaxValue;
+    public override long DueAt => _waiting.Count > 0 ? _waiting[0].ExpiresAt : long.MaxValue;
 
     public void Attach(ShardStore store, ReplicaCore core)
     {
@@ -39,9 +40,9 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         _core = core;
     }
 
-    public void Detach()
+    public override void Close()
     {
-        LeadershipLost();
+        GiveUpAll();
         _store = null;
         _core = null;
     }
@@ -89,22 +90,17 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         else from.Post(new MetaLeadership(Confirmed: false, question.Tag));
     }
 
-    public void BeginLeading(Term term)
+    public override void BeginLeading(Term term, long now)
     {
         _leading = true;
         _term = term;
         _release.CommitAdvanced(_core!.Commit);
     }
 
-    public void LeadershipLost()
+    public override void EndLeadership()
     {
-        _leading = false;
-        while (_release.TryTakeAny(out _))
-        {
-        }
-
-        foreach (var waiter in _waiting) GiveUp(waiter);
-        _waiting.Clear();
+        Release();
+        GiveUpAll();
     }
 
     public void TicketTaken(long ticket) => _release.TicketTaken(ticket);
@@ -137,7 +133,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
         }
     }
 
-    public void Expire(long now)
+    public override void Tick(long now)
     {
         while (_waiting.Count > 0 && _waiting[0].ExpiresAt <= now)
         {
@@ -150,6 +146,17 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings)
     {
         _waiting.Add(waiter);
         _release.Add(waiter, dependency);
+    }
+
+    private void GiveUpAll()
+    {
+        _leading = false;
+        while (_release.TryTakeAny(out _))
+        {
+        }
+
+        foreach (var waiter in _waiting) GiveUp(waiter);
+        _waiting.Clear();
     }
 
     private void GiveUp(Waiter waiter) => waiter.ReplyTo.Post(

@@ -59,11 +59,5 @@ internal sealed class LearnerThrottle(CopyThrottle throttle)
         if (_copies.Remove(to)) Drop(to);
     }
 
-    public void Clear()
-    {
-        _copies.Clear();
-        _held.Clear();
-    }
-
     private void Drop(Guid to) => _held.RemoveAll(held => held.Answer.To == to);
 }

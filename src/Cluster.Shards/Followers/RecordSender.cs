@@ -5,8 +5,9 @@ using Cluster.Storage.Log;
 
 namespace Cluster.Shards.Followers;
 
-/// <summary>The leader's side of a pull: reads records from memory or disk and sends them whole, in parts or by reference.</summary>
+/// <summary>One term's side of the pulls: reads records from memory or disk and sends them whole, in parts or by reference.</summary>
 internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry registry, LargeRecords largeRecords, LearnerThrottle learners)
+    : ReplicaPart
 {
     private readonly ReplicaCore _core = context.Core;
     private readonly ShardStore _store = context.Store;
@@ -15,7 +16,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
     /// <summary>The newest reply with records for each member.</summary>
     private readonly Dictionary<Guid, PullAnswerMessage> _newest = [];
 
-    public long DueAt => learners.DueAt;
+    public override long DueAt => learners.DueAt;
 
     public void Answer(in Effect effect, long now)
     {
@@ -48,15 +49,17 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         }
     }
 
-    public void ReadDone(LogRead read, long now)
+    /// <param name="sender">Null if the replica does not lead any longer. What the read has found out about the log still counts.</param>
+    public static void ReadDone(RecordSender? sender, ReplicaContext context, LogRead read, long now)
     {
         if (read.Failure is { } failure)
             context.Logger.Error(failure, "reading the log after LSN {Lsn} for a replica has failed", read.Answer.After.Value);
-        else if (read.Outcome == LogReadOutcome.Records) SendRecords(read.To, read.Answer, read.Slice!, read.MaxBytes, now);
-        else if (read.Outcome == LogReadOutcome.Released) _core.Released(_store.Log.FirstAfter(read.Answer.After));
+        else if (read.Outcome == LogReadOutcome.Released) context.Core.Released(context.Store.Log.FirstAfter(read.Answer.After));
+        else if (sender is null) read.Slice?.Dispose();
+        else if (read.Outcome == LogReadOutcome.Records) sender.SendRecords(read.To, read.Answer, read.Slice!, read.MaxBytes, now);
     }
 
-    public void Tick(long now)
+    public override void Tick(long now)
     {
         _parts.Tick(now);
         while (learners.TryTakeDue(now, out var answer)) Answer(in answer, now);
@@ -68,12 +71,7 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         _newest.Clear();
     }
 
-    public void EndLeadership()
-    {
-        DropParts();
-        learners.Clear();
-        largeRecords.Clear();
-    }
+    public override void EndLeadership() => DropParts();
 
     private static int FirstRecordLength(LogSlice slice) =>
         BinaryPrimitives.ReadInt32LittleEndian(slice.Range(0)[RecordFormat.LengthOffset..]);

@@ -19,8 +19,8 @@ namespace Cluster.Shards.Host;
 /// A large write first waits here until its arguments have reached the replicas.
 /// </summary>
 internal sealed class CommandIntake(
-    ReplicaContext context, ShardQueue? queue, HybridClock hybrid, ShardProxy proxy, BatchScheduler scheduler, LocalReads reads,
-    AdminCommands admin, LargeValueReceiver largeValues, ReplicaParking parking, MoveKeeper moves)
+    ReplicaContext context, ShardQueue? queue, HybridClock hybrid, ShardProxy proxy, ShardExecution execution, LocalReads reads,
+    AdminCommands admin, LargeValueReceiver largeValues, ReplicaParking parking, MoveKeeper moves) : ReplicaPart
 {
     /// <summary>After this many batches, other messages get their turn.</summary>
     private const int BatchesPerWakeMax = 256;
@@ -29,6 +29,7 @@ internal sealed class CommandIntake(
     private const int StepsPerWakeMin = 2 * Keyspace.StepsPerCheckpoint, StepsPerWakeMax = 12 * Keyspace.StepsPerCheckpoint;
 
     private readonly Leadership _leadership = context.Leadership;
+    private readonly BatchAppender _appender = execution.Appender;
     private readonly ForwardSender _forwards = proxy.Sender;
     private readonly BlockedClients _blocked = proxy.Blocked;
     private readonly LargeWrites _large = new(context.Shard, context.Self, context.Peers, context.Settings.LargeBatchBytes);
@@ -38,18 +39,20 @@ internal sealed class CommandIntake(
 
     private long _accepted;
 
-    public bool HasWaiting => _forwards.QueuedCount + _forwards.UnansweredCount + _large.Count > 0 || !HeldReads.IsEmpty;
+    public override bool IsBusy => _large.Count > 0 || !HeldReads.IsEmpty;
+
+    public override long DueAt => IsBusy ? context.NextPollAt : long.MaxValue;
 
     public HeldReads HeldReads { get; } = new(context);
 
     /// <summary>While the turn is spent it does nothing. The replica calls it again when the next one begins.</summary>
     public void Drain(long now)
     {
-        if (queue is null || scheduler.IsTurnSpent) return;
-        scheduler.BeginTurn();
+        if (queue is null || _appender.IsTurnSpent) return;
+        execution.BeginTurn();
         queue.BeginDrain();
         if (_leadership.IsLeading && (queue.Count > 0 || _forwards.QueuedCount > 0 || _blocked.HasWork)) parking.NoteWork(now);
-        scheduler.ResumeHeld();
+        execution.Scheduler?.ResumeHeld();
         int taken = 0;
         for (; _leadership.CanAppend && taken < BatchesPerWakeMax && _forwards.TryTakeQueued(out var batch); taken++) Execute(batch);
         for (; HeldReads.TryTakeReady(out var held); held.Fetch?.Release()) Serve(held.Batch, held.Fetch);
@@ -58,7 +61,7 @@ internal sealed class CommandIntake(
             batch.Attempt.TakeSequence(hybrid);
             bool isLocal = Serve(batch, heads: null);
             // Local reads cannot be held, so they wait in the queue.
-            if (scheduler.IsTurnSpent ? isLocal : scheduler.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
+            if (_appender.IsTurnSpent ? isLocal : _appender.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
         }
 
         MoveLargeWrites(now);
@@ -86,7 +89,7 @@ internal sealed class CommandIntake(
         }
 
         (batch.Progress.ReadBy, batch.Progress.Order) = (null, ++_accepted);
-        scheduler.Confirm(batch);
+        execution.Scheduler!.Confirm(batch);
         return true;
     }
 
@@ -144,20 +147,26 @@ internal sealed class CommandIntake(
         MoveLargeWrites(now);
     }
 
-    public void Tick(long now)
+    public override void Advance(long now)
     {
         MoveLargeWrites(now);
         if (_leadership.CanAppend && _forwards.QueuedCount > 0) context.Mailbox.Post(Wake.Instance);
+    }
+
+    public override void BeginLeading(Term term, long now)
+    {
+        proxy.Receiver.BeginLeading(term.Value);
+        _forwards.SelfLeads(term.Value, now);
     }
 
     /// <summary>
     /// Forwarded batches go back to their senders. Local ones go to the next leader if that is safe, and fail otherwise.
     /// A read must stay after the earlier writes of its connection, and must not be repeated after a later one.
     /// </summary>
-    public void EndLeadership()
+    public override void EndLeadership()
     {
         _forwards.SelfStepsDown();
-        var batches = scheduler.TakeUnanswered();
+        var batches = execution.Scheduler!.TakeUnanswered();
         batches.Sort(static (left, right) => right.Progress.Order.CompareTo(left.Progress.Order));
         // Lanes of which a later batch may be in the log.
         var written = new HashSet<object>();
@@ -181,10 +190,11 @@ internal sealed class CommandIntake(
     }
 
     /// <summary>Waiting large writes go to the leader or to the next replica on this node.</summary>
-    public void Close()
+    public override void Close()
     {
         _large.TakeAll(_arrived);
         while (_arrived.TryDequeue(out var batch)) _forwards.Enqueue(batch);
+        HeldReads.Close();
     }
 
     /// <summary>Up to a quarter of a long queue shares a sync. The rest keeps the shard busy until those clients send again.</summary>
@@ -209,7 +219,7 @@ internal sealed class CommandIntake(
     {
         batch.Progress.Order = ++_accepted;
         if (batch.IsAdministrative) admin.Execute(batch, context.Clock.Now);
-        else scheduler.Execute(batch);
+        else execution.Scheduler!.Execute(batch);
     }
 
     /// <summary>Submits the writes whose arguments have arrived, and sends those of the next. A write's timeout starts here.</summary>

@@ -1,5 +1,8 @@
+using Cluster.Shards.Batches;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
+using Cluster.Shards.Followers;
+using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Host;
@@ -11,6 +14,9 @@ internal sealed class EffectExecutor(
     private readonly ReplicaCore _core = context.Core;
     private readonly ShardStore _store = context.Store;
     private readonly Leadership _leadership = context.Leadership;
+    private readonly WaitingBatches _waiting = parts.Execution.Waiting;
+    private readonly LogFollower _follower = parts.Follower;
+    private readonly DirectReadGate _directReads = parts.Reads.Direct;
 
     /// <summary>
     /// One notice to the core and one flush request for everything after the core's last LSN. Parts append without notifying anything.
@@ -37,11 +43,11 @@ internal sealed class EffectExecutor(
         parts.Parking.Reconcile(now);
         do ExecuteAll(now);
         while (RequestReadRound());
-        parts.Throttle.Measure(now);
+        parts.Execution.Throttle.Measure(now);
 
         // Before the replies, so that a client with a reply finds at least that state published.
         parts.Status.PublishPosition();
-        parts.Waiting.Release();
+        _waiting.Release();
         meta?.Release();
         if (!parts.Transfer.IsAnnounced && !_core.IsTransferring) return;
         // The replies that the transfer waited for may just have left.
@@ -51,12 +57,12 @@ internal sealed class EffectExecutor(
 
     public void ExecuteAll(long now)
     {
-        parts.DirectReads.Review();
+        _directReads.Review();
         while (_core.TryTakeEffect(out var effect))
         {
             observer?.Invoke(in effect);
             Execute(in effect, now);
-            parts.DirectReads.Review();
+            _directReads.Review();
         }
     }
 
@@ -64,41 +70,32 @@ internal sealed class EffectExecutor(
     {
         if (!_leadership.IsLeading) return;
         _leadership.End();
-        parts.Sender.EndLeadership();
-        parts.Placement.EndTransfer();
-        parts.Throttle.Credit.EndLeadership();
-        parts.Transfer.EndLeadership(loss);
+        if (loss == LeadershipLoss.Transferred) context.Cell.Counters.Transferred();
         proxy.Receiver.StopLeading();
         // Replies whose conditions are already met still leave as successes.
-        parts.Waiting.Release();
-        meta?.Release();
-        meta?.LeadershipLost();
-        parts.Slots.EndLeadership();
-        parts.Moves.EndLeadership();
-        parts.Events.EndLeadership();
-        parts.Waiters.EndLeadership();
+        _waiting.Release();
         context.Logger.Info("no longer leads (term {Term}): {Cause}; {Batches} batches were waiting",
-            _leadership.Term.Value, Leadership.Describe(loss), parts.Waiting.Count);
-        parts.Intake.EndLeadership();
+            _leadership.Term.Value, Leadership.Describe(loss), _waiting.Count);
+        parts.EndTerm();
     }
 
     private bool RequestReadRound()
     {
-        parts.Waiting.Advance(_core, _leadership.Term);
-        bool forBatches = parts.Waiting.WantsTicket;
+        _waiting.Advance(_core, _leadership.Term);
+        bool forBatches = _waiting.WantsTicket;
         bool forMeta = meta?.WantsTicket == true;
         if (!forBatches && !forMeta) return false;
         // The lease needs a clock reading taken after the reads were evaluated.
         long now = context.Clock.Now;
-        if (parts.Waiting.WantsLease && _core.TryReadByLease(now))
+        if (_waiting.WantsLease && _core.TryReadByLease(now))
         {
-            parts.Waiting.LeaseHeld();
+            _waiting.LeaseHeld();
             return true;
         }
 
         long ticket = _core.RequestRead(now);
         if (ticket == 0) return false;
-        if (forBatches) parts.Waiting.TicketTaken(ticket);
+        if (forBatches) _waiting.TicketTaken(ticket);
         if (forMeta) meta!.TicketTaken(ticket);
         return true;
     }
@@ -108,26 +105,26 @@ internal sealed class EffectExecutor(
         switch (effect.Kind)
         {
             case EffectKind.Send:
-                if (effect.Message is Pull pull) parts.Freshness.PullSent(pull.Number, now);
+                if (effect.Message is Pull pull) _follower.Freshness.PullSent(pull.Number, now);
                 context.Send(effect.To, effect.Message!);
                 break;
             case EffectKind.SendPullAnswer:
                 context.Send(effect.To, new PullAnswerMessage(effect.PullAnswer, bytes: null));
                 break;
             case EffectKind.AnswerWithRecords:
-                parts.Sender.Answer(in effect, now);
+                parts.Term!.Sender.Answer(in effect, now);
                 break;
             case EffectKind.AppendRecords:
-                parts.Receiver.Append(effect.PullAnswer, now);
+                _follower.Records.Append(effect.PullAnswer, now);
                 break;
             case EffectKind.StorePart:
-                parts.Receiver.StorePart(effect.PullAnswer);
+                _follower.Records.StorePart(effect.PullAnswer);
                 break;
             case EffectKind.CommitAdvanced:
                 CommitAdvanced(effect.Lsn, now);
                 break;
             case EffectKind.ReadsConfirmed:
-                parts.Waiting.ReadsConfirmed(effect.Ticket);
+                _waiting.ReadsConfirmed(effect.Ticket);
                 meta?.ReadsConfirmed(effect.Ticket);
                 break;
             default:
@@ -144,12 +141,7 @@ internal sealed class EffectExecutor(
                 local.SaveState(effect.State);
                 break;
             case EffectKind.TruncateAfter:
-                long records = _store.LastLsn - effect.Lsn;
-                context.Cell.Counters.Truncate(records);
-                context.Logger.Warning("truncating the log after LSN {Lsn}: {Records} records were never committed",
-                    effect.Lsn.Value, records);
-                parts.Receiver.DropParts();
-                local.Truncate(effect.Lsn);
+                _follower.TruncateAfter(effect.Lsn);
                 break;
             case EffectKind.AppendNoOp:
                 OpenTerm(effect.Term, now);
@@ -170,13 +162,13 @@ internal sealed class EffectExecutor(
                 RoleChanged(in effect, now);
                 break;
             case EffectKind.Diverged:
-                parts.Divergence.Found(in effect);
+                _follower.Divergence.Found(in effect);
                 break;
             case EffectKind.NeedsResync:
-                parts.Resync.Needed(in effect, now);
+                _follower.Resync.Needed(in effect, now);
                 break;
             case EffectKind.InstallSnapshot:
-                parts.Resync.Install();
+                _follower.Resync.Install();
                 break;
             default:
                 throw new InvariantViolatedException($"effect {effect.Kind} has no handler");
@@ -206,15 +198,12 @@ internal sealed class EffectExecutor(
     {
         _store.AdvanceCommit(commit);
         parts.Moves.CommitAdvanced();
-        parts.Events.CommitAdvanced(commit);
-        parts.Waiting.CommitAdvanced(commit);
-        parts.Scheduler.Long.Start();
-        if (parts.Scheduler.HasHeld) context.Mailbox.Post(Wake.Instance);
+        parts.Execution.CommitAdvanced(commit);
         meta?.CommitAdvanced(commit);
-        parts.Bookmarks.Settle(now);
+        parts.Reads.Bookmarks.Settle(now);
         parts.Slots.CommitAdvanced();
         parts.Readers.Settle(now);
-        parts.Freshness.CommitAdvanced();
+        _follower.Freshness.CommitAdvanced();
     }
 
     private void RoleChanged(in Effect effect, long now)
@@ -226,7 +215,7 @@ internal sealed class EffectExecutor(
         cell.Leadership = new ShardLeadership(term.Value, leader);
         if (leader is not null) local.AcceptsLoss = false;
         parts.Parking.NoteActivity(now);
-        parts.Resync.RoleChanged(leads, now);
+        _follower.Resync.RoleChanged(leads, now);
         if (leads)
         {
             if (_leadership.IsLeading) return;
@@ -251,21 +240,6 @@ internal sealed class EffectExecutor(
         context.Cell.Counters.Elected();
         context.Cell.LeaderFailures.Clear();
         _leadership.Begin(term, now);
-        parts.Moves.BeginLeading(now);
-        parts.Registry.BeginLeading();
-        parts.Slots.BeginLeading(now);
-        parts.Placement.Review(now);
-        parts.Freshness.BeginLeading();
-        parts.Events.BeginLeading();
-        parts.Waiters.BeginLeading();
-        parts.Sweep.Begin();
-        parts.Pages.Begin();
-        parts.Evictor.Begin();
-        proxy.Receiver.BeginLeading(term.Value);
-        meta?.BeginLeading(term);
-        proxy.Sender.SelfLeads(term.Value, now);
-        // Earlier commits and flushes are not reported again.
-        parts.Waiting.CommitAdvanced(_core.Commit);
-        parts.Waiting.FlushedThrough(_store.FlushedLsn);
+        parts.BeginTerm(term, now);
     }
 }

@@ -1,10 +1,4 @@
-using Cluster.Shards.Batches;
-using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution;
-using Cluster.Shards.Execution.Admission;
-using Cluster.Shards.Execution.Blocking;
-using Cluster.Shards.Execution.Notifications;
-using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Host.Leading;
@@ -15,151 +9,103 @@ using Cluster.Shards.Resharding;
 using Cluster.Shards.Retention;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Upkeep;
-using Cluster.Shards.Upkeep.Eviction;
-using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Shards.Upkeep.Time;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Host;
 
-/// <summary>Builds the parts of a replica. Each part knows only parts that are built before it. No part knows this class.</summary>
+/// <summary>
+/// Builds the parts of a replica and orders them. Each part knows only parts that are built before it. No part knows this class.
+/// </summary>
 internal sealed class ReplicaParts
 {
+    private readonly ReplicaPart[] _beforeTerm;
+    private readonly ReplicaPart[] _afterTerm;
+    private readonly Func<LeaderTerm> _newTerm;
+
     public ReplicaParts(
-        ReplicaContext context, ShardServices services, LocalShard local, ShardProxy proxy, Action<long> announce,
+        ReplicaContext context, ShardServices services, LocalShard local, ShardProxy proxy, MetaRequests? meta, Action<long> announce,
         Action<long> executeEffects)
     {
-        var (shard, store, options, mailbox, logger) = (context.Shard, context.Store, local.Options, context.Mailbox, context.Logger);
-        Events = new ShardEvents(shard, services.Router.Broker, store.Databases, context.Cell.Traffic);
-        Throttle = new WriteThrottle(context, new WriteCredit(services.Settings, services.Transfers.BacklogShares), options.WalKeepBytes);
-        var gate = new DataGate(store, shard, services.Directory.Shares);
-        MoveGate = new MoveGate(shard, store, services.Router, services.Features)
-        {
-            AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
-        };
-        var appender = new BatchAppender(
-            store, services.Hybrid, services.Features, services.Settings.CommitPolicy, services.ReplyMemory, context.Cell, gate)
-        {
-            Logger = logger,
-            Events = Events,
-            MayWrite = Throttle.MayWrite,
-            BurstBytes = services.Settings.BacklogBytesMin / WriteCredit.Shares,
-            Router = services.Router,
-            Move = MoveGate,
-            StepsMax = services.Settings.ActorStepsMax,
-            Code = shard == ShardId.Meta || services.Router.Map[shard].Keys.Owns(0, 0) ? null : new CodeReader(services, mailbox),
-        };
-        appender.Keyspace.StringPageBits = services.Settings.StringPageBits;
-        appender.Keyspace.RemovedAtOnceMax = services.Settings.RemovedAtOnceMax;
-        appender.Keyspace.KeepsStringsWhole = () =>
-            store.ReplicationSlots.Newest.ForbidsEdits
-            || (services.Settings.FeedsWholeStrings && PagedStrings.HasFeed(store, countsEdits: false));
-        appender.Keyspace.SplitsRenewed = () => !PagedStrings.HasFeed(store);
-        var largeRecords = new LargeRecords(services.Settings.LargeBatchBytes);
-
+        var (shard, store, options, queue) = (context.Shard, context.Store, local.Options, services.QueueOf(context.Shard));
+        var bookmarks = new Bookmarks(shard, store);
         Registry = new ReplicaRegistry(shard, context.Self, context.Peers);
-        Waiting = new WaitingBatches(shard, services.Settings, services.Features);
-        Bookmarks = new Bookmarks(shard, store);
-        Readers = new RecordReaders(context);
-        Freshness = new Freshness(store, context.Core, context.Cell, context.Self);
-        DirectReads = new DirectReadGate(context, services, Freshness, MoveGate);
-        Source = new SnapshotSource(shard, services, store, options.WalKeepBytes, options.RecoveryGeneration, mailbox, logger);
-        Resync = new Resync(context, local, new SnapshotFetch(local, services, mailbox, logger, context.Store.Memory), Bookmarks);
-        Status = new StatusPublisher(context, Registry, Resync, services.Directory);
-        Parking = new ReplicaParking(context, services.Parking, Registry, Freshness);
-
-        Sender = new RecordSender(context, Registry, largeRecords, new LearnerThrottle(services.Transfers.Throttle));
-        Receiver = new RecordReceiver(context, Freshness, Resync);
-        Divergence = new Divergence(context, local);
+        Follower = new LogFollower(context, services, local, bookmarks);
         RollCall = new RollCall(context, local, services.FirstForwardStream());
-        LargeValues = new LargeValueReceiver(context);
+        Parking = new ReplicaParking(context, services.Parking, Registry, Follower.Freshness);
+        Snapshots = new SnapshotSource(
+            shard, services, store, context.Core, options.WalKeepBytes, options.RecoveryGeneration, context.Mailbox, context.Logger);
+        Execution = new ShardExecution(context, services, Snapshots, options.WalKeepBytes);
+        var waiting = Execution.Waiting;
+
+        Status = new StatusPublisher(context, Registry, Follower.Resync, Parking, waiting, services.Directory);
+        Meter = new ResyncMeter(context, Snapshots, Execution.Appender, Execution.Throttle.Credit, services.Transfers.Throttle);
         // For a slot, 0 would mean no limit. The log is released in whole segments anyway.
         long slotBytes = options.WalKeepBytes > 0 ? options.WalKeepBytes : options.SegmentBytes;
-        Slots = new ReplicaSlots(context, services.SlotPolicies, slotBytes, Waiting, Parking);
+        Slots = new ReplicaSlots(context, services.SlotPolicies, slotBytes, waiting, Parking);
         Retention = new LogRetention(context, Registry, options.WalKeepBytes);
-
-        Sweep = new ExpirySweep(store, services.Hybrid, appender.Watched, Events, services.Workers, mailbox);
-        Pages = new PageSweep(context, appender.RecentReplies);
-        Fields = new FieldSweep(store, services.Hybrid, services.QueueOf(shard));
-        Evictor = new Evictor(context, services.Directory, appender.Watched, Events, Throttle, services.Hybrid);
-        Repair = new ExpiryRepair(store, services.Hybrid, appender.Watched, services.Workers, mailbox, logger, context.Cell.LeaderFailures);
-        Clock = new ShardClock(store, services.Hybrid, services.Clocks, Repair);
+        Readers = new RecordReaders(context);
+        Clock = new ShardClock(store, services.Hybrid, services.Clocks);
         TimeRecords = new TimeRecords(context, services.Hybrid, Parking);
 
-        Meter = new ResyncMeter(context, Source, Throttle.Credit, services.Transfers.Throttle);
-        Policies = new PolicyCheck(context);
-        ColdReads = new ColdReads(context, Waiting);
-        Scheduler = new BatchScheduler(context, appender, Waiting, ColdReads, Throttle, Policies, largeRecords, MoveGate);
-        Reads = new LocalReads(context, appender, Clock, ColdReads, Freshness, Bookmarks, Resync, Parking, MoveGate);
-        Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Scheduler, proxy.Receiver);
-        Placement = new PlacementDriver(context, Transfer, Registry, Parking, services.Transfers.Leaderships);
-        Membership = new Membership(context, Waiting, Parking, executeEffects);
-        Moves = new MoveKeeper(context, MoveGate, Waiting, Scheduler, proxy.Blocked, Registry);
-        var admin = new AdminCommands(announce, Waiting, Bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked, Moves);
-        Waiters = new WaitLeadership(context, services.Hybrid, proxy.Blocked, appender.Watched, Scheduler);
-        Intake = new CommandIntake(
-            context, services.QueueOf(shard), services.Hybrid, proxy, Scheduler, Reads, admin, LargeValues, Parking, Moves);
+        Reads = new LocalReads(context, services, Execution, Follower, bookmarks, Clock, Parking);
+        Transfer = new LeadershipTransfer(context, services.Directory, Registry, Parking, Execution, proxy.Receiver);
+        Placement = new PlacementDriver(context, Transfer, Registry, Parking, Status, services.Transfers.Leaderships);
+        Membership = new Membership(context, waiting, Parking, executeEffects);
+        Moves = new MoveKeeper(context, Execution, proxy.Blocked, Registry);
+        var admin = new AdminCommands(announce, waiting, bookmarks, Reads, Slots, Transfer, Membership, proxy.Blocked, Moves);
+        Intake = new CommandIntake(context, queue, services.Hybrid, proxy, Execution, Reads, admin, Follower.LargeValues, Parking, Moves);
+
+        // The roll call gives inputs to the core, so it advances before all that append.
+        ReplicaPart[] ofHost = meta is null ? [proxy] : [meta, proxy];
+        _beforeTerm =
+        [
+            Parking, Registry, TimeRecords, Transfer, Placement, Status, Slots, Retention, .. ofHost, Reads, Readers, Snapshots, Follower,
+            Meter, RollCall, Moves,
+        ];
+        // At the end of a term, the intake passes on the scheduler's batches. The execution then drops the scheduler.
+        _afterTerm = [Intake, Execution];
+        InOrder = [.. _beforeTerm, .. _afterTerm];
+
+        UpkeepProgress? progress = null;
+        _newTerm = () =>
+        {
+            progress ??= new UpkeepProgress(context, queue, () => Execution.Scheduler!.AdmitsUpkeep);
+            return new LeaderTerm(context, services, Execution, Registry, Clock, proxy.Blocked, progress);
+        };
     }
+
+    /// <summary>With those of the term. Ticks and changes of leadership go in this order, and a close goes backwards.</summary>
+    public ReplicaPart[] InOrder { get; private set; }
+
+    /// <summary>Null unless the replica leads.</summary>
+    public LeaderTerm? Term { get; private set; }
 
     public ReplicaRegistry Registry { get; }
 
-    public ShardEvents Events { get; }
-
-    public WaitingBatches Waiting { get; }
-
-    public Bookmarks Bookmarks { get; }
-
-    public RecordReaders Readers { get; }
-
-    public Freshness Freshness { get; }
-
-    public DirectReadGate DirectReads { get; }
-
-    public SnapshotSource Source { get; }
-
-    public Resync Resync { get; }
-
-    public StatusPublisher Status { get; }
-
-    public ReplicaParking Parking { get; }
-
-    public RecordSender Sender { get; }
-
-    public RecordReceiver Receiver { get; }
-
-    public Divergence Divergence { get; }
+    public LogFollower Follower { get; }
 
     public RollCall RollCall { get; }
 
-    public LargeValueReceiver LargeValues { get; }
+    public ReplicaParking Parking { get; }
+
+    public SnapshotSource Snapshots { get; }
+
+    public ShardExecution Execution { get; }
+
+    public StatusPublisher Status { get; }
+
+    public ResyncMeter Meter { get; }
 
     public ReplicaSlots Slots { get; }
 
     public LogRetention Retention { get; }
 
-    public ExpirySweep Sweep { get; }
-
-    public PageSweep Pages { get; }
-
-    public FieldSweep Fields { get; }
-
-    public Evictor Evictor { get; }
-
-    public ExpiryRepair Repair { get; }
+    public RecordReaders Readers { get; }
 
     public ShardClock Clock { get; }
 
     public TimeRecords TimeRecords { get; }
-
-    public WriteThrottle Throttle { get; }
-
-    public ResyncMeter Meter { get; }
-
-    public PolicyCheck Policies { get; }
-
-    public ColdReads ColdReads { get; }
-
-    public BatchScheduler Scheduler { get; }
 
     public LocalReads Reads { get; }
 
@@ -169,13 +115,9 @@ internal sealed class ReplicaParts
 
     public Membership Membership { get; }
 
-    public WaitLeadership Waiters { get; }
+    public MoveKeeper Moves { get; }
 
     public CommandIntake Intake { get; }
-
-    public MoveGate MoveGate { get; }
-
-    public MoveKeeper Moves { get; }
 
     public static ReplicaCore StartCore(ShardServices services, LocalShard local, long now)
     {
@@ -211,5 +153,19 @@ internal sealed class ReplicaParts
             AwaitsTime = services.Clocks is { IsAgreed: false },
             Diverged = local.Divergence is not null,
         }));
+    }
+
+    public void BeginTerm(Term term, long now)
+    {
+        Term = _newTerm();
+        InOrder = [.. _beforeTerm, .. Term.Parts, .. _afterTerm];
+        foreach (var part in InOrder) part.BeginLeading(term, now);
+    }
+
+    public void EndTerm()
+    {
+        foreach (var part in InOrder) part.EndLeadership();
+        Term = null;
+        InOrder = [.. _beforeTerm, .. _afterTerm];
     }
 }

@@ -113,7 +113,7 @@ internal sealed class ShardHost
         if (_ticks is not null) _services.Ticker.Remove(_ticks);
         if (_replica is not null) Attempt(() => _replica.Handle(new Resign()));
         CloseReplica();
-        _proxy.Stop();
+        _proxy.RejectAll();
         if (_services.QueueOf(_local.Shard) is { IsGone: true } queue) queue.RefuseIfAbandoned();
         _cell.State = ShardState.Stopping;
         _cell.HasLocalReplica = false;
@@ -189,7 +189,7 @@ internal sealed class ShardHost
         blocked.Settle();
         if (_replica?.Leaving is { } reopening) Reopen(reopening);
         else if (_replica is not null) DueAt = _repair!.IsBusy ? 0 : Math.Min(_replica.DueAt, blocked.DueAt);
-        else if (_phase == Phase.Vacant) DueAt = Math.Min(_proxy.DueAt(_clock.Now), blocked.DueAt);
+        else if (_phase == Phase.Vacant) DueAt = Math.Min(_proxy.DueAt, blocked.DueAt);
         return handled;
     }
 
@@ -201,7 +201,7 @@ internal sealed class ShardHost
                 _proxy.ForwardQueued();
                 break;
             case ShardTick:
-                _proxy.Sender.Tick(now);
+                _proxy.Tick(now);
                 ContinuePhase(now);
                 break;
             case Opened opened when _phase == Phase.Opening && !_local.IsOpening:

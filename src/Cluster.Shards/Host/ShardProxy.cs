@@ -2,14 +2,16 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Host;
 
 /// <summary>Serves this node's clients through other nodes while no replica runs here. Its forwarding state outlives replicas.</summary>
-internal sealed class ShardProxy(ShardServices services, LocalShard local, IShardMailbox mailbox)
+internal sealed class ShardProxy(ShardServices services, LocalShard local, IShardMailbox mailbox) : ReplicaPart
 {
     private readonly ShardCell _cell = services.Directory[local.Shard];
     private readonly ShardQueue? _queue = services.QueueOf(local.Shard);
+    private readonly MonotonicClock _clock = new(services.Time);
 
     public ForwardSender Sender { get; } = new(
         local.Shard, services.NodeId, services.Peers, services.Settings, services.Features, services.FirstForwardStream(), services.Time);
@@ -18,7 +20,11 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
 
     public BlockedClients Blocked => field ??= new BlockedClients(local.Shard, services, Sender, mailbox);
 
-    public long DueAt(long now) => Sender.QueuedCount + Sender.UnansweredCount > 0 ? now + ShardTicker.PollMicros : long.MaxValue;
+    public override bool IsBusy => Sender.QueuedCount + Sender.UnansweredCount > 0;
+
+    public override long DueAt => IsBusy ? _clock.Now + ShardTicker.PollMicros : long.MaxValue;
+
+    public override void Tick(long now) => Sender.Tick(now);
 
     public void ForwardQueued()
     {
@@ -71,7 +77,8 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
                 new ForwardReply(request.Stream, number, outcome, term, leader ?? Guid.Empty, batch: null, replies: default));
     }
 
-    public void Stop()
+    /// <summary>The host stops, so no replica will take over what waits.</summary>
+    public void RejectAll()
     {
         Sender.CompleteAll();
         Blocked.Stop();

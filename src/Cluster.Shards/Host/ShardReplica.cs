@@ -40,6 +40,8 @@ internal sealed class ShardReplica
     private readonly ReplicaContext _context;
     private readonly Leadership _leadership;
     private readonly ReplicaParts _parts;
+    private readonly LogFollower _follower;
+    private readonly ShardExecution _execution;
     private readonly EffectExecutor _effects;
 
     /// <summary>The replica may have lost acknowledged records (weak fsync, reboot) and waits for a new incarnation.</summary>
@@ -56,13 +58,13 @@ internal sealed class ShardReplica
         Core = ReplicaParts.StartCore(services, local, new MonotonicClock(services.Time).Now);
         _context = new ReplicaContext(local.Shard, services, local.Store, Core, mailbox, logger);
         _leadership = _context.Leadership;
-        _parts = new ReplicaParts(_context, services, local, proxy, now => _effects!.Announce(now), now => _effects!.ExecuteAll(now));
+        _parts = new ReplicaParts(_context, services, local, proxy, meta, now => _effects!.Announce(now), now => _effects!.ExecuteAll(now));
+        (_follower, _execution) = (_parts.Follower, _parts.Execution);
         _effects = new EffectExecutor(_context, _parts, local, proxy, meta, services.EffectObserver);
         _inDoubt = local.IsInDoubt && Core.Incarnation < 0;
         // A sole voter goes on with the log that it has. The mark would take its vote at a later start, when the shard has grown.
         if (local.IsInDoubt && Core.Incarnation > 0) local.ClearDoubt(logger);
-        _parts.Divergence.RestoreMark();
-        _parts.Resync.Start(_context.Clock.Now);
+        _follower.Start(_context.Clock.Now);
         meta?.Attach(local.Store, Core);
         _effects.Settle(_context.Clock.Now);
     }
@@ -70,32 +72,20 @@ internal sealed class ShardReplica
     public ReplicaCore Core { get; }
 
     /// <summary>Set when the host must close and reopen this replica after the current turn.</summary>
-    public Reopening? Leaving => _leaving ?? _parts.Resync.Installation;
+    public Reopening? Leaving => _leaving ?? _follower.Resync.Installation;
 
     /// <summary>When the next tick is due, in monotonic µs.</summary>
     public long DueAt
     {
         get
         {
-            var parts = _parts;
-            long due = Min(Core.NextTickAt, parts.Waiting.NextTimeoutAt, _meta?.NextTimeoutAt ?? long.MaxValue, parts.Readers.DueAt);
-            due = Min(due, parts.Source.DueAt, parts.Resync.DueAt, parts.Sender.DueAt);
-            if (parts.Intake.HasWaiting || parts.Scheduler.HasHeld || parts.Transfer.HasWaiting || parts.Bookmarks.HasWaiting)
-                due = Math.Min(due, _context.Clock.Now + ShardTicker.PollMicros);
-            if (_leadership.CanAppend) due = Math.Min(due, Math.Min(parts.TimeRecords.DueAt, parts.Clock.DueAt));
-            else due = Math.Min(due, parts.TimeRecords.SpaceDueAt);
-            if (MaySweep) due = Min(due, parts.Sweep.DueAt, parts.Pages.DueAt, parts.Fields.DueAt);
-            if (MaySweep) due = Math.Min(due, parts.Evictor.DueAt);
-            if (_leadership.IsLeading) due = Math.Min(due, Math.Min(parts.Placement.DueAt, parts.Moves.DueAt));
-            return Core.Parked ? due : Math.Min(due, parts.Status.DueAt);
+            long due = Core.NextTickAt;
+            foreach (var part in _parts.InOrder) due = Math.Min(due, part.DueAt);
+            return due;
         }
     }
 
-    private bool MaySweep => _leadership.CanAppend && !_parts.Scheduler.RunsAlone && _parts.MoveGate.Serves;
-
-    private bool IsIdle =>
-        !_parts.Intake.HasWaiting && !_parts.Scheduler.HasUnanswered && _parts.ColdReads.Count == 0 && _parts.Source.Count == 0
-        && !_parts.Slots.HasPending;
+    private bool IsIdle => !Array.Exists(_parts.InOrder, static part => part.IsBusy);
 
     /// <summary>Returns false for an unknown message.</summary>
     public bool Handle(object message)
@@ -108,9 +98,9 @@ internal sealed class ShardReplica
                 AcceptForward(forwarded.From, request, now);
                 return true;
             case JoinOn:
-                if (_parts.LargeValues.ContinueJoin(now) is not { } joined) return true;
+                if (_follower.LargeValues.ContinueJoin(now) is not { } joined) return true;
                 Handle(joined);
-                _parts.LargeValues.EndJoin();
+                _follower.LargeValues.EndJoin();
                 return true;
         }
 
@@ -121,9 +111,9 @@ internal sealed class ShardReplica
         bool handled = Route(message, now);
         _effects.Announce(now);
         _effects.Settle(now);
-        if (MaySweep) _parts.Evictor.Review(now);
-        if (_parts.Scheduler.IsTurnSpent) PostEndBurst();
-        if (message is ShardInbound) _parts.Receiver.EndAnswer(now);
+        _parts.Term?.Evictor.Review(now);
+        if (_execution.Appender.IsTurnSpent) PostEndBurst();
+        if (message is ShardInbound) _follower.Records.EndAnswer(now);
         else if (message is ShardTick && _parts.Parking.LeaderMayPark(now) && IsIdle) Park(now);
         return handled;
     }
@@ -132,26 +122,12 @@ internal sealed class ShardReplica
     public void Close()
     {
         long now = _context.Clock.Now;
-        _parts.Meter.Publish();
-        _parts.Source.Dispose();
-        _parts.Resync.Close();
-        _parts.Receiver.DropParts();
-        _parts.Parking.Close(now);
-        var interrupted = _parts.Scheduler.TakeInterrupted() ?? _parts.Reads.Interrupted;
+        foreach (var part in _parts.InOrder.Reverse()) part.Stop(now);
+        var interrupted = _parts.Term?.Scheduler.TakeInterrupted() ?? _parts.Reads.Interrupted;
         _effects.EndLeadership(LeadershipLoss.None, now);
-        _parts.LargeValues.Close();
-        _parts.Intake.Close();
         if (interrupted is not null) WaitingBatches.Fail(interrupted, _context.Shard, _leadership.Term, ShardErrors.Failed);
-        _parts.ColdReads.Close();
-        _parts.Moves.EndLeadership();
-        _parts.Intake.HeldReads.Close();
-        _parts.Transfer.Close();
-        _parts.Bookmarks.RejectAll(ShardErrors.Stopping);
-        _parts.Readers.Close();
-        _meta?.Detach();
+        foreach (var part in _parts.InOrder.Reverse()) part.Close();
     }
-
-    private static long Min(long a, long b, long c, long d) => Math.Min(Math.Min(a, b), Math.Min(c, d));
 
     /// <summary>All forwarded batches in the mailbox share one turn, which <see cref="EndBurst"/> completes.</summary>
     private void AcceptForward(Guid from, ForwardRequest request, long now)
@@ -187,16 +163,16 @@ internal sealed class ShardReplica
             case FlushMoved:
                 var flushed = _local.TakeFlushed();
                 Core.FlushedThrough(flushed, now);
-                _parts.Waiting.FlushedThrough(flushed);
+                _execution.Waiting.FlushedThrough(flushed);
                 break;
             case EndBurst:
                 _endBurstPosted = false;
-                bool wasSpent = _parts.Scheduler.IsTurnSpent;
-                _parts.Scheduler.BeginTurn();
+                bool wasSpent = _execution.Appender.IsTurnSpent;
+                _execution.BeginTurn();
                 if (wasSpent) _parts.Intake.Drain(now);
                 break;
             case Evictor evictor:
-                if (evictor == _parts.Evictor) evictor.Run(MaySweep);
+                if (evictor == _parts.Term?.Evictor) evictor.Run();
                 break;
             case ShardTick:
                 Tick(now);
@@ -222,12 +198,8 @@ internal sealed class ShardReplica
                 Core.Receive(from, pull, now);
                 NoteProgress(from, pull.Applied, pull.Durable, now);
                 break;
-            case PullAnswerMessage { Bytes: RecordByReference reference } answer:
-                if (!_parts.LargeValues.TryBeginJoin(from, answer.Answer, reference))
-                    _parts.Receiver.Receive(from, new PullAnswerMessage(answer.Answer, bytes: null), now);
-                break;
             case PullAnswerMessage answer:
-                _parts.Receiver.Receive(from, answer, now);
+                _follower.Receive(from, answer, now);
                 return; // It owns the message now.
             case Ack ack:
                 Core.Receive(from, ack, now);
@@ -263,7 +235,7 @@ internal sealed class ShardReplica
                 if (Core.Parked) _parts.Registry.PublishLocally(_context.Cell, Core, _parts.Registry.PublishedAt);
                 break;
             case ArgumentsAhead ahead:
-                _parts.LargeValues.Receive(from, ahead, now);
+                _follower.LargeValues.Receive(from, ahead, now);
                 break;
             case ArgumentsHeld held:
                 _parts.Intake.Receive(from, held, now);
@@ -275,10 +247,10 @@ internal sealed class ShardReplica
                 _parts.TimeRecords.IsWanted = _leadership.CanAppend;
                 break;
             case SnapshotRequest request:
-                _parts.Source.Receive(from, request, Core, now);
+                _parts.Snapshots.Receive(from, request, now);
                 break;
             case SnapshotAnswer answer:
-                _parts.Resync.Receive(from, answer, now);
+                _follower.Resync.Receive(from, answer, now);
                 return; // It owns the message now.
         }
 
@@ -288,7 +260,7 @@ internal sealed class ShardReplica
     private void NoteProgress(Guid member, Lsn applied, Lsn durable, long now)
     {
         _parts.Registry.Progress(member, applied.Value, durable.Value, now);
-        _parts.Source.Acknowledged(member, durable, Core, now);
+        _parts.Snapshots.Acknowledged(member, durable, now);
     }
 
     private bool Serve(object request, IShardMailbox replyTo, long now)
@@ -309,13 +281,13 @@ internal sealed class ShardReplica
         switch (message)
         {
             case BatchRead read:
-                _parts.ColdReads.Done(read);
+                _execution.ColdReads.Done(read);
                 break;
             case ValueFetch fetch:
-                if (!_parts.Intake.HeldReads.TryFinish(fetch)) _parts.Scheduler.ValuesFetched(fetch);
+                if (!_parts.Intake.HeldReads.TryFinish(fetch)) _execution.ValuesFetched(fetch);
                 break;
             case LogRead read:
-                _parts.Sender.ReadDone(read, now);
+                RecordSender.ReadDone(_parts.Term?.Sender, _context, read, now);
                 break;
             case DamageChanged:
                 _context.RepairWaits.Resume();
@@ -324,20 +296,20 @@ internal sealed class ShardReplica
                 _parts.Retention.ReclaimMemory();
                 break;
             case ExpiryRead read:
-                _parts.Sweep.ReadDone(read, _leadership.Term, MaySweep);
-                _parts.Evictor.ReadDone(read, MaySweep);
+                _parts.Term?.Expiry.ReadDone(read);
+                _parts.Term?.Evictor.ReadDone(read);
                 break;
             case MoveRead read:
                 _parts.Moves.ReadDone(read, now);
                 break;
             case MarkerRead read:
-                _parts.Pages.ReadDone(read, now);
+                _parts.Term?.Pages.ReadDone(read, now);
                 break;
             case LongCommand command:
-                _parts.Scheduler.LongCommandDone(command);
+                _parts.Term?.Scheduler.LongCommandDone(command);
                 break;
             case FutureExpiryScan scan:
-                _parts.Repair.ScanDone(scan, _leadership.Term, MaySweep, now);
+                _parts.Term?.Repair.ScanDone(scan, now);
                 break;
             case StateSaved saved:
                 if (saved.Error is null) StatePersisted(saved.State, now);
@@ -357,19 +329,19 @@ internal sealed class ShardReplica
                 _context.Logger.Info("writing has resumed");
                 break;
             case DivergenceMarked marked:
-                _parts.Divergence.Marked(marked.Error);
+                _follower.Divergence.Marked(marked.Error);
                 break;
             case SnapshotReady ready:
-                _parts.Source.Ready(ready, Core, now);
+                _parts.Snapshots.Ready(ready, now);
                 break;
             case SnapshotFailed failed:
-                _parts.Source.Failed(failed, Core);
+                _parts.Snapshots.Failed(failed);
                 break;
             case SnapshotFetched fetched:
-                _parts.Resync.Fetched(fetched, now);
+                _follower.Resync.Fetched(fetched, now);
                 break;
             case SnapshotBroken broken:
-                _parts.Resync.Broken(broken, now);
+                _follower.Resync.Broken(broken, now);
                 break;
             default:
                 return false;
@@ -386,7 +358,7 @@ internal sealed class ShardReplica
                 Core.LinkedWith(up.Node, up.ProcessId);
                 Core.LinkRestored(up.Node, now);
                 _parts.Registry.ResendStatus();
-                if (_parts.Resync.LinkRestored(up.Node, now)) _parts.Status.Broadcast(now);
+                if (_follower.Resync.LinkRestored(up.Node, now)) _parts.Status.Broadcast(now);
                 _proxy.Sender.LinkRestored(up.Node);
                 break;
             case PeerBroken broken:
@@ -395,14 +367,14 @@ internal sealed class ShardReplica
                 if (broken.Closed) Core.LinkBroken(broken.Node, now);
                 break;
             case ShardVouched heartbeat:
-                if (!_parts.Resync.IsFetching && _parts.Parking.TryAcceptHeartbeat(heartbeat)) Park(now);
+                if (!_follower.Resync.IsFetching && _parts.Parking.TryAcceptHeartbeat(heartbeat)) Park(now);
                 break;
             case ShardDoubted:
                 break; // Unparking is all that it asks for.
             case ShardPlacement placement:
                 _parts.RollCall.Nodes = placement.Roster;
                 if (placement.Roster is { } roster) _context.NameOf = roster.NameOf;
-                _parts.Policies.Changed(placement);
+                _execution.Policies.Changed(placement);
                 _parts.Placement.Changed(placement, now);
                 break;
             case SnapshotWanted wanted:
@@ -414,7 +386,7 @@ internal sealed class ShardReplica
             case NodeLeaves:
                 _parts.Placement.NodeLeaves(now);
                 _parts.Status.NodeLeaves(now);
-                _parts.Scheduler.Long.IsLeaving = true;
+                _leadership.IsNodeLeaving = true;
                 break;
             case Resign:
                 Core.Resign(now);
@@ -429,69 +401,34 @@ internal sealed class ShardReplica
     /// <summary>Stages that append alternate with stages that call the core. Each stage that appends ends with an announcement.</summary>
     private void Tick(long now)
     {
-        var parts = _parts;
         Core.FlushLag(_context.Store.Log.UnflushedBytes, now);
-        parts.Clock.Tick(_leadership, now);
+        _parts.Clock.ObserveSessions();
+        _parts.Term?.Clock.Run(now);
         _effects.Announce(now);
 
-        if (parts.Clock.Judge(Core, now) is { } isWrong && parts.Status.SetClockWrong(isWrong)) BroadcastHealth(now);
+        if (_parts.Clock.Judge(Core, now) is { } isWrong) _parts.Status.ClockJudged(isWrong, now);
         Core.Tick(now);
-        parts.RollCall.Tick(now);
 
-        if (MaySweep) parts.Fields.Run(now);
-        if (MaySweep) parts.Sweep.Run(_leadership.Term, now);
-        if (parts.Scheduler.Long.HasWritten) parts.Pages.KeepReplies(now);
-        if (MaySweep) parts.Pages.Run(_leadership.Term, now);
-        if (_leadership.IsLeading) parts.Moves.Tick(now);
-        parts.Scheduler.Tick(now);
-        parts.Intake.Tick(now);
-        var pace = _leadership.CanAppend ? parts.Source.PaceAt(Core.Configuration, now) : null;
-        if (parts.Throttle.Update(pace, now)) parts.Scheduler.ResumeHeld();
+        foreach (var part in _parts.InOrder) part.Advance(now);
         _effects.Announce(now);
 
-        parts.TimeRecords.Tick(_leadership.Term, now, _leadership.CanAppend);
-        _effects.AnnounceHousekeeping(now);
-
-        parts.Transfer.Tick(now);
-        if (parts.Placement.WatchDisk(now)) BroadcastHealth(now);
-        parts.Placement.Tick(now);
-        if (!Core.Parked)
+        foreach (var part in _parts.InOrder)
         {
-            parts.Status.Tick(parts.Waiting.Count, now);
-            parts.Policies.ReviewAbsent();
-            parts.Slots.Tick(now);
+            part.Tick(now);
             _effects.AnnounceHousekeeping(now);
-            parts.Retention.Tick(now);
         }
-
-        _meta?.Expire(now);
-        _proxy.Sender.Tick(now);
-        parts.LargeValues.Tick(now);
-        parts.Bookmarks.Settle(now);
-        parts.Readers.Settle(now);
-        parts.Source.Tick(Core, now);
-        parts.Resync.Tick(now);
-        parts.Meter.Tick(parts.Scheduler.Commands + parts.Reads.Commands + _context.Cell.Counters.DirectReads, now);
-        parts.Sender.Tick(now);
-    }
-
-    /// <summary>A parked replica sends no status, so it is unparked first.</summary>
-    private void BroadcastHealth(long now)
-    {
-        _parts.Parking.Unpark(now);
-        _parts.Status.Broadcast(now);
     }
 
     /// <summary>No tick runs while the replica is parked, so the work of the next ticks is done first.</summary>
     private void Park(long now)
     {
-        _parts.Resync.Parks();
+        _follower.Resync.Parks();
         _parts.Retention.Release(now);
         _parts.Slots.Publish();
         _parts.Status.Broadcast(now, final: true);
         if (!_parts.Parking.TryPark(now)) return;
-        _parts.Sender.DropParts();
-        _parts.LargeValues.DropIdle(now);
+        _parts.Term?.Sender.DropParts();
+        _follower.LargeValues.DropIdle(now);
     }
 
     private void StatePersisted(in ReplicaState state, long now)

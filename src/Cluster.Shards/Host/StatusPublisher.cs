@@ -1,18 +1,22 @@
+using Cluster.Shards.Batches;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Host;
 
 /// <summary>Publishes the replica's state to its node, through the <see cref="ShardCell"/>, and to the other replicas.</summary>
-internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry registry, Resync resync, ShardDirectory directory)
+internal sealed class StatusPublisher(
+    ReplicaContext context, ReplicaRegistry registry, Resync resync, ReplicaParking parking, WaitingBatches waiting,
+    ShardDirectory directory) : ReplicaPart
 {
     private readonly ShardCell _cell = context.Cell;
     private readonly ShardStore _store = context.Store;
     private bool _nodeLeaves;
     private bool _areKeysPublished;
 
-    public long DueAt => registry.PublishedAt + ReplicaRegistry.PublishMicros;
+    public override long DueAt => context.Core.Parked ? long.MaxValue : registry.PublishedAt + ReplicaRegistry.PublishMicros;
 
     private ShardState State =>
         context.Leadership.IsFenced ? ShardState.Fenced
@@ -40,19 +44,26 @@ internal sealed class StatusPublisher(ReplicaContext context, ReplicaRegistry re
     /// <summary>This turn may change the size of the keys without a record.</summary>
     public void KeysMayChange() => _areKeysPublished = false;
 
-    public void Tick(int waitingBatches, long now)
+    public override void Tick(long now)
     {
-        _cell.Counters.Waiting = waitingBatches;
+        if (context.Core.Parked) return;
+        _cell.Counters.Waiting = waiting.Count;
         _cell.Counters.Sessions = _store.Sessions.Committed.Count;
         if (now >= DueAt) Broadcast(now);
     }
 
-    /// <summary>Returns true if that is a change.</summary>
-    public bool SetClockWrong(bool isWrong)
+    public void ClockJudged(bool isWrong, long now)
     {
-        if (registry.IsOwnClockWrong == isWrong) return false;
+        if (registry.IsOwnClockWrong == isWrong) return;
         registry.IsOwnClockWrong = isWrong;
-        return true;
+        BroadcastHealth(now);
+    }
+
+    /// <summary>A parked replica sends no status, so it is unparked first.</summary>
+    public void BroadcastHealth(long now)
+    {
+        parking.Unpark(now);
+        Broadcast(now);
     }
 
     /// <summary>A leaving node runs on for a moment. If it became a leader then, writers would have to wait for an election.</summary>

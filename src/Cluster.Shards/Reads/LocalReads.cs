@@ -4,6 +4,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Reading;
+using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
@@ -13,24 +14,33 @@ namespace Cluster.Shards.Reads;
 
 /// <summary>Serves READONLY batches from this replica's committed state, within the staleness that the client allows.</summary>
 internal sealed class LocalReads(
-    ReplicaContext context, BatchAppender appender, ShardClock clock, ColdReads coldReads, Freshness freshness, Bookmarks bookmarks,
-    Resync resync, ReplicaParking parking, MoveGate move)
+    ReplicaContext context, ShardServices services, ShardExecution execution, LogFollower follower, Bookmarks bookmarks, ShardClock clock,
+    ReplicaParking parking) : ReplicaPart
 {
     private readonly Leadership _leadership = context.Leadership;
+    private readonly BatchAppender _appender = execution.Appender;
+    private readonly ColdReads _coldReads = execution.ColdReads;
+    private readonly MoveGate _move = execution.MoveGate;
+    private readonly Freshness _freshness = follower.Freshness;
+    private readonly Resync _resync = follower.Resync;
 
-    /// <summary>Commands evaluated since the replica started.</summary>
-    public long Commands { get; private set; }
+    public Bookmarks Bookmarks => bookmarks;
+
+    /// <summary>Decides when a connection may read by itself.</summary>
+    public DirectReadGate Direct { get; } = new(context, services, follower.Freshness, execution.MoveGate);
+
+    public override long DueAt => bookmarks.HasWaiting ? context.NextPollAt : long.MaxValue;
 
     /// <summary>The batch whose evaluation threw.</summary>
     public CommandBatch? Interrupted { get; private set; }
 
     /// <summary>In the format of CLUSTER NODES.</summary>
-    private string Leader => freshness.Leader is { } leader ? leader.ToString("N") + "00000000" : "none";
+    private string Leader => _freshness.Leader is { } leader ? leader.ToString("N") + "00000000" : "none";
 
     /// <summary>On a leader, a read with a staleness bound is evaluated like any other read.</summary>
     public bool Serves(CommandBatch batch) =>
         batch.ReadOnly && !batch.HasWrite && !(batch.MaxStalenessMicros > 0 && _leadership.CanAppend)
-        && ((freshness.IsComplete && move.ServesCommitted && !move.NeedsReview(batch)) || batch.IsAdministrative);
+        && ((_freshness.IsComplete && _move.ServesCommitted && !_move.NeedsReview(batch)) || batch.IsAdministrative);
 
     /// <summary>Returns false if the batch needs the leader after all.</summary>
     public bool TryRead(CommandBatch batch, ValueFetch? heads = null)
@@ -46,12 +56,12 @@ internal sealed class LocalReads(
     private bool TryEvaluate(CommandBatch batch, ValueFetch? heads)
     {
         Interrupted = batch;
-        Commands += batch.Count;
-        bool isServed = CommittedReader.TryEvaluate(context.Store, appender, batch, clock.ReadTime, out var cold, heads);
+        _appender.Commands += batch.Count;
+        bool isServed = CommittedReader.TryEvaluate(context.Store, _appender, batch, clock.ReadTime, out var cold, heads);
         Interrupted = null;
         if (!isServed) return false;
         context.Cell.Counters.Evaluated(batch, 0, batch.Count);
-        if (cold is not null) coldReads.Start(batch, cold, ReplyDependency.None, Term.None);
+        if (cold is not null) _coldReads.Start(batch, cold, ReplyDependency.None, Term.None);
         else batch.Complete();
         return true;
     }
@@ -60,17 +70,21 @@ internal sealed class LocalReads(
     {
         if (batch[0].Kind == CommandKind.Staleness) ReportStaleness(batch, now);
         else if (batch[0].Kind != CommandKind.WaitBookmark) batch.Reject("ERR unknown command kind"u8);
-        else if (resync.NeedsSnapshot) batch.Reject(ShardErrors.NewCopyNeeded);
+        else if (_resync.NeedsSnapshot) batch.Reject(ShardErrors.NewCopyNeeded);
         else bookmarks.Wait(batch, now);
     }
 
+    public override void Tick(long now) => bookmarks.Settle(now);
+
+    public override void Close() => bookmarks.RejectAll(ShardErrors.Stopping);
+
     /// <summary>In µs; null if unknown.</summary>
-    private long? Staleness(long now) => _leadership.IsLeading ? 0 : freshness.AgeAt(now);
+    private long? Staleness(long now) => _leadership.IsLeading ? 0 : _freshness.AgeAt(now);
 
     private bool IsFreshEnough(long bound, long now)
     {
         if (Staleness(now) <= bound) return true;
-        // Unparking collects what the node heartbeats know about freshness.
+        // Unparking collects what the node heartbeats know about _freshness.
         parking.Unpark(now);
         return Staleness(now) <= bound;
     }

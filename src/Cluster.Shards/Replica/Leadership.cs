@@ -14,6 +14,9 @@ internal sealed class Leadership(ReplicaCore core)
     /// <summary>The storage has failed or the log has diverged. The replica must not serve anything.</summary>
     public bool IsFenced { get; private set; }
 
+    /// <summary>The node stops, and waits only one write timeout for replies.</summary>
+    public bool IsNodeLeaving { get; set; }
+
     public bool IsActive => IsLeading && !IsFenced;
 
     /// <summary>New commands may be evaluated.</summary>

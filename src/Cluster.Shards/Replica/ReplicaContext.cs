@@ -48,6 +48,9 @@ internal sealed class ReplicaContext(
 
     public long WriteTimeoutMicros => (long)Settings.WriteTimeout.TotalMicroseconds;
 
+    /// <summary>The due time of a part that looks for timeouts at intervals.</summary>
+    public long NextPollAt => Clock.Now + ShardTicker.PollMicros;
+
     /// <summary>A node's id, until the topology is known.</summary>
     public Func<Guid, string> NameOf { get; set; } = static node => node.ToString();
 

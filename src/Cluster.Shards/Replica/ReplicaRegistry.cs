@@ -4,7 +4,7 @@ namespace Cluster.Shards.Replica;
 /// The last known state of the shard's replicas. Each sends its status on a change and once per second. A leader also learns progress from
 /// pulls and acks. It serves operators, log retention and the choice of a transfer's target.
 /// </summary>
-internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
+internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers) : ReplicaPart
 {
     /// <summary>Interval of <see cref="Publish"/>.</summary>
     public const long PublishMicros = 250_000;
@@ -63,7 +63,7 @@ internal sealed class ReplicaRegistry(int shard, Guid self, IShardPeers peers)
     }
 
     /// <summary>Forgets what an earlier leadership has sent. The history of the log's head stays valid.</summary>
-    public void BeginLeading() => _sent.Clear();
+    public override void BeginLeading(Term term, long now) => _sent.Clear();
 
     /// <summary>Records up to here are on their way to it.</summary>
     public void Sent(Guid node, Lsn through) => _sent[node] = through.Value;

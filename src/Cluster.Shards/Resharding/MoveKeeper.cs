@@ -12,9 +12,8 @@ using Cluster.Shards.Replica;
 namespace Cluster.Shards.Resharding;
 
 /// <summary>Serves a move's driver on a shard's leader. A mark is confirmed only once it is committed. All else here is volatile.</summary>
-internal sealed class MoveKeeper(
-    ReplicaContext context, MoveGate gate, WaitingBatches waiting, BatchScheduler scheduler, BlockedClients blocked,
-    ReplicaRegistry registry)
+internal sealed class MoveKeeper(ReplicaContext context, ShardExecution execution, BlockedClients blocked, ReplicaRegistry registry)
+    : ReplicaPart
 {
     /// <summary>Writes wait while the replay is this many of its replies behind, unless the driver is silent for so long.</summary>
     private const int RepliesBehindMax = 4;
@@ -28,9 +27,11 @@ internal sealed class MoveKeeper(
     private const int FailuresMax = 200;
 
     private readonly ShardStore _store = context.Store;
+    private readonly MoveGate _gate = execution.MoveGate;
     private readonly MemoryGate _memory = new(context.Store, context.Cell);
     private readonly Dictionary<MoveRead, CommandBatch?> _reads = [];
     private readonly List<KeyOperation> _operations = [];
+    private long _dueAt = long.MaxValue;
     private int _failures;
     private int _lateScans;
 
@@ -39,35 +40,39 @@ internal sealed class MoveKeeper(
 
     private static ReadOnlySpan<byte> NotNow => "TRYAGAIN the shard cannot serve the move right now"u8;
 
-    public long DueAt { get; private set; } = long.MaxValue;
+    public override long DueAt => context.Leadership.IsLeading ? _dueAt : long.MaxValue;
 
-    public void BeginLeading(long now)
+    public override void BeginLeading(Term term, long now)
     {
-        gate.BeginLeading();
-        _yieldsUntil = gate.Phase == MovePhase.Moving ? now + context.ElectionTimeoutMicros : null;
-        Tick(now);
+        _gate.BeginLeading();
+        _yieldsUntil = _gate.Phase == MovePhase.Moving ? now + context.ElectionTimeoutMicros : null;
+        Advance(now);
     }
 
-    public void EndLeadership()
+    public override void EndLeadership()
     {
         foreach (var batch in _reads.Values) batch?.Reject(ShardErrors.LeaderChanged);
         _reads.Clear();
-        DueAt = long.MaxValue;
+        _dueAt = long.MaxValue;
     }
 
-    public void Tick(long now)
+    /// <summary>A former leader may still serve a scan.</summary>
+    public override void Close() => EndLeadership();
+
+    public override void Advance(long now)
     {
-        if (now >= DueAt) (gate.HoldsWrites, DueAt) = (false, long.MaxValue);
-        if (gate.Mark is not null || _reads.Count > 0) return;
-        if (!TryStart(MoveRead.OfMark(_store, gate.Find().Location, context.Mailbox), batch: null)) DueAt = now + RetryMicros;
+        if (!context.Leadership.IsLeading) return;
+        if (now >= _dueAt) (_gate.HoldsWrites, _dueAt) = (false, long.MaxValue);
+        if (_gate.Mark is not null || _reads.Count > 0) return;
+        if (!TryStart(MoveRead.OfMark(_store, _gate.Find().Location, context.Mailbox), batch: null)) _dueAt = now + RetryMicros;
     }
 
     public void CommitAdvanced()
     {
-        var before = gate.Committed;
-        gate.CommitAdvanced();
-        if (!gate.IsSealed || !context.Leadership.IsLeading) return;
-        if (gate.Mark is { } mark) context.Cell.SealedAt = mark.Sequence;
+        var before = _gate.Committed;
+        _gate.CommitAdvanced();
+        if (!_gate.IsSealed || !context.Leadership.IsLeading) return;
+        if (_gate.Mark is { } mark) context.Cell.SealedAt = mark.Sequence;
         if (before != MovePhase.Sealed) blocked.Lines?.WakeAll();
     }
 
@@ -84,12 +89,12 @@ internal sealed class MoveKeeper(
     public void Execute(CommandBatch batch, long now)
     {
         var request = MoveRequest.Of(batch);
-        if (gate.BeginsReview()) blocked.Lines?.WakeAll(); // They try again, so their commands are reviewed too.
-        if (gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn || Yields(request, now))
+        if (_gate.BeginsReview()) blocked.Lines?.WakeAll(); // They try again, so their commands are reviewed too.
+        if (_gate.Mark is not { } mark || _store.CommitLsn.Value < request.Lsn || Yields(request, now))
         {
             batch.Reject(NotNow);
         }
-        else if (gate.Phase == MovePhase.Filling && request.Mark.Phase != MovePhase.Ready && IsAnyDiskFull())
+        else if (_gate.Phase == MovePhase.Filling && request.Mark.Phase != MovePhase.Ready && IsAnyDiskFull())
         {
             batch.Reject("MISCONF a disk has no room for the copy: free some space, or split one shard at a time"u8);
         }
@@ -116,17 +121,17 @@ internal sealed class MoveKeeper(
         context.Cell.LeaderFailures.Note("the keys cannot be read for a move", read.Failure?.Message);
         if (read.Failure is not null && _failures == 1) context.Logger.Error(read.Failure, "reading for a move has failed");
         if (batch is not null) Reply(batch, read, now);
-        else if (read.Failure is not null) DueAt = now + RetryMicros;
-        else gate.Mark = MoveMark.Read(read.Body.Span);
+        else if (read.Failure is not null) _dueAt = now + RetryMicros;
+        else _gate.Mark = MoveMark.Read(read.Body.Span);
         CommitAdvanced();
-        if (scheduler.HasHeld) context.Mailbox.Post(Wake.Instance);
+        if (execution.Scheduler is { HasHeld: true }) context.Mailbox.Post(Wake.Instance);
     }
 
     /// <summary>A driver that reads the log is alive. It may then need a failover of a child, but paused clients cannot wait.</summary>
     private bool Yields(MoveRequest request, long now)
     {
-        if (_yieldsUntil is null || gate.Phase is not (MovePhase.Moving or MovePhase.Paused)) return false;
-        bool isPaused = gate.Phase == MovePhase.Paused || request.Mark.Phase == MovePhase.Paused;
+        if (_yieldsUntil is null || _gate.Phase is not (MovePhase.Moving or MovePhase.Paused)) return false;
+        bool isPaused = _gate.Phase == MovePhase.Paused || request.Mark.Phase == MovePhase.Paused;
         if (request.Step == MoveStep.ReadLog || request.Mark.Phase == MovePhase.Paused)
             _yieldsUntil = now + ((isPaused ? 1 : 3) * context.ElectionTimeoutMicros);
         return request.Mark is { Phase: MovePhase.Moving, Attempt: 0 } && now < _yieldsUntil;
@@ -152,12 +157,12 @@ internal sealed class MoveKeeper(
             long number = read.Request is { Step: MoveStep.ReadPositions }
                 ? CopyPositions.HistoryOf(context.Core.Configuration, context.Leadership.Term)
                 : read.Through;
-            new MoveReply(gate.Mark ?? default, commit, number, read.Cursor, gate.Objection, read.Body).SetIn(batch);
-            if (read.Request is { Step: MoveStep.ReadLog } asked && gate.Phase == MovePhase.Moving)
+            new MoveReply(_gate.Mark ?? default, commit, number, read.Cursor, _gate.Objection, read.Body).SetIn(batch);
+            if (read.Request is { Step: MoveStep.ReadLog } asked && _gate.Phase == MovePhase.Moving)
             {
-                gate.HoldsWrites = read.Body.Length >= asked.BytesMax
+                _gate.HoldsWrites = read.Body.Length >= asked.BytesMax
                     && commit - read.Through > RepliesBehindMax * (read.Through - asked.Lsn);
-                DueAt = gate.HoldsWrites ? now + SilenceMicros : long.MaxValue;
+                _dueAt = _gate.HoldsWrites ? now + SilenceMicros : long.MaxValue;
             }
         }
 
@@ -175,7 +180,7 @@ internal sealed class MoveKeeper(
     private void Take(CommandBatch batch, MoveRequest request, MoveMark mark, long now)
     {
         var body = request.Step == MoveStep.AddMissing ? MissingOf(request.Body.Span) : request.Body;
-        if (MarkRules.Next(mark, request.Mark, gate.BornIn, _store.LastLsn.Next.Value) is { } next && !TryAppend(batch, next, body, now))
+        if (MarkRules.Next(mark, request.Mark, _gate.BornIn, _store.LastLsn.Next.Value) is { } next && !TryAppend(batch, next, body, now))
         {
             batch.Complete();
             return;
@@ -183,11 +188,11 @@ internal sealed class MoveKeeper(
 
         long keys = 0;
         for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
-        byte[]? told = gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
+        byte[]? told = _gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
         if (request.Step == MoveStep.AddMissing)
             BinaryPrimitives.WriteInt32LittleEndian(told = new byte[sizeof(int)], request.Body.Length - body.Length);
-        new MoveReply(gate.Mark!.Value, _store.LastLsn.Value, keys, default, gate.Objection, told).SetIn(batch);
-        waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
+        new MoveReply(_gate.Mark!.Value, _store.LastLsn.Value, keys, default, _gate.Objection, told).SetIn(batch);
+        execution.Waiting.Add(batch, ReplyDependency.Look(_store.LastLsn));
     }
 
     /// <summary>M35: a key or page that this child has is right, or the replay will change it.</summary>
@@ -208,7 +213,7 @@ internal sealed class MoveKeeper(
     private byte[] Bequest()
     {
         using var to = new WireWriter();
-        to.I64(Math.Max(_store.Sessions.NewestBirth(), gate.Mark!.Value.Horizon));
+        to.I64(Math.Max(_store.Sessions.NewestBirth(), _gate.Mark!.Value.Horizon));
         to.Raw(SlotHandover.Export(_store));
         return to.ToArray();
     }
@@ -244,10 +249,10 @@ internal sealed class MoveKeeper(
             return false;
         }
 
-        gate.Appended(mark);
+        _gate.Appended(mark);
         if (mark.Phase == MovePhase.Moving) _yieldsUntil = null;
-        if (mark.Phase == MovePhase.Paused) scheduler.Long.EndAll();
-        if (mark.Phase == MovePhase.Open && mark.Move == gate.BornIn) blocked.Lines?.GatherFrom(now);
+        if (mark.Phase == MovePhase.Paused) execution.Scheduler!.Long.EndAll();
+        if (mark.Phase == MovePhase.Open && mark.Move == _gate.BornIn) blocked.Lines?.GatherFrom(now);
         if (mark.Phase != MovePhase.Filling || mark.Sequence == 0)
             context.Logger.Info(
                 "move {Move}: {Phase} at LSN {Lsn}", mark.Move, mark.Phase.ToString().ToLowerInvariant(), result.Lsn.Value);

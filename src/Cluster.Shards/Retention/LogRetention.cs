@@ -7,7 +7,7 @@ namespace Cluster.Shards.Retention;
 /// Lets the store release the log that every other member has applied (S7, S10). This protects members that have no replication
 /// slot yet. An unreachable member holds at most <paramref name="keepBytes"/>. If it returns later than that, it must resync.
 /// </summary>
-internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry registry, long keepBytes)
+internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry registry, long keepBytes) : ReplicaPart
 {
     private const long IntervalMicros = 1_000_000;
 
@@ -21,9 +21,9 @@ internal sealed class LogRetention(ReplicaContext context, ReplicaRegistry regis
         if (context.Core.Parked) context.Cell.Storage = _store.MergeStatus;
     }
 
-    public void Tick(long now)
+    public override void Tick(long now)
     {
-        if (now - _releasedAt >= IntervalMicros && !context.Leadership.IsFenced) Release(now);
+        if (now - _releasedAt >= IntervalMicros && !context.Leadership.IsFenced && !context.Core.Parked) Release(now);
     }
 
     public void Release(long now)

@@ -9,7 +9,7 @@ namespace Cluster.Shards.Retention;
 /// Serves committed records to change feeds on this node. A reader that is up to date may wait for more. One that meets damage waits for
 /// the repair.
 /// </summary>
-internal sealed class RecordReaders(ReplicaContext context)
+internal sealed class RecordReaders(ReplicaContext context) : ReplicaPart
 {
     private const int WaitersMax = 1024;
     private const double WaitMicrosMax = 60e6;
@@ -20,8 +20,9 @@ internal sealed class RecordReaders(ReplicaContext context)
     private const long RetryMicros = 200_000;
 
     private readonly List<(long Until, ReadRecords Request, IShardMailbox ReplyTo)> _waiters = [];
+    private long _dueAt = long.MaxValue;
 
-    public long DueAt { get; private set; } = long.MaxValue;
+    public override long DueAt => _dueAt;
 
     public void Read(ReadRecords request, IShardMailbox replyTo, long now)
     {
@@ -33,13 +34,13 @@ internal sealed class RecordReaders(ReplicaContext context)
     /// <summary>Call it when the commit LSN has moved or time has passed.</summary>
     public void Settle(long now)
     {
-        DueAt = long.MaxValue;
+        _dueAt = long.MaxValue;
         for (int i = _waiters.Count - 1; i >= 0; i--)
         {
             var (until, request, replyTo) = _waiters[i];
             if (!IsReady(request) && now < until)
             {
-                DueAt = Math.Min(DueAt, until);
+                _dueAt = Math.Min(_dueAt, until);
                 continue;
             }
 
@@ -48,7 +49,9 @@ internal sealed class RecordReaders(ReplicaContext context)
         }
     }
 
-    public void Close()
+    public override void Tick(long now) => Settle(now);
+
+    public override void Close()
     {
         foreach (var (_, request, replyTo) in _waiters) Reject(request, replyTo);
         _waiters.Clear();
@@ -59,7 +62,7 @@ internal sealed class RecordReaders(ReplicaContext context)
     private void Wait(long until, ReadRecords request, IShardMailbox replyTo)
     {
         _waiters.Add((until, request, replyTo));
-        DueAt = Math.Min(DueAt, until);
+        _dueAt = Math.Min(_dueAt, until);
     }
 
     /// <summary>The failed read has listed the damage, which starts the repair.</summary>

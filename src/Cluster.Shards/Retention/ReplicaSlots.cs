@@ -18,7 +18,7 @@ namespace Cluster.Shards.Retention;
 /// If that leadership ends first, the outcome is reported as unknown. Repeating the request is safe.
 /// </remarks>
 internal sealed class ReplicaSlots(
-    ReplicaContext context, SlotPolicies policies, long keepBytes, WaitingBatches waiting, ReplicaParking parking)
+    ReplicaContext context, SlotPolicies policies, long keepBytes, WaitingBatches waiting, ReplicaParking parking) : ReplicaPart
 {
     private const long IntervalMicros = 1_000_000;
     private const long PassOnMicros = 100_000;
@@ -33,7 +33,7 @@ internal sealed class ReplicaSlots(
     private long _tickedAt;
     private ReplicationSlotTable? _published;
 
-    public bool HasPending => _replies.Count > 0 || _keeper.HasUnrecorded;
+    public override bool IsBusy => _replies.Count > 0 || _keeper.HasUnrecorded;
 
     private ReplicationSlotHistory Table => _store.ReplicationSlots;
 
@@ -116,9 +116,9 @@ internal sealed class ReplicaSlots(
     }
 
     /// <summary>Once per second a leader records progress, and every replica reports its slots.</summary>
-    public void Tick(long now)
+    public override void Tick(long now)
     {
-        if (now - _tickedAt < IntervalMicros) return;
+        if (now - _tickedAt < IntervalMicros || context.Core.Parked) return;
         _tickedAt = now;
         if (_leadership.CanAppend && _store.Log.Failure is null) Decide(now);
         Publish();
@@ -160,9 +160,9 @@ internal sealed class ReplicaSlots(
         return true;
     }
 
-    public void BeginLeading(long now) => _keeper.BeginLeading(now);
+    public override void BeginLeading(Term term, long now) => _keeper.BeginLeading(now);
 
-    public void EndLeadership()
+    public override void EndLeadership()
     {
         while (_replies.TryDequeue(out var reply))
             reply.ReplyTo.Post(reply.Answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null });

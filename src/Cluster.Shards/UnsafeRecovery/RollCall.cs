@@ -13,7 +13,7 @@ namespace Cluster.Shards.UnsafeRecovery;
 /// K2 One replica continues. A round ends if the caller's standing changes, or if any message shows a better claim.
 /// A round stores nothing. A crash before the new configuration is durable leaves the shard as blocked as it was.
 /// </remarks>
-internal sealed class RollCall(ReplicaContext context, LocalShard local, long round)
+internal sealed class RollCall(ReplicaContext context, LocalShard local, long round) : ReplicaPart
 {
     private Roll? _roll;
     private long _round = round;
@@ -22,7 +22,7 @@ internal sealed class RollCall(ReplicaContext context, LocalShard local, long ro
     /// <summary>Null until the topology is known.</summary>
     public Roster? Nodes { get; set; }
 
-    public void Tick(long now)
+    public override void Advance(long now)
     {
         if (now < _callAt || Nodes is null) return;
         _callAt = now + context.ElectionTimeoutMicros;

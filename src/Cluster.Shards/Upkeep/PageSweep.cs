@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Commands.Notes;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Replica;
 
@@ -10,7 +11,9 @@ namespace Cluster.Shards.Upkeep;
 /// Deletes pages that nothing refers to, on the leader and a bounded number per round: those under garbage markers (C18), old
 /// <see cref="LongReplies"/>, and notes without a slot. A marker goes last, so a new leader can start over.
 /// </summary>
-internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
+internal sealed class PageSweep(
+    ReplicaContext context, Term term, UpkeepProgress progress, LongReplies recent, LongCommands longCommands, Func<bool> mayAppend)
+    : ReplicaPart
 {
     private const long PauseMicros = 10_000;
     private const long FailurePauseMicros = 10_000_000;
@@ -23,7 +26,6 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
     private readonly ByteBuffer _keys = new();
     private readonly List<KeyOperation> _deletes = [];
     private MarkerRead? _reading;
-    private ulong _markerCursor;
     private int _lookups;
     private long _nextAt;
 
@@ -36,26 +38,17 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
     private Lsn _aging;
     private long _agesAt;
 
-    /// <summary>When a round is due, in monotonic µs.</summary>
-    public long DueAt =>
+    public override long DueAt => RoundDueAt is var due and < long.MaxValue && mayAppend() ? due : long.MaxValue;
+
+    private long RoundDueAt =>
         _garbage.Count > 0 || _cleaned < _stale || (_store.MarkerCount > 0 && _reading is null) ? _nextAt
         : _store.PageCount > 0 && _cleaned < _store.LastLsn ? Math.Max(_agesAt, _nextAt)
         : long.MaxValue;
 
-    /// <summary>Starts over for a new term.</summary>
-    public void Begin()
+    public override void Advance(long now)
     {
-        _garbage.Clear();
-        (_reading, _index, _nextAt, _agesAt) = (null, 0, 0, 0);
-        _cleaned = _stale = _aging = Lsn.None;
-    }
-
-    /// <summary>A batch outlasts its timeout, so its retry may come late (C20).</summary>
-    public void KeepReplies(long now) => _agesAt = Math.Max(_agesAt, now + context.WriteTimeoutMicros);
-
-    /// <summary>Only while this replica leads and may append.</summary>
-    public void Run(Term term, long now)
-    {
+        // Such a batch outlasts its timeout, so its retry may come late (C20).
+        if (longCommands.HasWritten) _agesAt = Math.Max(_agesAt, now + context.WriteTimeoutMicros);
         if (now < DueAt) return;
         _nextAt = now + PauseMicros;
         if (now >= _agesAt)
@@ -68,14 +61,14 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
         _lookups = 0;
         CollectReplies();
         CollectGarbage();
-        if (!_store.ReplicationSlots.Newest.WantsElements) CollectNotes(term);
+        if (!_store.ReplicationSlots.Newest.WantsElements) CollectNotes();
         bool isRefused = _deletes.Count > 0
             && !_store.AppendKeys(term, context.Stamp(), session: default, _keys.Span, CollectionsMarshal.AsSpan(_deletes)).Appended;
         _keys.Reset();
         _deletes.Clear();
         if (isRefused)
         {
-            Begin();
+            StartOver();
             _nextAt = now + context.ElectionTimeoutMicros;
         }
         else if (_garbage.Count == 0 && _store.MarkerCount > 0 && _reading is null)
@@ -97,6 +90,13 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
 
     private bool HasRoom => _lookups < LookupsPerRound && _deletes.Count < DeletesPerRound;
 
+    private void StartOver()
+    {
+        _garbage.Clear();
+        (_reading, _index, _agesAt) = (null, 0, 0);
+        _cleaned = _stale = _aging = Lsn.None;
+    }
+
     private void CollectReplies()
     {
         // An older record shares its slot with one of these. A newer one may too, but this leader has written all those after _stale.
@@ -106,7 +106,7 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
     }
 
     /// <summary>The last notes outlive their slot. A refused deletion is repeated in a later round.</summary>
-    private void CollectNotes(Term term)
+    private void CollectNotes()
     {
         DeleteIfStored(RecordNote.Page);
         byte[] key = RecordNote.SystemKey;
@@ -140,7 +140,7 @@ internal sealed class PageSweep(ReplicaContext context, LongReplies recent)
     private void ReadMarkers()
     {
         var places = new List<ValueLocation>();
-        _markerCursor = _store.ScanMarkers(_markerCursor, MarkersPerRead, places);
+        progress.MarkerCursor = _store.ScanMarkers(progress.MarkerCursor, MarkersPerRead, places);
         var read = new MarkerRead(_store, places, context.Mailbox);
         if (context.Workers.TryRun(read)) _reading = read;
     }

@@ -11,17 +11,17 @@ public sealed class BatchExecutorTests : PartTestKit
     public BatchExecutorTests()
     {
         Lead();
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "cold"u8, "a"u8));
+        Scheduler.Execute(Batch(CommandKind.Set, "cold"u8, "a"u8));
         for (int i = 0; i < 20; i++)
         {
-            Parts.Scheduler.Execute(Batch(CommandKind.Set, "filler"u8, new byte[32 << 10]));
+            Scheduler.Execute(Batch(CommandKind.Set, "filler"u8, new byte[32 << 10]));
             Commit();
         }
 
         Replies.Clear();
-        Parts.Scheduler.Execute(Batch(CommandKind.Append, "cold"u8, "b"u8));
-        Parts.Scheduler.Execute(Batch(CommandKind.Get, "cold"u8));
-        Assert.True(Parts.Scheduler.HasHeld);
+        Scheduler.Execute(Batch(CommandKind.Append, "cold"u8, "b"u8));
+        Scheduler.Execute(Batch(CommandKind.Get, "cold"u8));
+        Assert.True(Scheduler.HasHeld);
     }
 
     [Fact]
@@ -29,14 +29,14 @@ public sealed class BatchExecutorTests : PartTestKit
     {
         DeliverFetchesInReverse();
         Assert.Equal(["2", "ab"], Replies);
-        Assert.False(Parts.Scheduler.HasUnanswered);
+        Assert.False(Scheduler.HasUnanswered);
     }
 
     [Fact]
     public void A_fetch_that_returns_after_the_timeout_appends_nothing()
     {
         var last = Store.LastLsn;
-        Parts.Scheduler.Tick(Now + 5_000_000);
+        Scheduler.Advance(Now + 5_000_000);
         DeliverFetchesInReverse();
         Assert.Equal(["TRYAGAIN", "TRYAGAIN"], Replies.Select(reply => reply.Split(' ')[0]));
         Assert.Equal(last, Store.LastLsn);
@@ -46,7 +46,7 @@ public sealed class BatchExecutorTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        foreach (var fetch in Posted.OfType<ValueFetch>().Reverse()) Parts.Scheduler.ValuesFetched(fetch);
+        foreach (var fetch in Posted.OfType<ValueFetch>().Reverse()) Parts.Execution.ValuesFetched(fetch);
         Commit();
         Commit(); // The leadership round of the read.
     }

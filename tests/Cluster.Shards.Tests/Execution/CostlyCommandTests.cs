@@ -12,13 +12,13 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact]
     public void A_pipeline_of_costly_commands_is_spread_over_turns()
     {
-        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat("e", 1000)]));
+        Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat("e", 1000)]));
         Commit();
-        Parts.Scheduler.Execute(Calls(100, "lpos", "list", "absent"));
-        for (long before = 0; Parts.Scheduler.HasHeld || before == 0; Parts.Scheduler.ResumeHeld())
+        Scheduler.Execute(Calls(100, "lpos", "list", "absent"));
+        for (long before = 0; Scheduler.HasHeld || before == 0; Scheduler.ResumeHeld())
         {
-            Assert.InRange(Parts.Scheduler.Commands - before, 1, 20);
-            before = Parts.Scheduler.Commands;
+            Assert.InRange(Parts.Execution.Appender.Commands - before, 1, 20);
+            before = Parts.Execution.Appender.Commands;
             EndTurn();
         }
 
@@ -29,9 +29,9 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact]
     public void A_short_command_that_writes_many_pages_spends_the_turn()
     {
-        Parts.Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
-        Assert.False(Parts.Scheduler.RunsAlone);
-        Assert.True(Parts.Scheduler.IsTurnSpent);
+        Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
+        Assert.False(Scheduler.RunsAlone);
+        Assert.True(Parts.Execution.Appender.IsTurnSpent);
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class CostlyCommandTests : PartTestKit
     public void A_run_of_commands_ends_before_it_has_too_many_arguments(int elements, int records)
     {
         var before = Store.LastLsn;
-        Parts.Scheduler.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
+        Scheduler.Execute(Calls(4, ["rpush", "list", .. Enumerable.Repeat("e", elements)]));
         Assert.Equal(records, Store.LastLsn - before);
     }
 
@@ -50,8 +50,8 @@ public sealed class CostlyCommandTests : PartTestKit
     [InlineData("redis.call('setrange', 'k', 500000, 'x'); for i = 1, 50 do redis.call('getrange', 'k', 0, -1) end")]
     public void A_script_that_copies_large_strings_leaves_the_actor(string script)
     {
-        Parts.Scheduler.Execute(Calls(1, "eval", script, "0"));
-        Assert.True(Parts.Scheduler.RunsAlone);
+        Scheduler.Execute(Calls(1, "eval", script, "0"));
+        Assert.True(Scheduler.RunsAlone);
         FinishLongCommand();
         Assert.Equal(["$-1"], Replies);
     }
@@ -62,8 +62,8 @@ public sealed class CostlyCommandTests : PartTestKit
         var batch = Calls(1, "eval", "return string.rep('x', 2000000)", "0");
         batch.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
         Node.Services.ReplyMemory.AccountFor(2_000_000)!.Add(1L << 30);
-        Parts.Scheduler.Execute(batch);
-        Assert.True(Parts.Scheduler.Long.Any);
+        Scheduler.Execute(batch);
+        Assert.True(Scheduler.Long.Any);
         FinishLongCommand();
         Assert.Equal(["deferred"], Replies);
     }
@@ -71,10 +71,10 @@ public sealed class CostlyCommandTests : PartTestKit
     [Fact, Trait("Tier", "2")]
     public void A_command_that_multiplies_a_value_is_stopped_before_it_has_built_its_result()
     {
-        Parts.Scheduler.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));
+        Scheduler.Execute(Calls(1, "rpush", "list", new string('e', 100_000)));
         Commit();
         var gets = Enumerable.Repeat<string[]>(["get", "#"], 5000).SelectMany(pair => pair);
-        Parts.Scheduler.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
+        Scheduler.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
         FinishLongCommand();
         Assert.Equal([":1", "ERR the command needs too much memory"], Replies);
     }
@@ -91,7 +91,7 @@ public sealed class CostlyCommandTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Commit();
     }
 }

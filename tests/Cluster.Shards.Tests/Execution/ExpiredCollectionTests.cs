@@ -18,7 +18,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
         TestClient.AddCall(batch, "hsetex", "mixed", "EX", "1", "FIELDS", "1", "f", "v");
         TestClient.AddCall(batch, "hset", "mixed", "stays", "v");
         batch.AddWithNumber(CommandKind.Expire, "h"u8, -1000);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         Commit();
         Node.Advance(seconds: 0.01);
     }
@@ -43,8 +43,8 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Fact]
     public void A_read_that_times_out_gets_a_definite_error()
     {
-        Parts.Scheduler.Execute(Call("hget", "h", "f"));
-        Parts.Scheduler.Tick(Now + 60_000_000);
+        Scheduler.Execute(Call("hget", "h", "f"));
+        Scheduler.Advance(Now + 60_000_000);
         Assert.True(TestClient.IsRefusal(Replies[1]), Replies[1]);
     }
 

@@ -39,10 +39,10 @@ public sealed class FedStringTests : PartTestKit
         Store.AppendClock(Core.Term, time, new ClockRecord { RepairThrough = Store.LastLsn, FoundAt = time - 60_000_000 });
         Commit();
         var before = Store.LastLsn;
-        Parts.Repair.Continue(Core.Term, Now);
+        Parts.Term!.Repair.Continue(Now);
         Node.RunDiskWork();
         EndTurn();
-        Parts.Repair.ScanDone(Posted.OfType<FutureExpiryScan>().Single(), Core.Term, mayAppend: true, Now);
+        Parts.Term!.Repair.ScanDone(Posted.OfType<FutureExpiryScan>().Single(), Now);
         Commit();
 
         Assert.InRange(wrong - Store.Find("k"u8).ExpiresAt, 59_000_000, 61_000_000);
@@ -55,7 +55,7 @@ public sealed class FedStringTests : PartTestKit
         var batch = CommandBatch.Rent();
         AddCall(batch, command);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         Commit();
     }
 }

@@ -12,12 +12,12 @@ public sealed class LongCommandTests : PartTestKit
     public LongCommandTests() : base(new ShardSettings { ActorStepsMax = 0 })
     {
         Lead();
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "other"u8, "a"u8));
+        Scheduler.Execute(Batch(CommandKind.Set, "other"u8, "a"u8));
         var batch = CommandBatch.Rent();
         TestClient.AddCall(batch, ["hset", "h", .. Enumerable.Range(0, 2 * Fields).Select(number => $"{number}")]);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Scheduler.Execute(batch);
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "h"u8, "b"u8, CommandFlags.IfAbsent));
+        Scheduler.Execute(batch);
+        Scheduler.Execute(Batch(CommandKind.Set, "h"u8, "b"u8, CommandFlags.IfAbsent));
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class LongCommandTests : PartTestKit
         Commit();
         Finish();
         Assert.Equal(["OK", $":{Fields}", "nil"], Replies);
-        Assert.False(Parts.Scheduler.HasUnanswered);
+        Assert.False(Scheduler.HasUnanswered);
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class LongCommandTests : PartTestKit
     public void It_is_stopped_without_effects_before_the_write_timeout()
     {
         Commit();
-        Parts.Scheduler.Tick(Now + 4_100_000);
+        Scheduler.Advance(Now + 4_100_000);
         Finish();
         Assert.StartsWith("ERR the command was stopped and changed nothing", Replies[1]);
         Assert.Equal("OK", Replies[2]);
@@ -50,11 +50,12 @@ public sealed class LongCommandTests : PartTestKit
     {
         Commit();
         Node.RunDiskWork();
-        var last = Store.LastLsn;
         Follow(Second);
-        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Lead();
+        var last = Store.LastLsn;
+        Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Assert.Equal(last, Store.LastLsn);
-        Assert.False(Parts.Scheduler.RunsAlone);
+        Assert.False(Scheduler.RunsAlone);
     }
 
     [Fact]
@@ -71,7 +72,7 @@ public sealed class LongCommandTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        Parts.Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
+        Scheduler.LongCommandDone(Posted.OfType<LongCommand>().Single());
         Commit();
         Commit(); // The leadership round of the reads.
     }

@@ -24,10 +24,10 @@ public sealed class NoteTests : WorkerTestKit
         var (wrong, time) = (Store.Find("k"u8).ExpiresAt, Store.Stamp(Node.Services.Hybrid));
         Store.AppendClock(Core.Term, time, new ClockRecord { RepairThrough = Store.LastLsn, FoundAt = time - 60_000_000 });
         Commit();
-        Parts.Repair.Continue(Core.Term, Now);
+        Parts.Term!.Repair.Continue(Now);
         Node.RunDiskWork();
         EndTurn();
-        Parts.Repair.ScanDone(Posted.OfType<FutureExpiryScan>().Single(), Core.Term, mayAppend: true, Now);
+        Parts.Term!.Repair.ScanDone(Posted.OfType<FutureExpiryScan>().Single(), Now);
         Commit();
 
         Assert.InRange(wrong - Store.Find("k"u8).ExpiresAt, 59_000_000, 61_000_000);
@@ -47,7 +47,7 @@ public sealed class NoteTests : WorkerTestKit
 
     private (bool HasPage, bool HasSystemKey) Sweep(long seconds)
     {
-        Parts.Pages.Run(Core.Term, Now + seconds * 1_000_000);
+        Parts.Term!.Pages.Advance(Now + seconds * 1_000_000);
         Commit();
         return (Store.Find(RecordNote.Page.Span).Found, Store.Find(RecordNote.SystemKey).Found);
     }

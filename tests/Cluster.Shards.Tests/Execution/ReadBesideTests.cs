@@ -114,7 +114,7 @@ public sealed class ReadBesideTests()
         for (int run = 0; run < 3; run++)
         {
             Pass(seconds: 3);
-            Parts.Scheduler.BeginTurn();
+            Parts.Execution.BeginTurn();
             RunWorkers();
             Commit();
         }
@@ -140,14 +140,14 @@ public sealed class ReadBesideTests()
     public void A_node_that_stops_answers_a_long_command_within_the_write_timeout()
     {
         var endless = Send("eval", "redis.call('incr', 'n') while true do end", "0");
-        Parts.Scheduler.Long.IsLeaving = true;
+        Leadership.IsNodeLeaving = true;
         Pass(seconds: 4.1);
         Assert.EndsWith("the shard's leader is shutting down", Await(endless));
     }
 
     private string? WriteMeanwhile(params string[] command)
     {
-        Parts.Scheduler.BeginTurn();
+        Parts.Execution.BeginTurn();
         var writer = Send(command);
         Commit();
         return writer.Reply;
@@ -156,7 +156,7 @@ public sealed class ReadBesideTests()
     private void Pass(double seconds)
     {
         Node.Advance(seconds);
-        Parts.Scheduler.Tick(Now);
+        Scheduler.Advance(Now);
     }
 
     private void Forward(ForwardOrigin origin, int number, int lane, params string[] command)

@@ -65,7 +65,7 @@ public sealed class ScriptRunTests : PartTestKit
         TestClient.AddCall(batch, command);
         TestClient.AddCall(batch, [.. command.Select(word => word == "key" ? second : word)]);
         (batch.Owner, batch.Policy, batch.Progress.SubmittedAt) = (this, WritePolicy.Local, Now);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         ConfirmLeadership(durable: before);
         Assert.Equal(early, Replies.Count);
         ConfirmLeadership(durable: Store.LastLsn);
@@ -75,7 +75,7 @@ public sealed class ScriptRunTests : PartTestKit
     /// <summary>The first pull fetches a new stamp from the leader, and the second echoes it.</summary>
     private void ConfirmLeadership(Lsn durable)
     {
-        Parts.Waiting.FlushedThrough(Store.LastLsn);
+        Parts.Execution.Waiting.FlushedThrough(Store.LastLsn);
         EndTurn();
         for (int round = 0; round < 2; round++)
         {
@@ -95,9 +95,9 @@ public sealed class ScriptRunTests : PartTestKit
         var (batch, before) = (CommandBatch.Rent(), Store.LastLsn);
         foreach (string script in scripts) TestClient.AddCall(batch, "eval", script, "1", "key");
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         Commit();
-        Assert.False(Parts.Scheduler.HasHeld);
+        Assert.False(Scheduler.HasHeld);
         Assert.Single(Replies);
         return ([.. scripts.Select((_, index) => TestClient.Text(batch, index))], Store.LastLsn - before);
     }

@@ -17,26 +17,26 @@ public sealed class LargeValueReceiverTests : PartTestKit
     {
         byte[] value = new byte[5 << 20];
         new Random(1).NextBytes(value);
-        Parts.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, value), Now);
+        Parts.Follower.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, value), Now);
         Assert.Equal(Stamp, Node.LastSent<ArgumentsHeld>().Stamp);
         Assert.True(TryJoin(value.Length));
-        Assert.Null(Parts.LargeValues.ContinueJoin(Now));
-        var joined = (PullAnswerMessage)Parts.LargeValues.ContinueJoin(Now)!.Message;
+        Assert.Null(Parts.Follower.LargeValues.ContinueJoin(Now));
+        var joined = (PullAnswerMessage)Parts.Follower.LargeValues.ContinueJoin(Now)!.Message;
         Assert.True(((PreparedBytes)joined.Bytes!).Record.Bytes.EndsWith(value));
         joined.Release();
-        Parts.LargeValues.EndJoin();
+        Parts.Follower.LargeValues.EndJoin();
         Assert.True(TryJoin(value.Length));
-        Parts.LargeValues.Close();
+        Parts.Follower.LargeValues.Close();
     }
 
     [Fact]
     public void A_reference_to_missing_or_shorter_arguments_is_not_joined()
     {
         Assert.False(TryJoin(100));
-        Parts.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, new byte[99]), Now);
+        Parts.Follower.LargeValues.Receive(Second, new ArgumentsAhead(Stamp, new byte[99]), Now);
         Assert.False(TryJoin(100));
     }
 
     private bool TryJoin(int length) =>
-        Parts.LargeValues.TryBeginJoin(Second, Answer, new RecordByReference(new byte[64], Stamp, offset: 0, length));
+        Parts.Follower.LargeValues.TryBeginJoin(Second, Answer, new RecordByReference(new byte[64], Stamp, offset: 0, length));
 }

@@ -39,7 +39,7 @@ public sealed class FailedLogTests : PartTestKit
     {
         var meta = new MetaRequests(Node.Services.Hybrid, Node.Services.Settings);
         meta.Attach(Store, Core);
-        meta.BeginLeading(Core.Term);
+        meta.BeginLeading(Core.Term, Now);
         FailLog();
 
         Assert.Throws<StorageFailedException>(() => meta.Propose(new ProposeTopology(Lsn.None, new byte[1], "tag"), Node, Now));

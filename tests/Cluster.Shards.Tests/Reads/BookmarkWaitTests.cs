@@ -14,9 +14,9 @@ public sealed class BookmarkWaitTests : PartTestKit
         Wait(lsn: 2, term: 1);
         Wait(lsn: 1, term: 1);
         CommitRecord(term: 1);
-        Parts.Bookmarks.Settle(Now);
+        Parts.Reads.Bookmarks.Settle(Now);
         Assert.Equal(["OK"], Replies);
-        Assert.True(Parts.Bookmarks.HasWaiting);
+        Assert.True(Parts.Reads.Bookmarks.HasWaiting);
     }
 
     [Fact]
@@ -24,7 +24,7 @@ public sealed class BookmarkWaitTests : PartTestKit
     {
         Wait(lsn: 9, term: 1);
         CommitRecord(term: 2);
-        Parts.Bookmarks.Settle(Now);
+        Parts.Reads.Bookmarks.Settle(Now);
         Assert.StartsWith("BOOKMARKLOST", Assert.Single(Replies));
     }
 
@@ -33,11 +33,11 @@ public sealed class BookmarkWaitTests : PartTestKit
     {
         for (int i = 0; i <= Bookmarks.WaitersMax; i++) Wait(lsn: long.MaxValue, term: 1);
         Assert.StartsWith("TRYAGAIN too many", Assert.Single(Replies));
-        Parts.Bookmarks.Settle(Now + 1_000);
+        Parts.Reads.Bookmarks.Settle(Now + 1_000);
         Assert.Equal(Bookmarks.WaitersMax + 1, Replies.Count);
-        Assert.False(Parts.Bookmarks.HasWaiting);
+        Assert.False(Parts.Reads.Bookmarks.HasWaiting);
     }
 
     private void Wait(long lsn, long term) =>
-        Parts.Bookmarks.Wait(Batch(CommandKind.WaitBookmark, MemoryMarshal.AsBytes<long>([lsn, term, 1_000])), Now);
+        Parts.Reads.Bookmarks.Wait(Batch(CommandKind.WaitBookmark, MemoryMarshal.AsBytes<long>([lsn, term, 1_000])), Now);
 }

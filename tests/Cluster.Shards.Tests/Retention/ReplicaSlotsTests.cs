@@ -18,7 +18,7 @@ public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
         Parts.Slots.Serve(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Node, Now);
         EndTurn();
         Assert.Empty(Posted.OfType<SlotAnswer>());
-        Assert.True(Parts.Slots.HasPending);
+        Assert.True(Parts.Slots.IsBusy);
         if (commits) Commit();
         else Follow(Second);
         Assert.Equal(verdict, Assert.Single(Posted.OfType<SlotAnswer>()).Verdict);

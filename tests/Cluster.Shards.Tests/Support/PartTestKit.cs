@@ -1,6 +1,7 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
 using Cluster.Shards.Host;
 using Cluster.Shards.Replica;
 using Cluster.Storage;
@@ -23,13 +24,19 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         Core = ReplicaParts.StartCore(Node.Services, Node.Local, Now);
         var context = new ReplicaContext(0, Node.Services, Store, Core, Node, Node);
         var proxy = new ShardProxy(Node.Services, Node.Local, Node);
-        Parts = new ReplicaParts(context, Node.Services, Node.Local, proxy, now => Effects!.Announce(now), now => Effects!.ExecuteAll(now));
+        Leadership = context.Leadership;
+        Parts = new ReplicaParts(
+            context, Node.Services, Node.Local, proxy, meta: null, now => Effects!.Announce(now), now => Effects!.ExecuteAll(now));
         Effects = new EffectExecutor(context, Parts, Node.Local, proxy, meta: null, observer: null);
     }
 
     private protected ManualNode Node { get; }
 
     private protected ReplicaParts Parts { get; }
+
+    private protected Leadership Leadership { get; }
+
+    private protected BatchScheduler Scheduler => Parts.Term!.Scheduler;
 
     private protected EffectExecutor Effects { get; }
 
@@ -66,7 +73,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
     /// <summary>Also completes the saves and flushes that the turn started.</summary>
     protected void EndTurn()
     {
-        Parts.Scheduler.BeginTurn();
+        Parts.Execution.BeginTurn();
         Effects.Announce(Now);
         Effects.Settle(Now);
         while (Node.Mailbox.TryDequeue(out object? message))

@@ -22,7 +22,7 @@ public abstract class WorkerTestKit : PartTestKit
         var (client, batch) = (new Client(), CommandBatch.Rent());
         (batch.Owner, batch.Progress.SubmittedAt) = (client, Now);
         fill(batch);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         return client;
     }
 
@@ -35,7 +35,7 @@ public abstract class WorkerTestKit : PartTestKit
             Assert.InRange(round, 0, 100);
             RunWorkers();
             Commit();
-            Parts.Scheduler.ResumeHeld();
+            Scheduler.ResumeHeld();
         }
 
         return client.Reply;
@@ -51,9 +51,9 @@ public abstract class WorkerTestKit : PartTestKit
         LongRuns += results.OfType<LongCommand>().Count();
         foreach (object result in results)
         {
-            if (result is ValueFetch fetch) Parts.Scheduler.ValuesFetched(fetch);
-            else if (result is LongCommand command) Parts.Scheduler.LongCommandDone(command);
-            else if (result is BatchRead read) Parts.ColdReads.Done(read);
+            if (result is ValueFetch fetch) Parts.Execution.ValuesFetched(fetch);
+            else if (result is LongCommand command) Scheduler.LongCommandDone(command);
+            else if (result is BatchRead read) Parts.Execution.ColdReads.Done(read);
         }
     }
 

@@ -56,10 +56,4 @@ internal sealed class LargeRecords(int largeBytes)
 
         return null;
     }
-
-    public void Clear()
-    {
-        _entries.Clear();
-        _missedThrough.Clear();
-    }
 }

@@ -6,9 +6,10 @@ namespace Cluster.Shards.Execution.Blocking;
 
 /// <summary>Gives each leadership empty <see cref="WaitLines"/>, and connects them to the writes and to this node's waiters.</summary>
 internal sealed class WaitLeadership(
-    ReplicaContext context, HybridClock clock, BlockedClients blocked, WatchedKeys watched, BatchScheduler scheduler)
+    ReplicaContext context, HybridClock clock, BlockedClients blocked, WatchedKeys watched, BatchScheduler scheduler) : ReplicaPart
 {
-    public void BeginLeading() => blocked.Lines = watched.Lines = new WaitLines(context, clock, blocked, () => scheduler.RunsAlone);
+    public override void BeginLeading(Term term, long now) =>
+        blocked.Lines = watched.Lines = new WaitLines(context, clock, blocked, () => scheduler.RunsAlone);
 
-    public void EndLeadership() => blocked.Lines = watched.Lines = null;
+    public override void EndLeadership() => blocked.Lines = watched.Lines = null;
 }

@@ -1,4 +1,5 @@
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Followers.Snapshots;
@@ -14,8 +15,9 @@ namespace Cluster.Shards.Followers.Snapshots;
 /// Q2 A crash of the source leaves nothing behind. The receiver gets Gone and asks for a new snapshot.
 /// Q3 A receiver numbers its streams from its clock, which can go back at a restart. So a lower number replaces a silent stream.
 /// </remarks>
-internal sealed class SnapshotSource(int shard, ShardServices services, ShardStore store, long keepBytes, long recoveryGeneration,
-    IShardMailbox mailbox, IShardLogger logger) : IDisposable
+internal sealed class SnapshotSource(
+    int shard, ShardServices services, ShardStore store, ReplicaCore core, long keepBytes, long recoveryGeneration, IShardMailbox mailbox,
+    IShardLogger logger) : ReplicaPart
 {
     /// <summary>A receiver that sends nothing for this long must start over.</summary>
     private const long SilenceMicros = 600_000_000;
@@ -31,6 +33,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
 
     public int Count => _sessions.Count;
 
+    public override bool IsBusy => Count > 0;
+
     /// <summary>Snapshots that were installed by their receivers.</summary>
     public long Served { get; private set; }
 
@@ -45,7 +49,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    public long DueAt
+    public override long DueAt
     {
         get
         {
@@ -55,7 +59,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    public void Receive(Guid from, SnapshotRequest request, ReplicaCore core, long now)
+    public void Receive(Guid from, SnapshotRequest request, long now)
     {
         var session = Find(from);
         if (session is null)
@@ -73,8 +77,8 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
             && (lease.Pin.IsRevoked || lease.Manifest.Last.Value <= request.Commit))
         {
             // The log after this snapshot is released, or the receiver is already past it.
-            End(session, core);
-            Receive(from, request, core, now);
+            End(session);
+            Receive(from, request, now);
         }
         else if (!session.Request(request))
         {
@@ -83,7 +87,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
     }
 
     /// <summary>The snapshot's end was found, or there is none.</summary>
-    public void Ready(SnapshotReady ready, ReplicaCore core, long now)
+    public void Ready(SnapshotReady ready, long now)
     {
         var session = ready.Session;
         if (!_sessions.Contains(session))
@@ -96,13 +100,13 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         {
             logger.Error(failure, "a snapshot for {Node} could not be started", session.To);
             services.Peers.Send(session.To, shard, new SnapshotAnswer(ready.Stream, SnapshotOutcome.Failed));
-            End(session, core);
+            End(session);
         }
         else if (ready.Lease is not { } lease || lease.Manifest.Last.Value <= session.ReceiverCommit)
         {
             ready.Lease?.Dispose();
             services.Peers.Send(session.To, shard, new SnapshotAnswer(ready.Stream, SnapshotOutcome.NotYet));
-            End(session, core);
+            End(session);
         }
         else
         {
@@ -114,24 +118,24 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         }
     }
 
-    public void Failed(SnapshotFailed failed, ReplicaCore core)
+    public void Failed(SnapshotFailed failed)
     {
         if (!_sessions.Contains(failed.Session)) return;
         logger.Error(failed.Cause, "the snapshot for {Node} cannot be read", failed.Session.To);
-        End(failed.Session, core);
+        End(failed.Session);
     }
 
     /// <summary>The session ends when its receiver has made the snapshot's last record durable.</summary>
-    public void Acknowledged(Guid from, Lsn durable, ReplicaCore core, long now)
+    public void Acknowledged(Guid from, Lsn durable, long now)
     {
         if (_sessions.Count == 0 || Find(from) is not { Lease: { } lease } session || durable < lease.Manifest.Last) return;
         logger.Info("{Node} has installed the snapshot that ends with LSN {Lsn}: {BytesSent} bytes sent, {Millis} ms",
             from, lease.Manifest.Last.Value, session.BytesSent, (now - session.BeganAt) / 1000);
         Served++;
-        End(session, core);
+        End(session);
     }
 
-    public void Tick(ReplicaCore core, long now)
+    public override void Tick(long now)
     {
         for (int i = _sessions.Count - 1; i >= 0; i--)
         {
@@ -140,12 +144,12 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
             {
                 logger.Warning("{Node} has not asked for its snapshot for {Seconds} s; abandoning it",
                     session.To, SilenceMicros / 1_000_000);
-                End(session, core);
+                End(session);
             }
-            else if (!IsNeeded(session, core))
+            else if (!IsNeeded(session))
             {
                 logger.Info("{Node} no longer needs its snapshot", session.To);
-                End(session, core);
+                End(session);
             }
             else if (now >= session.DueAt)
             {
@@ -168,7 +172,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         return slowest;
     }
 
-    public void Dispose()
+    public override void Stop(long now)
     {
         foreach (var session in _sessions) session.End();
         _sessions.Clear();
@@ -189,7 +193,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
     }
 
     /// <summary>Only the leader gets acknowledgements. A former one learns of the receiver's progress from its slot.</summary>
-    private bool IsNeeded(SnapshotSession session, ReplicaCore core)
+    private bool IsNeeded(SnapshotSession session)
     {
         if (!core.Configuration.TryFind(session.To, out var member)) return false;
         if (core.IsLeading || session.Lease is not { } lease) return true;
@@ -217,7 +221,7 @@ internal sealed class SnapshotSource(int shard, ShardServices services, ShardSto
         Answer(to, request, SnapshotOutcome.NotYet);
     }
 
-    private void End(SnapshotSession session, ReplicaCore core)
+    private void End(SnapshotSession session)
     {
         session.End();
         _sessions.Remove(session);

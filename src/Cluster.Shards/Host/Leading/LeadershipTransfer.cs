@@ -19,8 +19,8 @@ namespace Cluster.Shards.Host.Leading;
 /// by this one, but never by both. A crash after step 2 is an ordinary failover. A lost Moving is repeated with the next reply.
 /// </remarks>
 internal sealed class LeadershipTransfer(
-    ReplicaContext context, ShardDirectory directory, ReplicaRegistry registry, ReplicaParking parking, BatchScheduler scheduler,
-    ForwardReceiver forwarded)
+    ReplicaContext context, ShardDirectory directory, ReplicaRegistry registry, ReplicaParking parking, ShardExecution execution,
+    ForwardReceiver forwarded) : ReplicaPart
 {
     /// <summary>Outweighs any number of cut links.</summary>
     private const int LeavingPenalty = 1 << 20;
@@ -33,7 +33,7 @@ internal sealed class LeadershipTransfer(
     /// <summary>Forwarding nodes have been notified of a transfer in progress.</summary>
     public bool IsAnnounced { get; private set; }
 
-    public bool HasWaiting => _commands.Count + _leavers.Count > 0;
+    public override long DueAt => _commands.Count + _leavers.Count > 0 ? context.NextPollAt : long.MaxValue;
 
     /// <inheritdoc cref="TopologySnapshot.Penalties"/>
     public IReadOnlyDictionary<Guid, int> Penalties { get; set; } = LeaderPenalties.None;
@@ -99,7 +99,7 @@ internal sealed class LeadershipTransfer(
     {
         if (!context.Leadership.IsActive) return TransferVerdict.NotLeader;
         parking.NoteWork(now);
-        _core.RepliesWait(scheduler.HasUnanswered, now);
+        _core.RepliesWait(execution.Scheduler!.HasUnanswered, now);
         var verdict = _core.TransferLeadership(target, reason, now);
         Reconcile(now);
         return verdict;
@@ -139,7 +139,7 @@ internal sealed class LeadershipTransfer(
                 IsAnnounced ? ForwardOutcome.Moving : ForwardOutcome.Refused, context.Shard, context.Self, context.Peers);
         }
 
-        if (IsAnnounced) _core.RepliesWait(scheduler.HasUnanswered, now);
+        if (IsAnnounced) _core.RepliesWait(execution.Scheduler!.HasUnanswered, now);
     }
 
     public void Failed(Guid target)
@@ -150,11 +150,7 @@ internal sealed class LeadershipTransfer(
         context.Mailbox.Post(Wake.Instance);
     }
 
-    public void EndLeadership(LeadershipLoss loss)
-    {
-        IsAnnounced = false;
-        if (loss == LeadershipLoss.Transferred) context.Cell.Counters.Transferred();
-    }
+    public override void EndLeadership() => IsAnnounced = false;
 
     /// <summary>Another node leads now.</summary>
     public void LeaderIs(Guid leader)
@@ -170,7 +166,7 @@ internal sealed class LeadershipTransfer(
         ReplyToLeavers();
     }
 
-    public void Tick(long now)
+    public override void Tick(long now)
     {
         if (now >= _leaversDueAt) ReplyToLeavers();
         for (int i = _commands.Count - 1; i >= 0; i--)
@@ -182,7 +178,7 @@ internal sealed class LeadershipTransfer(
         }
     }
 
-    public void Close()
+    public override void Close()
     {
         RejectCommands(ShardErrors.Stopping);
         ReplyToLeavers();

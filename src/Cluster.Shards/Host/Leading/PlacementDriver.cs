@@ -13,7 +13,8 @@ namespace Cluster.Shards.Host.Leading;
 /// It also moves leadership off a node that is leaving, has a full disk, or has a higher penalty than another voter.
 /// </summary>
 internal sealed class PlacementDriver(
-    ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, SemaphoreSlim throttle)
+    ReplicaContext context, LeadershipTransfer transfer, ReplicaRegistry registry, ReplicaParking parking, StatusPublisher status,
+    SemaphoreSlim throttle) : ReplicaPart
 {
     private const long RetryMicros = 200_000;
 
@@ -30,6 +31,7 @@ internal sealed class PlacementDriver(
     private readonly Leadership _leadership = context.Leadership;
     private ImmutableArray<Guid> _nodes = [], _readers = [];
     private long _epoch;
+    private long _dueAt = long.MaxValue;
     private long _preferredChangedAt = long.MinValue;
     private long? _leavingSince;
     private long _restsUntil = long.MinValue / 2, _restMicros;
@@ -41,7 +43,7 @@ internal sealed class PlacementDriver(
     /// <summary>When <see cref="LeaveSurplus"/> last began a transfer under the current placement.</summary>
     private Term? _leftInTerm;
 
-    public long DueAt { get; private set; } = long.MaxValue;
+    public override long DueAt => _leadership.IsLeading ? _dueAt : long.MaxValue;
 
     private bool IsUnfit => context.Cell.IsDiskFull || _core.Configuration.Voters.Any(voter => HasLowerPenalty(voter.Node));
 
@@ -53,18 +55,18 @@ internal sealed class PlacementDriver(
     {
         Guid[] leaving = [.. placement.Marks.Where(static mark => mark.Presence == NodePresence.Leaving).Select(static mark => mark.Node)];
         if (!ReferenceEquals(transfer.Penalties, placement.Penalties) || !leaving.SequenceEqual(transfer.Leaving))
-            (transfer.Penalties, transfer.Leaving, DueAt, _restsUntil) = (placement.Penalties, leaving, now, long.MinValue / 2);
-        if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, DueAt) = (placement.SkipsPreferred, now);
+            (transfer.Penalties, transfer.Leaving, _dueAt, _restsUntil) = (placement.Penalties, leaving, now, long.MinValue / 2);
+        if (_skipsPreferred != placement.SkipsPreferred) (_skipsPreferred, _dueAt) = (placement.SkipsPreferred, now);
         (_epoch, _isStoredAlone, _isRetired) = (placement.Epoch, placement.IsStoredAlone, placement.IsRetired);
-        if (!_readers.AsSpan().SequenceEqual(placement.Readers.AsSpan())) (_readers, DueAt) = (placement.Readers, now);
+        if (!_readers.AsSpan().SequenceEqual(placement.Readers.AsSpan())) (_readers, _dueAt) = (placement.Readers, now);
         var nodes = placement.Nodes;
         if (_nodes.AsSpan().SequenceEqual(nodes.AsSpan())) return;
         if (!_nodes.IsEmpty && !nodes.IsEmpty && _nodes[0] != nodes[0]) _preferredChangedAt = now;
-        (_nodes, DueAt, _leftInTerm) = (nodes, now, null);
+        (_nodes, _dueAt, _leftInTerm) = (nodes, now, null);
     }
 
     /// <summary>Makes the next tick look for a step.</summary>
-    public void Review(long now) => DueAt = now;
+    public void Review(long now) => _dueAt = now;
 
     public void NodeLeaves(long now) => _leavingSince ??= now;
 
@@ -80,22 +82,11 @@ internal sealed class PlacementDriver(
             context.Logger.Info("transferring leadership to {Node}, because this node is no member of the Akka cluster", target);
     }
 
-    /// <summary>Returns true if the disk has become full or has room again.</summary>
-    public bool WatchDisk(long now)
+    public override void Tick(long now)
     {
-        var store = context.Store;
-        store.Appender.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
-        bool isFull = store.Appender.IsShortOfSpace;
-        bool lacksHeadroom = !store.Appender.HasOwnHeadroom && context.Features.Allows(Feature.HeadroomReports);
-        if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
-        (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, DueAt) = (isFull, lacksHeadroom, now);
-        return true;
-    }
-
-    public void Tick(long now)
-    {
-        if (now < DueAt) return;
-        DueAt = long.MaxValue;
+        if (WatchDisk(now)) status.BroadcastHealth(now);
+        if (now < _dueAt) return;
+        _dueAt = long.MaxValue;
         if (!_leadership.IsActive) return;
         if (_leavingSince is not null) PassOn(now);
         else if (!TryLeaveUnfit(now)) Take(NextStep(), now);
@@ -105,11 +96,27 @@ internal sealed class PlacementDriver(
     {
         // Only balancing can wait long. The placement may have changed during the transfer.
         bool isUrgent = IsUnfit || NextStep().Kind != PlacementStepKind.None;
-        if (_holdsThrottle) DueAt = now + (isUrgent ? UnfitRetryMicros : BalanceRetryMicros);
+        if (_holdsThrottle) _dueAt = now + (isUrgent ? UnfitRetryMicros : BalanceRetryMicros);
         EndTransfer();
     }
 
-    public void EndTransfer()
+    public override void BeginLeading(Term term, long now) => Review(now);
+
+    public override void EndLeadership() => EndTransfer();
+
+    /// <summary>Returns true if the disk has become full or has room again.</summary>
+    private bool WatchDisk(long now)
+    {
+        var store = context.Store;
+        store.Appender.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
+        bool isFull = store.Appender.IsShortOfSpace;
+        bool lacksHeadroom = !store.Appender.HasOwnHeadroom && context.Features.Allows(Feature.HeadroomReports);
+        if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
+        (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, _dueAt) = (isFull, lacksHeadroom, now);
+        return true;
+    }
+
+    private void EndTransfer()
     {
         if (_holdsThrottle) throttle.Release();
         _holdsThrottle = false;
@@ -146,7 +153,7 @@ internal sealed class PlacementDriver(
                 return;
         }
 
-        DueAt = now + RetryMicros;
+        _dueAt = now + RetryMicros;
     }
 
     /// <summary>
@@ -168,7 +175,7 @@ internal sealed class PlacementDriver(
     private void PassOn(long now)
     {
         if (_leadership.Since < _leavingSince) return;
-        DueAt = now + QuickRetryMicros;
+        _dueAt = now + QuickRetryMicros;
         if (!_core.IsTransferring && transfer.ChooseTarget(now) is { } target) transfer.Begin(target, TransferReason.Leaving, now);
     }
 
@@ -180,11 +187,11 @@ internal sealed class PlacementDriver(
     {
         // Penalties need no polling: a change of them or of the voters makes the next tick due.
         if (!IsUnfit) return false;
-        DueAt = now + RetryMicros;
+        _dueAt = now + RetryMicros;
         if (_holdsThrottle || _core.IsTransferring) return true;
         if (!context.Cell.IsDiskFull && now < _restsUntil)
         {
-            DueAt = _restsUntil;
+            _dueAt = _restsUntil;
             return false;
         }
 
@@ -192,7 +199,7 @@ internal sealed class PlacementDriver(
         parking.Unpark(now);
         if (transfer.ChooseTarget(now, IsFitter) is not { } target)
         {
-            if (now - _leadership.Since < RetryMicros) DueAt = now + QuickRetryMicros;
+            if (now - _leadership.Since < RetryMicros) _dueAt = now + QuickRetryMicros;
             return false;
         }
 
@@ -201,7 +208,7 @@ internal sealed class PlacementDriver(
             : "not every node can connect to this one";
         if (!TryTransfer(target, now))
         {
-            DueAt = now + QuickRetryMicros;
+            _dueAt = now + QuickRetryMicros;
             return true;
         }
 
@@ -224,13 +231,13 @@ internal sealed class PlacementDriver(
         long delay = (long)context.Settings.BalanceLeadersAfter.TotalMicroseconds;
         if (_preferredChangedAt < _leadership.Since && (delay == 0 || now < _leadership.Since + delay))
         {
-            if (delay > 0) DueAt = Math.Min(DueAt, _leadership.Since + delay);
+            if (delay > 0) _dueAt = Math.Min(_dueAt, _leadership.Since + delay);
             return;
         }
 
         // TryLeaveUnfit moves the shard to a lower penalty, at its own pace.
         if (transfer.PenaltyOf(preferred) != transfer.PenaltyOf(context.Self)) return;
-        DueAt = Math.Min(DueAt, now + RetryMicros);
+        _dueAt = Math.Min(_dueAt, now + RetryMicros);
         if (registry.IsDiskFull(preferred) || registry.DeclinesLeadership(preferred) || _core.IsTransferring) return;
         // A parked leader has no recent contact to judge by.
         parking.Unpark(now);

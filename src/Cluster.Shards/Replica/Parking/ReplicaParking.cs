@@ -8,6 +8,7 @@ namespace Cluster.Shards.Replica.Parking;
 /// Older times would allow a vote too early. Later times would make a lease too long.
 /// </remarks>
 internal sealed class ReplicaParking(ReplicaContext context, IShardParking? heartbeats, ReplicaRegistry registry, Freshness freshness)
+    : ReplicaPart
 {
     private readonly ReplicaCore _core = context.Core;
     private readonly ShardCell _cell = context.Cell;
@@ -84,7 +85,7 @@ internal sealed class ReplicaParking(ReplicaContext context, IShardParking? hear
         foreach (var node in _vouchedTo) _core.NodeEcho(node, _core.Term, heartbeats!.Contact(node, context.Shard).EchoedAt, now);
     }
 
-    public void Close(long now)
+    public override void Stop(long now)
     {
         StopVouching(now);
         _cell.Parked = false;
@@ -92,7 +93,7 @@ internal sealed class ReplicaParking(ReplicaContext context, IShardParking? hear
 
     private void Resume(long now)
     {
-        Close(now);
+        Stop(now);
         registry.Resume(now);
         ActiveAt = now;
     }

@@ -8,17 +8,16 @@ using Cluster.Shards.Replica;
 using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Eviction;
 
 /// <summary>
 /// Keeps a shard within its share (docs/design/eviction.md). The leader appends a delete for each victim, a bounded number per turn.
-/// It posts itself to get that turn. Nothing of its state outlives a leadership.
+/// It posts itself to get that turn. It lasts for one term.
 /// </summary>
 internal sealed class Evictor(
-    ReplicaContext context, ShardDirectory directory, WatchedKeys watched, ShardEvents events, WriteThrottle throttle, HybridClock clock)
-    : IShardEvent
+    ReplicaContext context, ShardDirectory directory, VictimPool pool, GrowthAlert growth, WatchedKeys watched, ShardEvents events,
+    WriteThrottle throttle, Func<bool> mayAppend) : ReplicaPart, IShardEvent
 {
     /// <summary>The growth of other shards lowers this one's share.</summary>
     private const long PauseMicros = 100_000;
@@ -37,7 +36,6 @@ internal sealed class Evictor(
     private readonly ShardStore _store = context.Store;
     private readonly ShardShares _shares = directory.Shares;
     private readonly KeyMemory _ownNode = new(context.Store.Memory.Plan.KeyBytesMax, shard => directory[shard].HasLocalReplica);
-    private readonly VictimPool _pool = new(context.Store, context.Cell, clock);
     private readonly GradeTrust _trust = new();
     private readonly Dictionary<ValueLocation, SampledKey> _cold = [];
     private readonly byte[] _key = new byte[1024];
@@ -55,54 +53,45 @@ internal sealed class Evictor(
     /// <summary>A lowered bound leaves a large excess. Writes go on while that falls.</summary>
     private long _lowestExcess;
 
-    /// <summary>How far the data of all shards is above the bound, and the least of that since the bound was set.</summary>
-    private long _overshoot, _lowestOvershoot;
-
-    /// <summary>Until then some shard is taken to grow at the bound, so this one may have to evict for it at any moment.</summary>
-    private long _alertUntil;
+    /// <summary>The least that the data of all shards has been above the bound, since the bound was set.</summary>
+    private long _lowestOvershoot;
 
     private long _samplesAt;
 
     private long _excessBytes;
     private long _excessEntries;
 
-    /// <summary>When a review is due, in monotonic µs.</summary>
-    public long DueAt => _limit.Policy.Evicts && _store.Count > 0 ? _nextAt : long.MaxValue;
+    /// <summary>The tick only causes a turn, and so a <see cref="Review"/>.</summary>
+    public override long DueAt => _limit.Policy.Evicts && _store.Count > 0 && mayAppend() ? _nextAt : long.MaxValue;
 
     private bool HasExcess => _excessBytes > 0 || _excessEntries > 0;
 
-    /// <summary>Starts over for a new term.</summary>
-    public void Begin()
-    {
-        _pool.Clear();
-        _trust.Clear();
-        (_lastEviction, _advances, _lowestOvershoot, _samplesAt) = (Lsn.None, false, long.MaxValue, 0);
-        (_limit, _reading, _nextAt, _lowestExcess, throttle.AwaitsEviction) = (_shares.Limit, null, 0, long.MaxValue, false);
-    }
+    public override void BeginLeading(Term term, long now) => AdoptLimit();
 
-    /// <summary>At the end of each turn in which this replica leads and may append.</summary>
+    /// <summary>At the end of each turn.</summary>
     public void Review(long now)
     {
-        if (!ReferenceEquals(_limit, _shares.Limit)) Begin();
+        if (!mayAppend()) return;
+        if (!ReferenceEquals(_limit, _shares.Limit)) AdoptLimit();
         if (!_limit.Policy.Evicts || context.Shard == ShardId.Meta || (now < _nextAt && _reviewed == _store.CommitLsn)) return;
         if (now >= _samplesAt && directory.Map.Serving.Length > 1) Sample(now);
         Measure();
-        (_reviewed, _nextAt) = (_store.CommitLsn, now + (HasExcess || now < _alertUntil ? PauseMicros / 10 : PauseMicros));
+        (_reviewed, _nextAt) = (_store.CommitLsn, now + (HasExcess || growth.IsOn(now) ? PauseMicros / 10 : PauseMicros));
         Pace();
         if (!HasExcess || _isPosted || _reading is not null) return;
         _isPosted = true;
         context.Mailbox.Post(this);
     }
 
-    public void Run(bool mayAppend)
+    public void Run()
     {
         _isPosted = false;
-        if (_reading is not null || !TryBeginRound(mayAppend)) return;
-        _pool.BeginRound();
+        if (_reading is not null || !TryBeginRound()) return;
+        pool.BeginRound();
         _cold.Clear();
         for (int i = 0; i < KeysPerRound && HasExcess; i++)
         {
-            if (!_pool.TryTake(_limit.Policy, out var victim) || _cold.ContainsKey(victim.Location)) break;
+            if (!pool.TryTake(_limit.Policy, out var victim) || _cold.ContainsKey(victim.Location)) break;
             if (TryReadFromMemory(victim.Location, out var key, out var head))
             {
                 if (!TryEvict(victim, key, head)) return;
@@ -114,24 +103,32 @@ internal sealed class Evictor(
         }
 
         if (_cold.Count == 0) return;
-        var read = new ExpiryRead(_store, [.. _cold.Keys], context.Leadership.Term, context.Mailbox);
+        var read = new ExpiryRead(_store, [.. _cold.Keys], context.Mailbox);
         if (context.Workers.TryRun(read)) _reading = read;
     }
 
     /// <summary>The names that were not in memory. C62: both the need and the keys may have changed meanwhile.</summary>
-    public void ReadDone(ExpiryRead read, bool mayAppend)
+    public void ReadDone(ExpiryRead read)
     {
         if (read != _reading) return;
         _reading = null;
-        if (!TryBeginRound(mayAppend)) return;
+        if (!TryBeginRound()) return;
         foreach (var (key, place, head) in read.Keys)
-            if (!HasExcess || (_pool.IsUnchanged(_cold[place]) && !TryEvict(_cold[place], key, head))) return;
+            if (!HasExcess || (pool.IsUnchanged(_cold[place]) && !TryEvict(_cold[place], key, head))) return;
     }
 
-    private bool TryBeginRound(bool mayAppend)
+    private void AdoptLimit()
+    {
+        pool.Clear();
+        _trust.Clear();
+        (_lastEviction, _advances, _lowestOvershoot, _samplesAt) = (Lsn.None, false, long.MaxValue, 0);
+        (_limit, _reading, _nextAt, _lowestExcess, throttle.AwaitsEviction) = (_shares.Limit, null, 0, long.MaxValue, false);
+    }
+
+    private bool TryBeginRound()
     {
         _advances = false;
-        if (!mayAppend || !ReferenceEquals(_limit, _shares.Limit)) return false;
+        if (!mayAppend() || !ReferenceEquals(_limit, _shares.Limit)) return false;
         Measure();
         long share = _limit.Policy.EvictableBytesOf(context.Cell.Size) - _excessBytes;
         if (_excessBytes > 0) _excessBytes += Math.Min(share / SurplusDivisor, SurplusBytesMax);
@@ -141,9 +138,9 @@ internal sealed class Evictor(
     /// <summary>Only for the grades. By the time that victims are needed, other keys may be worse than these.</summary>
     private void Sample(long now)
     {
-        _pool.BeginRound();
-        if (_pool.TrySample(_limit.Policy)) _samplesAt = now + SampleMicros;
-        _pool.Clear();
+        pool.BeginRound();
+        if (pool.TrySample(_limit.Policy)) _samplesAt = now + SampleMicros;
+        pool.Clear();
     }
 
     private void Measure()
@@ -151,8 +148,8 @@ internal sealed class Evictor(
         context.Cell.LocalSize = ShardSize.Of(_store, _store.Meter.Measure().Kept);
         long overshoot = _limit.Bytes > 0 ? _shares.LiveBytes - _limit.Bytes : 0;
         long slack = Math.Max(_limit.Bytes / LeadDivisor / 2, LeadBytesMin);
-        if (overshoot > -slack && overshoot != _overshoot) _alertUntil = context.Clock.Now + SampleMicros;
-        (_overshoot, _lowestOvershoot) = (overshoot, Math.Clamp(overshoot, 0, _lowestOvershoot));
+        growth.Note(overshoot, slack, context.Clock.Now);
+        _lowestOvershoot = Math.Clamp(overshoot, 0, _lowestOvershoot);
         var bytes = _shares.ExcessBytes(context.Shard, _limit, _lowestOvershoot + slack);
         var entries = _shares.ExcessEntries(context.Shard, _limit.Policy, _ownNode);
         foreach (var node in _shares.Nodes) entries = Excess.Max(entries, _shares.ExcessEntries(context.Shard, _limit.Policy, node));

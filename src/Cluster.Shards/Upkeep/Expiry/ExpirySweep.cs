@@ -2,7 +2,7 @@ using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Storage.Time;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Upkeep.Expiry;
 
@@ -11,7 +11,7 @@ namespace Cluster.Shards.Upkeep.Expiry;
 /// read by a worker, one read at a time. The keys that FLUSHDB has abandoned go the same way.
 /// </summary>
 internal sealed class ExpirySweep(
-    ShardStore store, HybridClock clock, WatchedKeys watched, ShardEvents events, IBlockingWorkers workers, IShardMailbox mailbox)
+    ReplicaContext context, Term term, AbandonedKeys abandoned, WatchedKeys watched, ShardEvents events, Func<bool> mayAppend) : ReplicaPart
 {
     /// <summary>Pause between rounds that find everything done.</summary>
     private const long PauseMicros = 100_000;
@@ -21,81 +21,69 @@ internal sealed class ExpirySweep(
 
     private const int KeysPerRound = 512;
 
+    private readonly ShardStore _store = context.Store;
     private readonly List<ExpiredKey> _found = [];
-    private readonly AbandonedKeys _abandoned = new(store);
     private byte[] _key = new byte[256];
     private ExpiryCursor _cursor;
     private ExpiryRead? _reading;
     private long _nextAt;
 
-    /// <summary>When a round is due, in monotonic µs.</summary>
-    public long DueAt => (store.ExpiringCount > 0 || store.Databases.HasAbandonedKeys) && _reading is null ? _nextAt : long.MaxValue;
+    public override long DueAt =>
+        (_store.ExpiringCount > 0 || _store.Databases.HasAbandonedKeys) && _reading is null && mayAppend() ? _nextAt : long.MaxValue;
 
-    /// <summary>Starts over for a new term.</summary>
-    public void Begin()
-    {
-        _cursor = default;
-        _reading = null;
-        _nextAt = 0;
-    }
-
-    /// <summary>Only while this replica leads and may append.</summary>
-    public void Run(Term term, long now)
+    public override void Advance(long now)
     {
         if (now < DueAt) return;
         _found.Clear();
-        long time = clock.Now;
-        store.NextExpired(time, KeysPerRound, ref _cursor, _found);
-        var cold = store.IsCongested ? null : _abandoned.Next();
+        long time = context.Hybrid.Now;
+        _store.NextExpired(time, KeysPerRound, ref _cursor, _found);
+        var cold = _store.IsCongested ? null : abandoned.Next();
         _nextAt = now + (_cursor.IsAtStart && cold is null ? PauseMicros : BusyPauseMicros);
         foreach (var key in _found)
         {
-            var outcome = store.ReadKeyFromMemory(key.Location, _key, out int length);
+            var outcome = _store.ReadKeyFromMemory(key.Location, _key, out int length);
             if (outcome == ValueReadOutcome.Copied && length > _key.Length)
             {
                 _key = new byte[length];
-                outcome = store.ReadKeyFromMemory(key.Location, _key, out length);
+                outcome = _store.ReadKeyFromMemory(key.Location, _key, out length);
             }
 
             // The worker also reads the heads of collections with pages.
-            if (outcome == ValueReadOutcome.Copied && !KeyTags.HasPages(key.Location.Tag)) Delete(_key.AsSpan(0, length), term, time);
+            if (outcome == ValueReadOutcome.Copied && !KeyTags.HasPages(key.Location.Tag)) Delete(_key.AsSpan(0, length), time);
             else (cold ??= []).Add(key.Location);
         }
 
         if (cold is null) return;
-        var read = new ExpiryRead(store, cold, term, mailbox);
-        if (workers.TryRun(read)) _reading = read;
+        var read = new ExpiryRead(_store, cold, context.Mailbox);
+        if (context.Workers.TryRun(read)) _reading = read;
     }
 
     /// <summary>The names that were not in memory.</summary>
-    public void ReadDone(ExpiryRead read, Term term, bool mayAppend)
+    public void ReadDone(ExpiryRead read)
     {
         if (read != _reading) return;
         _reading = null;
-        if (!mayAppend || term != read.Term) return;
-        long time = clock.Now;
-        foreach (var (key, place, head) in read.Keys) Delete(key, term, time, place, head);
+        if (!mayAppend()) return;
+        long time = context.Hybrid.Now;
+        foreach (var (key, place, head) in read.Keys) Delete(key, time, place, head);
     }
 
     /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>
-    private void Delete(ReadOnlySpan<byte> key, Term term, long time, ValueLocation headPlace = default, byte[]? head = null)
+    private void Delete(ReadOnlySpan<byte> key, long time, ValueLocation headPlace = default, byte[]? head = null)
     {
-        var lookup = store.Find(key);
+        var lookup = _store.Find(key);
         bool hasPages = KeyTags.HasPages(lookup.Tag);
-        bool isAbandoned = lookup.Found && store.Databases.LabelOf(key) == DatabaseTable.None;
+        bool isAbandoned = lookup.Found && _store.Databases.LabelOf(key) == DatabaseTable.None;
         if (!(isAbandoned || lookup.IsExpired(time)) || (hasPages && lookup.Location != headPlace)) return;
-        var result = store.AppendExpiry(term, store.Stamp(clock), key, hasPages ? head : null);
-        if (!watched.IsEmpty) watched.Changed(store.HashOf(key), result.Lsn);
+        var result = _store.AppendExpiry(term, context.Stamp(), key, hasPages ? head : null);
+        if (!watched.IsEmpty) watched.Changed(_store.HashOf(key), result.Lsn);
         if (result.Appended) events.Expired(result.Lsn, key, lookup.Tag);
     }
 }
 
 /// <summary>Reads the names of expired keys. Comes back to the shard as a message.</summary>
-internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, Term term, IShardMailbox mailbox)
-    : IBlockingWork, IShardEvent
+internal sealed class ExpiryRead(ShardStore store, List<ValueLocation> places, IShardMailbox mailbox) : IBlockingWork, IShardEvent
 {
-    public Term Term => term;
-
     public List<(byte[] Key, ValueLocation Place, byte[]? Head)> Keys { get; } = [];
 
     public void Run()

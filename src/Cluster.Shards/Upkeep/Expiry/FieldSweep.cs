@@ -1,5 +1,6 @@
 using Cluster.Commands.Hashes;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;
@@ -9,7 +10,7 @@ namespace Cluster.Shards.Upkeep.Expiry;
 /// served like a client's, so it may wait for the disk or follow the leadership. It changes nothing if it runs late or twice.
 /// The trash of large removals has timers too, and is freed in the same way (C36).
 /// </summary>
-internal sealed class FieldSweep(ShardStore store, HybridClock clock, ShardQueue? queue) : IBatchOwner
+internal sealed class FieldSweep(ShardStore store, HybridClock clock, ShardQueue? queue, Func<bool> mayAppend) : ReplicaPart, IBatchOwner
 {
     private const long PauseMicros = 100_000;
     private const long BusyPauseMicros = 5_000;
@@ -26,11 +27,9 @@ internal sealed class FieldSweep(ShardStore store, HybridClock clock, ShardQueue
     private volatile bool _isUnderWay;
     private volatile bool _hasFailed;
 
-    /// <summary>When a round is due, in monotonic µs.</summary>
-    public long DueAt => store.HasTimers ? _nextAt : long.MaxValue;
+    public override long DueAt => store.HasTimers && mayAppend() ? _nextAt : long.MaxValue;
 
-    /// <summary>Only while this replica leads and may append.</summary>
-    public void Run(long now)
+    public override void Advance(long now)
     {
         if (now < DueAt) return;
         _nextAt = now + BusyPauseMicros;

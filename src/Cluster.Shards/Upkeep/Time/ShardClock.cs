@@ -1,6 +1,4 @@
 using Cluster.Actors.Time;
-using Cluster.Shards.Replica;
-using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Time;
@@ -9,13 +7,14 @@ namespace Cluster.Shards.Upkeep.Time;
 /// Keeps the shard's timestamps on the time of day, by clock records (docs/design/time.md). Expiry does not wait for them: it counts in
 /// cluster time. If a clock record is lost with its leader, the next leader writes it again.
 /// </summary>
-internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClocks? clocks, ExpiryRepair repair)
+internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClocks? clocks)
 {
-    private const long RetryMicros = 1_000_000;
-
     public HybridClock Hybrid => hybrid;
 
-    public long DueAt { get; private set; } = long.MaxValue;
+    /// <summary>The nodes agree on cluster time.</summary>
+    public bool IsAgreed => clocks is { IsAgreed: true };
+
+    public bool IsRecordDue => DueRecord() is not null;
 
     /// <summary>A node that does not know cluster time yet shows the keys as of its last record.</summary>
     public long ReadTime => clocks is { IsAgreed: false } ? Math.Min(LogTime(store), hybrid.Now) : hybrid.Now;
@@ -27,13 +26,7 @@ internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClock
         hybrid.ObserveBirth(store.Sessions.Committed.NewestBirth);
     }
 
-    public void Tick(Leadership leadership, long now)
-    {
-        hybrid.ObserveBirth(store.Sessions.Committed.NewestBirth);
-        if (clocks is not { IsAgreed: true } || !leadership.CanAppend) return;
-        AppendIfDue(leadership.Term);
-        DueAt = repair.Continue(leadership.Term, now) || DueRecord() is not null ? now + RetryMicros : long.MaxValue;
-    }
+    public void ObserveSessions() => hybrid.ObserveBirth(store.Sessions.Committed.NewestBirth);
 
     /// <summary>Reports to the core whether this node's clock is wrong, and returns that. Null until the nodes agree on a time.</summary>
     public bool? Judge(ReplicaCore core, long now)

@@ -14,7 +14,7 @@ namespace Cluster.Shards.Upkeep.Time;
 /// Invariant: a rest is published only if its log is committed, and a majority was still in this term after its time was read. A later
 /// record is stamped after that reading, here or by a later leader. So a deposed leader's rest stops growing, whether or not it knows.
 /// </remarks>
-internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, ReplicaParking parking)
+internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, ReplicaParking parking) : ReplicaPart
 {
     /// <summary>A rest lags by twice the permitted skew. With more, a restore of a recent moment would give up waiting for it.</summary>
     private const long SkewMicrosMax = 2_000_000;
@@ -35,10 +35,10 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>A replica needs a record now, whatever the interval.</summary>
     public bool IsWanted { get; set; }
 
-    public long DueAt => Math.Min(RecordDueAt, SpaceDueAt);
+    public override long DueAt => context.Leadership.CanAppend ? Math.Min(RecordDueAt, SpaceDueAt) : SpaceDueAt;
 
     /// <summary>Also for a follower.</summary>
-    public long SpaceDueAt => _store.Appender.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
+    private long SpaceDueAt => _store.Appender.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
 
     private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
 
@@ -49,6 +49,8 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
 
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
+
+    public override void Tick(long now) => Tick(context.Leadership.Term, now, context.Leadership.CanAppend);
 
     /// <param name="mayAppend">Without it, an ended segment waits for the leader's next record. An idle one is asked for it.</param>
     public void Tick(Term term, long now, bool mayAppend = true)

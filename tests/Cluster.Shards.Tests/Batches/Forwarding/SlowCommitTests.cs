@@ -66,7 +66,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
         {
             var batch = Batch(CommandKind.Set, "key"u8, "value"u8);
             (batch.Owner, batch.OwnerTag) = (origin, number);
-            Parts.Scheduler.Execute(batch);
+            Scheduler.Execute(batch);
             EndTurn();
         }
 
@@ -144,7 +144,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
     {
         var batch = Batch(CommandKind.Set, "key"u8, new byte[bytes]);
         batch.Policy = policy;
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         EndTurn();
     }
 
@@ -160,7 +160,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
     private void PullAfter(double seconds, Lsn durable, int partOffset = 0)
     {
         Node.Advance(seconds);
-        Parts.Scheduler.Tick(Now);
+        Scheduler.Advance(Now);
         var pull = new Pull
         {
             Number = ++_pulls, Term = Core.Term, Incarnation = 1, After = durable, AfterTerm = Core.Term, Durable = durable,

@@ -14,11 +14,11 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     public void A_write_that_a_slow_quorum_has_held_is_rejected_before_too_little_time_is_left_for_its_commit()
     {
         Lead();
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "held"u8, "value"u8));
-        Parts.Scheduler.Tick(Now + 2_400_000);
+        Scheduler.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
+        Scheduler.Execute(Batch(CommandKind.Set, "held"u8, "value"u8));
+        Scheduler.Advance(Now + 2_400_000);
         Assert.DoesNotContain(Replies, TestClient.IsRefusal);
-        Parts.Scheduler.Tick(Now + 2_600_000);
+        Scheduler.Advance(Now + 2_600_000);
         Assert.Single(Replies, TestClient.IsRefusal);
         Assert.False(Store.Find("held"u8).Found);
     }
@@ -31,7 +31,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
         for (int round = 0; round < batch.Count; round++)
         {
             Commit();
-            Parts.Scheduler.ResumeHeld();
+            Scheduler.ResumeHeld();
         }
 
         Assert.Equal(2020, batch.ReplyTo(19).Integer);
@@ -41,7 +41,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     public void The_rest_of_a_pipeline_that_advances_goes_back_to_its_connection_instead_of_timing_out()
     {
         var batch = BeginAppends();
-        Parts.Scheduler.Tick(Now + 2_600_000);
+        Scheduler.Advance(Now + 2_600_000);
         Commit();
         Assert.Equal(2001, batch.ReplyTo(0).Integer);
         Assert.True(batch.IsDeferred(1));
@@ -62,13 +62,13 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     {
         Lead();
         var session = SessionId.Create(Node.Services.Hybrid.Now, 7);
-        Parts.Scheduler.Execute(Append(sequence: 1, isRetry: false));
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
+        Scheduler.Execute(Append(sequence: 1, isRetry: false));
+        Scheduler.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
         var last = Store.LastLsn;
         CommandBatch[] retries = [.. Enumerable.Range(1, 3).Select(sequence => Append(sequence, isRetry: true))];
-        foreach (var retry in retries) Parts.Scheduler.Execute(retry);
+        foreach (var retry in retries) Scheduler.Execute(retry);
 
-        Parts.Scheduler.Tick(Now);
+        Scheduler.Advance(Now);
         Assert.Empty(Replies);
         Commit();
 
@@ -99,14 +99,14 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     private CommandBatch BeginAppends()
     {
         Lead();
-        Parts.Scheduler.Execute(Batch(CommandKind.Set, "key"u8, new byte[2000]));
+        Scheduler.Execute(Batch(CommandKind.Set, "key"u8, new byte[2000]));
         Commit();
         Node.Advance(seconds: 1);
         EndTurn();
         var batch = Batch(CommandKind.Append, "key"u8, "x"u8);
         while (batch.Count < 20) batch.Add(CommandKind.Append, "key"u8, "x"u8);
         batch.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         return batch;
     }
 }

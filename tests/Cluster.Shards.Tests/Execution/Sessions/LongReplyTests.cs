@@ -148,7 +148,7 @@ public sealed class LongReplyTests : PartTestKit
             Execute(b => AddCall(b, "rpush", "queue", Long));
             string[] popped = Execute(pop);
             written.Add(Store.LastLsn);
-            for (int round = 0; round < 10; round++) Parts.Pages.Run(Core.Term, Now + period * 60_000_000L + round * 10_000);
+            for (int round = 0; round < 10; round++) Parts.Term!.Pages.Advance(Now + period * 60_000_000L + round * 10_000);
 
             Assert.Equal(popped, Retry(pop));
             Assert.Equal([written[^1]], written.Where(lsn => Store.Find(LongReplies.KeyOf(lsn).Span).Found));
@@ -175,14 +175,14 @@ public sealed class LongReplyTests : PartTestKit
     {
         var batch = Stamped(fill, ++_sequence);
         int answered = Replies.Count;
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
         for (int turn = 0; turn < 10 && Replies.Count == answered; turn++)
         {
             Node.RunDiskWork();
             Commit();
-            foreach (var fetch in Posted.OfType<ValueFetch>()) Parts.Scheduler.ValuesFetched(fetch);
+            foreach (var fetch in Posted.OfType<ValueFetch>()) Parts.Execution.ValuesFetched(fetch);
             Posted.Clear();
-            Parts.Scheduler.ResumeHeld();
+            Scheduler.ResumeHeld();
         }
 
         return RepliesOf(batch);

@@ -14,8 +14,8 @@ public sealed class ResyncStepTests : PartTestKit
     [Fact]
     public void A_repeated_need_for_a_snapshot_is_requested_counted_and_logged_once()
     {
-        Parts.Resync.Needed(PositionGone, Now);
-        Parts.Resync.Needed(PositionGone, Now);
+        Parts.Follower.Resync.Needed(PositionGone, Now);
+        Parts.Follower.Resync.Needed(PositionGone, Now);
         Node.RunDiskWork();
         Assert.Equal(Second, Assert.Single(Node.Sent, sent => sent.Message is SnapshotRequest).To);
         Assert.Equal(1, Node.Cell.Resyncs.NeededEmpty);
@@ -46,8 +46,8 @@ public sealed class ResyncStepTests : PartTestKit
     [Fact]
     public void A_replica_that_is_elected_abandons_its_resync()
     {
-        Parts.Resync.Needed(PositionGone, Now);
+        Parts.Follower.Resync.Needed(PositionGone, Now);
         Lead();
-        Assert.False(Parts.Resync.IsFetching || Parts.Resync.NeedsSnapshot || Node.Cell.IsStale);
+        Assert.False(Parts.Follower.Resync.IsFetching || Parts.Follower.Resync.NeedsSnapshot || Node.Cell.IsStale);
     }
 }

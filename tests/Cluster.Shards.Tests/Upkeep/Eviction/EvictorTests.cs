@@ -98,11 +98,11 @@ public sealed class EvictorTests : PartTestKit
     {
         Fill(9000);
         Evict(2000, "allkeys-random");
-        Parts.Evictor.Review(Now);
-        Assert.True(Parts.Throttle.MayWrite());
+        Parts.Term!.Evictor.Review(Now);
+        Assert.True(Parts.Execution.Throttle.MayWrite());
         Fill(15_000);
-        Parts.Evictor.Review(Now);
-        Assert.False(Parts.Throttle.MayWrite());
+        Parts.Term!.Evictor.Review(Now);
+        Assert.False(Parts.Execution.Throttle.MayWrite());
         for (int round = 0; round < 8; round++)
         {
             Evict(2000, "allkeys-random");
@@ -110,7 +110,7 @@ public sealed class EvictorTests : PartTestKit
             Commit();
         }
 
-        Assert.True(Parts.Throttle.MayWrite());
+        Assert.True(Parts.Execution.Throttle.MayWrite());
     }
 
     [Fact]
@@ -249,8 +249,8 @@ public sealed class EvictorTests : PartTestKit
     private void Evict(long bytes, string policy)
     {
         Shares.Limit = new DataLimit(bytes, EvictionPolicy.Named(policy));
-        Parts.Evictor.Review(Now);
-        Parts.Evictor.Run(mayAppend: true);
+        Parts.Term!.Evictor.Review(Now);
+        Parts.Term!.Evictor.Run();
         EndTurn();
     }
 
@@ -258,7 +258,7 @@ public sealed class EvictorTests : PartTestKit
     {
         Node.RunDiskWork();
         EndTurn();
-        foreach (var read in Posted.OfType<ExpiryRead>()) Parts.Evictor.ReadDone(read, mayAppend: true);
+        foreach (var read in Posted.OfType<ExpiryRead>()) Parts.Term!.Evictor.ReadDone(read);
     }
 
     private void Run(params string[] command)
@@ -272,6 +272,6 @@ public sealed class EvictorTests : PartTestKit
         var batch = CommandBatch.Rent();
         TestClient.AddCall(batch, command);
         (batch.Owner, batch.Progress.SubmittedAt) = (this, Now);
-        Parts.Scheduler.Execute(batch);
+        Scheduler.Execute(batch);
     }
 }

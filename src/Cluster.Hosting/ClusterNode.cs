@@ -6,6 +6,7 @@ using Cluster.Feed;
 using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -118,7 +119,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         _ = Self;
         var backend = Host!.Backend!;
         var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
-        return Host.Settings.AllDatabases ? changes.OfAllDatabases() : changes;
+        return Host.Settings.Get(StorageSection.AllDatabases) ? changes.OfAllDatabases() : changes;
     }
 
     /// <summary>A copy of the data and every change with its elements, through the slot with that name. The node must be ready.</summary>

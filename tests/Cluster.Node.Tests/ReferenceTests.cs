@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using Cluster.Node.Tests.Support.Reference;
+using Cluster.Server.Settings;
 using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests;
 
-/// <summary>The pages of docs/reference come from the code. With CLUSTER_UPDATE_DOCS=1 these tests write them.</summary>
+/// <summary>The pages of docs/reference and reference.conf come from the code. With CLUSTER_UPDATE_DOCS=1 these tests write them.</summary>
 public class ReferenceTests
 {
     [Fact]
@@ -13,6 +14,9 @@ public class ReferenceTests
 
     [Fact]
     public void The_page_of_settings_is_current() => Check("settings.md", SettingsPage.Write());
+
+    [Fact]
+    public void The_file_of_defaults_is_current() => Check(Repository.Path("hocon", "reference.conf"), ReferenceFile.Text());
 
     [Fact]
     public void The_page_of_verbs_is_current() => Check("verbs.md", VerbsPage.Write());
@@ -29,10 +33,11 @@ public class ReferenceTests
         Check("metrics.md", MetricsPage.Write(await node.GetAsync("/metrics")));
     }
 
-    private static void Check(string name, ReferencePage page)
+    private static void Check(string name, ReferencePage page) => Check(Repository.Path("docs", "reference", name), page.ToString());
+
+    private static void Check(string path, string text)
     {
-        string path = Repository.Path("docs", "reference", name);
-        if (Environment.GetEnvironmentVariable("CLUSTER_UPDATE_DOCS") == "1") File.WriteAllText(path, page.ToString());
-        Assert.True(Repository.Text(path) == page.ToString(), $"{name} differs from the code. Run: {ReferencePage.UpdateCommand}");
+        if (Environment.GetEnvironmentVariable("CLUSTER_UPDATE_DOCS") == "1") File.WriteAllText(path, text);
+        Assert.True(Repository.Text(path) == text, $"{Path.GetFileName(path)} differs from the code. Run: {ReferencePage.UpdateCommand}");
     }
 }

@@ -20,9 +20,6 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
     private int _ended;
     private volatile bool _stopping;
 
-    /// <summary>Gives a last line for the client addresses of all nodes and the HTTP address of the first.</summary>
-    public Func<IEnumerable<string>, string, string>? Greeting { get; init; }
-
     public async Task<int> RunAsync(Task stopAsked)
     {
         foreach (var node in plan.Nodes)
@@ -88,8 +85,8 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
         }
 
         _output.WriteLine($"cluster ready nodes={plan.Nodes.Length}");
-        if (Greeting is not null)
-            _output.WriteLine(Greeting(_readyLines.Select(ready => FieldOf(ready, "resp=")), FieldOf(_readyLines.Min!, "http=")));
+        if (plan.Greeting is { } greeting)
+            _output.WriteLine(greeting(_readyLines.Select(ready => FieldOf(ready, "resp=")), FieldOf(_readyLines.Min!, "http=")));
         _output.Flush();
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Memory;
 
 namespace Cluster.Node.Local;
@@ -21,6 +22,9 @@ internal sealed record LocalNode(string Name, ImmutableArray<string> Arguments)
 internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes", ExpectKey = "cluster.bootstrap-expect";
+
+    /// <summary>Gives a last line for the client addresses of all nodes and the HTTP address of the first.</summary>
+    public Func<IEnumerable<string>, string, string>? Greeting { get; init; }
 
     public static string NameOf(int index) => "node-" + (index + 1).ToString(CultureInfo.InvariantCulture);
 
@@ -58,7 +62,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         if (!loaded.IsGiven(ExpectKey)) own[ExpectKey] = nodes.ToString(CultureInfo.InvariantCulture);
         if (settings.MemoryLimit is null)
             own["cluster.memory-limit"] = $"{Math.Max(MemoryPlan.OfContainer().Bytes / nodes, MemoryPlan.BytesMin) >> 20}MiB";
-        if (settings.SentinelPort > 0) own["cluster.sentinel.port"] = Port(settings.SentinelPort, index);
+        if (settings.Get(RespSection.SentinelPort) > 0) own["cluster.sentinel.port"] = Port(settings.Get(RespSection.SentinelPort), index);
         if (settings.SeedNodes.IsEmpty) own[SeedNodesKey] = Seeds(settings, nodes);
         return own;
     }
@@ -80,7 +84,8 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
     {
         (string Key, int First)[] ranges =
             [("cluster.resp.port", settings.Resp.Port), ("cluster.http.port", settings.Http.Port),
-                ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port), ("cluster.sentinel.port", settings.SentinelPort)];
+                ("akka.remote.dot-netty.tcp.port", settings.Remoting.Port),
+                ("cluster.sentinel.port", settings.Get(RespSection.SentinelPort))];
         foreach (var (key, first) in ranges)
             if (first + nodes - 1 > 65535)
                 throw new SettingsException($"{key}: {nodes} nodes need the ports {first} to {first + nodes - 1}");

@@ -21,7 +21,7 @@ internal sealed record StartRequest(
     public async Task<(LoadedSettings Settings, StartFolder Folder)> PrepareAsync()
     {
         var given = SettingsLoader.Peek(SettingsLoader.LayersOf(Files, Definitions, Data));
-        var folder = new StartFolder(SettingsLoader.Folder(given));
+        var folder = new StartFolder(SettingsResolver.Folder(given));
         using var held = DataFolderLock.Acquire(folder.Data);
         RestoreMark.CheckWhole(CurrentPlatform.Files, folder.Data);
         var topology = StoredTopology.In(folder.Data);

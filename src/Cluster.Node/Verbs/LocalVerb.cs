@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Cluster.Node.Local;
+using Cluster.Node.Launching;
 
 namespace Cluster.Node.Verbs;
 
@@ -22,18 +22,9 @@ internal static class LocalVerb
         command.SetAction(parsed =>
         {
             string[] settings = SharedOptions.WithStandalone(parsed.GetValue(standalone), parsed.GetValue(definitions)!);
-            return RunAsync(LocalPlan.Create(parsed.GetValue(nodes), settings, parsed.GetValue(data)), parsed.InvocationConfiguration);
+            var launch = new Launch(Files: [], settings, parsed.GetValue(data)) { Nodes = parsed.GetValue(nodes) };
+            return launch.RunAsync(Preset.AsGiven, parsed.InvocationConfiguration);
         });
         return command;
-    }
-
-    public static async Task<int> RunAsync(
-        LocalPlan plan, InvocationConfiguration console, Func<IEnumerable<string>, string, string>? greeting = null)
-    {
-        using var signals = new StopSignals(HangUp.Stops);
-        using var output = new ServerOutput(console.Output, console.Error);
-        using var errors = new ServerOutput(console.Error, console.Error);
-        await using var cluster = new LocalCluster(plan, output, errors) { Greeting = greeting };
-        return await cluster.RunAsync(signals.WhenAskedAsync()).ConfigureAwait(false);
     }
 }

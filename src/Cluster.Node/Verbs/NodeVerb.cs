@@ -1,8 +1,6 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Node.Launching;
 using Cluster.Node.Local;
-using Cluster.Server.Logging;
-using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Verbs;
 
@@ -20,36 +18,9 @@ internal static class NodeVerb
         command.SetAction(parsed =>
         {
             string[] settings = SharedOptions.WithStandalone(parsed.GetValue(standalone), parsed.GetValue(definitions)!);
-            var loaded = SettingsLoader.Load(parsed.GetValue(config)!, settings, parsed.GetValue(data));
-            return RunAsync(loaded, parsed.GetValue(withParent), parsed.InvocationConfiguration);
+            var launch = new Launch(parsed.GetValue(config)!, settings, parsed.GetValue(data)) { WithParent = parsed.GetValue(withParent) };
+            return launch.RunAsync(Preset.AsGiven, parsed.InvocationConfiguration);
         });
         return command;
-    }
-
-    /// <param name="prepare">Gets the node before it starts.</param>
-    public static async Task<int> RunAsync(
-        LoadedSettings loaded, bool withParent, InvocationConfiguration console, Action<NodeHost>? prepare = null)
-    {
-        // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
-        using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: withParent);
-        using var output = new ServerOutput(console.Output, console.Error);
-        var stopAsked = withParent ? Task.WhenAny(signals.WhenAskedAsync(), ParentWatch.WhenAskedAsync()) : signals.WhenAskedAsync();
-        var level = LogLevels.Parse(loaded.AkkaConfig.GetString("akka.loglevel")) ?? LogLevel.None;
-        using var log = new LineLog(new ServerOutput(console.Error, console.Error), level, loaded.Settings.Telemetry.LogsJson)
-        {
-            Node = loaded.Settings.NodeName,
-        };
-        using var otlp = loaded.Settings.Telemetry.OtlpEndpoint is null
-            ? null
-            : new OtlpExport(loaded.Settings, level, log.CreateLogger("otlp"));
-        while (true)
-        {
-            var logs = new LoggerFactory(otlp is null ? [log] : [log, otlp]);
-            await using var host = new NodeHost(loaded, output, logs) { OwnsProcess = true };
-            prepare?.Invoke(host);
-            await host.StartAsync().ConfigureAwait(false);
-            int code = await host.RunAsync(stopAsked).ConfigureAwait(false);
-            if (!host.IsOutdated || stopAsked.IsCompleted) return code;
-        }
     }
 }

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Node.Launching;
 using Cluster.Node.Local;
 using Cluster.Node.Start;
-using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 
 namespace Cluster.Node.Verbs;
@@ -10,7 +9,7 @@ namespace Cluster.Node.Verbs;
 /// <summary>`start`: writes a node's configuration with the newest set of defaults, and then runs it as `node` does.</summary>
 internal static class StartVerb
 {
-    public const string Name = "start";
+    public const string Name = StartPreset.Verb;
 
     public static Command Create()
     {
@@ -43,14 +42,16 @@ internal static class StartVerb
         command.SetAction(parsed =>
         {
             string[] settings = [.. DefinitionOf(parsed.GetValue(archive)), .. parsed.GetValue(definitions)!];
-            var request = new StartRequest(
-                parsed.GetValue(config)!, settings, parsed.GetValue(data), parsed.GetValue(listen),
-                TokenSource.Of(parsed.GetValue(join)), parsed.GetValue(authority));
-            if (request is { Token: not null, Authority: not null })
+            var token = TokenSource.Of(parsed.GetValue(join));
+            if (token is not null && parsed.GetValue(authority) is not null)
                 throw new NodeRefusedException("--authority is for the first node: one that joins gets the cluster's");
-            return parsed.GetValue(nodes) is { } count
-                ? RunSeveralAsync(request, count, parsed.InvocationConfiguration)
-                : RunOneAsync(request, parsed.GetValue(withParent), parsed.InvocationConfiguration);
+            var launch = new Launch(parsed.GetValue(config)!, settings, parsed.GetValue(data))
+            {
+                Nodes = parsed.GetValue(nodes),
+                WithParent = parsed.GetValue(withParent),
+            };
+            var preset = new StartPreset(parsed.GetValue(listen), token, parsed.GetValue(authority));
+            return launch.RunAsync(preset, parsed.InvocationConfiguration);
         });
         return command;
     }
@@ -61,39 +62,4 @@ internal static class StartVerb
         _ when string.IsNullOrWhiteSpace(archive) => throw new NodeRefusedException("--archive: the URL is empty"),
         _ => [$"cluster.archive.url={Definition.Quote(archive)}"],
     };
-
-    private static async Task<int> RunOneAsync(StartRequest request, bool withParent, InvocationConfiguration console)
-    {
-        var (loaded, folder) = await request.PrepareAsync().ConfigureAwait(false);
-        if (folder.IsMember && LocalAccess.Publish(folder, loaded.Settings) is { } problem)
-            await console.Error.WriteLineAsync($"cluster: {problem}").ConfigureAwait(false);
-        var guide = new StartGuide(folder);
-        return await NodeVerb.RunAsync(loaded, withParent, console, host =>
-        {
-            if (folder.IsMember || !withParent) host.Greeting = guide.Lines;
-            host.Health.AdviceSources.Enqueue(() => guide.Advice(loaded.Settings.NodeName));
-        }).ConfigureAwait(false);
-    }
-
-    /// <summary>Each node gets its own values as a file too, so that `cluster start --data FOLDER` brings one back.</summary>
-    private static async Task<int> RunSeveralAsync(StartRequest request, int count, InvocationConfiguration console)
-    {
-        if (request is not { Listen: null, Token: null, Authority: null })
-            throw new NodeRefusedException($"--nodes runs on loopback: it goes with none of --listen, --join, {TokenSource.Variable} "
-                + "and --authority");
-        string[] definitions = [$"{DefaultSets.Key}={DefaultSets.Newest}", .. request.Definitions];
-        var plan = LocalPlan.Create(count, definitions, request.Data, request.Files);
-        string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
-        if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
-            throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
-        if (!plan.Nodes.Any(node => ShardFolders.AreIn(node.Folder)))
-        {
-            var given = SettingsLoader.Peek(SettingsLoader.LayersOf(request.Files, definitions, request.Data));
-            await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: false).ConfigureAwait(false);
-        }
-
-        foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);
-        var started = plan.Nodes.Select(node => node with { Arguments = [Name, .. node.Arguments[1..]] });
-        return await LocalVerb.RunAsync(new LocalPlan([.. started]), console, StartGuide.ForLoopback).ConfigureAwait(false);
-    }
 }

@@ -9,6 +9,7 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Time;
 using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Reads;
 using Cluster.Storage;
 using Cluster.Storage.Snapshots;
@@ -60,7 +61,7 @@ internal sealed class HostedShards : NodeShards
         _shardSettings = new ShardSettings
         {
             WriteTimeout = settings.WriteTimeout,
-            CommandTimeLimit = settings.CommandTimeLimit,
+            CommandTimeLimit = settings.Get(ReplicationSection.CommandTimeLimit),
             ElectionTimeout = settings.ElectionTimeout,
             CommitPolicy = settings.CommitPolicy,
             Reads = settings.Reads,
@@ -70,8 +71,8 @@ internal sealed class HostedShards : NodeShards
             SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
             BalanceLeadersAfter = settings.BalanceLeadersAfter,
             CommitLagMax = settings.CommitLagMax,
-            RefusesLateSlots = settings.RefusesLateSlots,
-            FeedsWholeStrings = settings.FeedsWholeStrings,
+            RefusesLateSlots = settings.Get(StorageSection.RefusesLateSlots),
+            FeedsWholeStrings = settings.Get(StorageSection.FeedsWholeStrings),
         };
         Threads = storage.Threads with { Scripts = settings.Threads.PlanFor(shards).Scripts };
         _workers = BlockingWorkers.ForNode(Threads);

@@ -28,6 +28,7 @@ using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
@@ -185,25 +186,29 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Identity = _settings.Identity,
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
-            HasReadOnlySetting = _settings.RespReadOnly,
+            HasReadOnlySetting = _settings.Get(RespSection.ReadOnly),
             IsReadOnlyForReaders = _settings.ReadDatabases is not null || _settings.Defaults.Length > 0,
-            Access = new AccessControl(_settings.RespPassword.Hashes) { Secret = _settings.RespAcceptsSecret ? _settings.Secret : null },
+            Access = new AccessControl(_settings.RespPassword.Hashes)
+            {
+                Secret = _settings.Get(RespSection.AcceptSecret) ? _settings.Secret : null,
+            },
             Settings = _configuration,
             Audit = new AuditLog(_logs.CreateLogger("audit")),
             Failures = _failures,
             Ports = Ports,
             KeyScope = _settings.KeyScope,
             DataLimit = _settings.DataLimit,
-            ReportsHeap = _settings.ReportsHeap,
+            ReportsHeap = _settings.Get(RoutingSection.ReportsHeap),
             StoredLevel = stored?.RequiredLevel,
             RestartedAt = _storage.State.ClusterId is null ? null : Environment.TickCount64,
             Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
             WriteTimeout = _settings.WriteTimeout,
             TraceOneIn = _settings.Telemetry.TraceOneIn,
         };
-        if (_settings.SteersClients)
+        if (_settings.Get(RespSection.SteerClients))
             (_resp.Withdrawal, _resp.Roles) = (new(_resp, () => _health.Shards is { IsCutOff: true }), new(_resp));
-        if (_settings.DiskCheckInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(_storage.Folder, _settings.DiskCheckInterval);
+        var probeInterval = _settings.Get(ReplicationSection.DiskCheckInterval);
+        if (probeInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(_storage.Folder, probeInterval);
         _health.DiskProblem = () => _topology.Current.Primary is { } leader && leader.Id != _resp.NodeId ? _diskProbe?.Problem : null;
         if (_settings.Authority is { IssuesOwn: true }) _issuer = new CertificateIssuer(_settings, _log, TimeProvider.System);
         if (_settings.Tls.AreGiven) _certificate = new NodeCertificate(_settings.Tls, _log);
@@ -231,7 +236,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
         if (stored is null && _settings.Defaults.Length > 0)
-            _founding = SharedDocument.Founding(StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.FirstUsers, _resp.Access));
+            _founding = SharedDocument.Founding(
+                StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.Get(RespSection.FirstUsers), _resp.Access));
         HttpExposure.Watch(_settings, _resp.Access, _log);
         _resp.Admission = _admission.Task;
         if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
@@ -382,7 +388,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 DownAfter = _settings.DownAfter,
                 LinkHeartbeat = _settings.ElectionTimeout / 3,
                 ReplaceAfter = _settings.ReplaceAfter,
-                KeepRetired = _settings.KeepRetiredShards,
+                KeepRetired = _settings.Get(ReplicationSection.KeepRetiredShards),
                 MovesPerNode = _settings.MovesPerNode,
                 AdminTimeout = _settings.WriteTimeout,
             },

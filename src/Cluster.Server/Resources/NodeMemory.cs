@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Keys;
 using Microsoft.Extensions.Logging;
 
@@ -46,10 +47,11 @@ internal sealed class NodeMemory(MemoryBudget budget, ILogger log)
     {
         var budget = MemoryBudget.OfProcess;
         var plan = PlanFor(MemoryPlan.OfContainer(), settings.MemoryLimit, ownsProcess);
-        budget.Plan = plan = plan with { CacheBytesMax = Math.Min(settings.CacheSize ?? plan.CacheBytesMax, plan.Bytes) };
+        long? cacheBytes = settings.Get(ResourceSection.CacheSize);
+        budget.Plan = plan = plan with { CacheBytesMax = Math.Min(cacheBytes ?? plan.CacheBytesMax, plan.Bytes) };
         if (ownsProcess) budget.Resident = new ResidentMemory(plan);
         if (settings.MemoryLimit > plan.Bytes) log.LogWarning("cluster.memory-limit is lowered to the memory that the process has");
-        if (settings.CacheSize > plan.Bytes) log.LogWarning("cluster.cache-size is lowered to the node's {Limit} MiB", plan.Bytes >> 20);
+        if (cacheBytes > plan.Bytes) log.LogWarning("cluster.cache-size is lowered to the node's {Limit} MiB", plan.Bytes >> 20);
         if (Math.Max(AdvisedBytesMin, settings.Shards * AdvisedBytesPerShard) is var advised && plan.Bytes < advised)
             log.LogWarning("too little memory for a busy node with {Shards} shards: give it {Advised} MiB", settings.Shards, advised >> 20);
         return new NodeMemory(budget, log);

@@ -1,5 +1,6 @@
 using Cluster.Actors.Archive;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
@@ -10,8 +11,6 @@ namespace Cluster.Node.Configuration;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchiveTarget
 {
-    private const string Url = "cluster.archive.url";
-
     public required StoreAddress Address { get; init; }
 
     /// <summary>If null, credentials are looked up as the cloud's own tools do.</summary>
@@ -50,71 +49,50 @@ public sealed record ArchiveTarget
     /// <summary>Reads every key even if archiving is off, so that mistakes are reported early.</summary>
     internal static ArchiveTarget? Read(SettingsReader reader)
     {
-        string url = reader.Text(Url);
+        string url = reader.Get(ArchiveSection.Url);
         if (url.Split(':', 2) is [var scheme and ("s3" or "abs" or "gs"), not ['/', '/', ..]] && !Directory.Exists($"{scheme}:"))
-            throw new SettingsException($"{Url}: expected two slashes after {scheme}:");
-        string accessKey = reader.Text("cluster.archive.access-key");
-        string secretKey = reader.Text("cluster.archive.secret-key");
-        var keepFor = reader.Duration("cluster.archive.keep-for", TimeSpan.Zero, TimeSpan.FromDays(36500));
-        int snapshots = reader.Integer("cluster.archive.keep-snapshots", 1, 1000);
-        const string ReplacesKey = "cluster.archive.replaces", Ids = "a list of cluster ids, as `cluster archive list` shows them";
-        Guid[] replaces = [.. reader.TextList(ReplacesKey, Ids).Select(text =>
-            Guid.TryParse(text, out var id) ? id : throw new SettingsException($"{ReplacesKey}: expected {Ids}, got '{text}'"))];
-        var target = new
-        {
-            Recipients = ReadRecipients(reader),
-            Compress = reader.Switch("cluster.archive.compress"),
-            LayersSnapshots = reader.Switch("cluster.archive.layered-snapshots"),
-            TestRestoreInterval = reader.Duration("cluster.archive.test-restore-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
-            TestRestoreIdentities = ReadIdentities(reader),
-            SegmentAge = reader.Duration("cluster.archive.segment-age", TimeSpan.Zero, TimeSpan.FromDays(30)),
-            Settings = new ArchiveSettings
-            {
-                RpoTarget = reader.Duration("cluster.archive.rpo-target", TimeSpan.FromMilliseconds(200), TimeSpan.FromHours(1)),
-                WhenBehind = reader.Choice("cluster.archive.when-behind", ("stop-writes", WhenBehind.StopWrites), ("gap", WhenBehind.Gap)),
-                BehindBytesMax = reader.Size("cluster.archive.max-behind-bytes", 1 << 20, 1L << 50),
-                SnapshotInterval = reader.Duration("cluster.archive.snapshot-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
-                CheckInterval = reader.Duration("cluster.archive.check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1)),
-                VerifyInterval = reader.Duration("cluster.archive.verify-interval", TimeSpan.Zero, TimeSpan.FromDays(3650)),
-                HeartbeatUrl = HeartbeatUrl(reader),
-                HeartbeatInterval = reader.Duration("cluster.archive.heartbeat-interval", TimeSpan.FromMinutes(1), TimeSpan.FromDays(1)),
-            },
-        };
+            throw new SettingsException($"{ArchiveSection.Url.Key}: expected two slashes after {scheme}:");
+        foreach (var setting in ArchiveSection.Top.Settings) reader.Get(setting);
         if (url.Length == 0) return null;
+        var keepFor = reader.Get(ArchiveSection.KeepFor);
         return new ArchiveTarget
         {
             Address = AddressOf(reader, url),
-            Replaces = replaces,
-            AccessKey = accessKey.Length == 0 ? null : accessKey,
-            SecretKey = secretKey.Length == 0 ? null : secretKey,
-            Recipients = target.Recipients,
-            Compress = target.Compress,
-            LayersSnapshots = target.LayersSnapshots,
-            SegmentAge = target.SegmentAge,
-            Retention = keepFor == TimeSpan.Zero ? null : new RetentionPolicy { KeepFor = keepFor, SnapshotsMin = snapshots },
-            Settings = target.Settings,
-            TestRestoreInterval = target.TestRestoreInterval,
-            TestRestoreIdentities = target.TestRestoreIdentities,
+            Replaces = reader.Get(ArchiveSection.Replaces),
+            AccessKey = reader.Get(ArchiveSection.AccessKey) is [_, ..] accessKey ? accessKey : null,
+            SecretKey = reader.Get(ArchiveSection.SecretKey) is [_, ..] secretKey ? secretKey : null,
+            Recipients = reader.Get(ArchiveSection.Recipients),
+            Compress = reader.Get(ArchiveSection.Compress),
+            LayersSnapshots = reader.Get(ArchiveSection.LayeredSnapshots),
+            SegmentAge = reader.Get(ArchiveSection.SegmentAge),
+            Retention = keepFor == TimeSpan.Zero
+                ? null
+                : new RetentionPolicy { KeepFor = keepFor, SnapshotsMin = reader.Get(ArchiveSection.KeepSnapshots) },
+            Settings = new ArchiveSettings
+            {
+                RpoTarget = reader.Get(ArchiveSection.RpoTarget),
+                WhenBehind = reader.Get(ArchiveSection.ActionWhenBehind),
+                BehindBytesMax = reader.Get(ArchiveSection.MaxBehindBytes),
+                SnapshotInterval = reader.Get(ArchiveSection.SnapshotInterval),
+                CheckInterval = reader.Get(ArchiveSection.CheckInterval),
+                VerifyInterval = reader.Get(ArchiveSection.VerifyInterval),
+                HeartbeatUrl = reader.Get(ArchiveSection.HeartbeatUrl),
+                HeartbeatInterval = reader.Get(ArchiveSection.HeartbeatInterval),
+            },
+            TestRestoreInterval = reader.Get(ArchiveSection.TestRestoreInterval),
+            TestRestoreIdentities = reader.Get(ArchiveSection.TestRestoreIdentity),
         };
     }
 
-    private static StoreAddress AddressOf(SettingsReader reader, string url)
+    internal static Guid[] ReadClusterIds(SettingsReader reader, string key)
     {
-        try
-        {
-            // Other nodes have other working directories.
-            var address = StoreAddress.Parse(url);
-            return reader.Spelled(Url, address, address.Folder ?? url);
-        }
-        catch (ObjectStoreException e)
-        {
-            throw reader.WrongSecret(Url, $"a folder or the URL of a store ({e.Message})");
-        }
+        const string Ids = "a list of cluster ids, as `cluster archive list` shows them";
+        return [.. reader.TextList(key, Ids).Select(text =>
+            Guid.TryParse(text, out var id) ? id : throw new SettingsException($"{key}: expected {Ids}, got '{text}'"))];
     }
 
-    private static List<AgeRecipient> ReadRecipients(SettingsReader reader)
+    internal static IReadOnlyList<AgeRecipient> ReadRecipients(SettingsReader reader, string key)
     {
-        const string key = "cluster.archive.recipients";
         const string expected = "a list of age recipients, [\"age1…\", …]";
         try
         {
@@ -128,9 +106,8 @@ public sealed record ArchiveTarget
         }
     }
 
-    private static IReadOnlyList<AgeIdentity> ReadIdentities(SettingsReader reader)
+    internal static IReadOnlyList<AgeIdentity> ReadIdentities(SettingsReader reader, string key)
     {
-        const string key = "cluster.archive.test-restore-identity";
         string file = reader.Text(key);
         try
         {
@@ -142,13 +119,26 @@ public sealed record ArchiveTarget
         }
     }
 
-    private static Uri? HeartbeatUrl(SettingsReader reader)
+    internal static Uri? ReadHeartbeatUrl(SettingsReader reader, string key)
     {
-        const string key = "cluster.archive.heartbeat-url";
         string text = reader.Text(key);
         if (text.Length == 0) return null;
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             ? url
             : throw reader.Wrong(key, "an address, https://HOST/PATH");
+    }
+
+    private static StoreAddress AddressOf(SettingsReader reader, string url)
+    {
+        try
+        {
+            // Other nodes have other working directories.
+            var address = StoreAddress.Parse(url);
+            return reader.Spelled(ArchiveSection.Url.Key, address, address.Folder ?? url);
+        }
+        catch (ObjectStoreException e)
+        {
+            throw reader.WrongSecret(ArchiveSection.Url.Key, $"a folder or the URL of a store ({e.Message})");
+        }
     }
 }

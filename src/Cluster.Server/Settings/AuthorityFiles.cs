@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -13,24 +14,28 @@ internal sealed record AuthorityFiles(string Certificates, string Key, IReadOnly
     /// <summary>In the data folder: the certificate that the node has issued to itself, with its key.</summary>
     public const string IssuedName = "node.pem";
 
-    private const string HostsKey = "cluster.tls.hosts";
-
     /// <summary>No certificate is configured, so the node makes its own.</summary>
     public bool IssuesOwn { get; private init; }
 
     /// <summary>Null if there is none.</summary>
     public static AuthorityFiles? Read(SettingsReader reader)
     {
-        const string Expected = "a list of host names and IP addresses";
-        string certificates = reader.Text(CertificatesKey);
-        string key = reader.Text(KeyKey);
-        var hosts = reader.TextList(HostsKey, Expected);
-        bool issues = key.Length > 0 && reader.Text("cluster.tls.certificate").Length == 0;
-        if (hosts.Any(host => Uri.CheckHostName(host) == UriHostNameType.Unknown)) throw reader.Wrong(HostsKey, Expected);
+        string certificates = reader.Get(SecuritySection.Authority);
+        string key = reader.Get(SecuritySection.AuthorityKey);
+        var hosts = reader.Get(SecuritySection.Hosts);
+        bool issues = key.Length > 0 && reader.Get(SecuritySection.Certificate).Length == 0;
         if (key.Length > 0 && certificates.Length == 0) throw new SettingsException($"{KeyKey} needs {CertificatesKey}");
         if (hosts.Count > 0 && !issues)
-            throw new SettingsException($"{HostsKey} is for a certificate that the node issues: it needs {KeyKey}, and no certificate");
+            throw new SettingsException(
+                $"{SecuritySection.Hosts.Key} is for a certificate that the node issues: it needs {KeyKey}, and no certificate");
         if (certificates.Length == 0) return null;
         return new(Path.GetFullPath(certificates), key.Length == 0 ? "" : Path.GetFullPath(key), hosts) { IssuesOwn = issues };
+    }
+
+    public static IReadOnlyList<string> ReadHosts(SettingsReader reader, string key)
+    {
+        const string Expected = "a list of host names and IP addresses";
+        var hosts = reader.TextList(key, Expected);
+        return hosts.Any(host => Uri.CheckHostName(host) == UriHostNameType.Unknown) ? throw reader.Wrong(key, Expected) : hosts;
     }
 }

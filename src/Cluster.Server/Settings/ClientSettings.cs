@@ -1,6 +1,6 @@
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.PubSub;
-using Cluster.Shards.Status;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -18,57 +18,43 @@ internal static class ClientSettings
     private const long AutoMemoryBytesMax = 2L << 30;
 
     /// <summary>Only the empty string disables authentication.</summary>
-    public static SharedSecrets Passwords(SettingsReader reader)
+    public static SharedSecrets ReadPasswords(SettingsReader reader, string key)
     {
-        if (reader.IsList(PasswordKey))
+        if (reader.IsList(key))
         {
             const string expected = "a quoted string, or a list of non-empty passwords";
-            var list = reader.TextList(PasswordKey, expected);
-            return list.Count > 0 && !list.Contains("") ? SharedSecrets.OfPasswords(list) : throw reader.Wrong(PasswordKey, expected);
+            var list = reader.TextList(key, expected);
+            return list.Count > 0 && !list.Contains("") ? SharedSecrets.OfPasswords(list) : throw reader.Wrong(key, expected);
         }
 
-        string text = reader.Text(PasswordKey);
+        string text = reader.Text(key);
         string[] words = SharedSecrets.WordsOf(text);
         if (words.Length > 1)
-            reader.Warnings.Add(
-                $"{PasswordKey} contains spaces, so each word is a password; write [\"one password\"] for a single password");
+            reader.Warnings.Add($"{key} contains spaces, so each word is a password; write [\"one password\"] for a single password");
         return SharedSecrets.OfPasswords(text.Length == 0 ? [] : words.Append(text).Distinct());
     }
 
     public static ClientLimits Limits(SettingsReader reader)
     {
-        const string memoryKey = "cluster.resp.max-memory";
-        var container = MemoryPlan.OfContainer();
-        long memory = reader.Text(memoryKey) == "auto"
-            ? Math.Min(Math.Clamp(container.HeapBytes / 8, AutoMemoryBytesMin, AutoMemoryBytesMax), container.WorkBytesBeside(keyBytes: 0))
-            : reader.Size(memoryKey, 16 << 20, 1L << 50);
-        var stall = Timeout(reader, "cluster.resp.stall-timeout", TimeSpan.FromDays(1));
-        return new ClientLimits(reader.Integer("cluster.resp.max-clients", 1, 1_000_000), memory, stall)
+        long memory = reader.Get(RespSection.MaxMemory) ?? AutoMemoryBytes(MemoryPlan.OfContainer());
+        return new ClientLimits(reader.Get(RespSection.MaxClients), memory, reader.Get(RespSection.StallTimeout))
         {
-            IdleTimeout = Timeout(reader, "cluster.resp.idle-timeout", TimeSpan.FromDays(365)),
-            KeepAlive = Timeout(reader, "cluster.resp.tcp-keepalive", TimeSpan.FromSeconds(ClientLimits.KeepAliveSecondsMax)),
-            PushBytesMax = reader.Size("cluster.resp.max-push-buffer", 64 << 10, 1L << 40),
-            ReplyBuffer = new OutputLimit(reader.Size("cluster.resp.max-reply-buffer", 0, 1L << 50)),
+            IdleTimeout = reader.Get(RespSection.IdleTimeout),
+            KeepAlive = reader.Get(RespSection.TcpKeepAlive),
+            PushBytesMax = reader.Get(RespSection.MaxPushBuffer),
+            ReplyBuffer = new OutputLimit(reader.Get(RespSection.MaxReplyBuffer)),
         };
     }
 
-    public static DataLimit DataLimitOf(SettingsReader reader) => new(
-        reader.Size("cluster.maxmemory", 0, 1L << 60),
-        reader.Choice("cluster.maxmemory-policy", EvictionPolicy.All.Select(policy => (policy.Name, policy)).ToArray()));
+    public static NotificationFlags ReadNotifications(SettingsReader reader, string key) =>
+        NotificationFlags.TryParse(reader.Text(key), out var flags)
+            ? reader.Spelled(key, flags, flags.ToString())
+            : throw reader.Wrong(key, $"letters of {NotificationFlags.Allowed}");
 
-    public static NotificationFlags Notifications(SettingsReader reader) =>
-        NotificationFlags.TryParse(reader.Text(NotificationsKey), out var flags)
-            ? reader.Spelled(NotificationsKey, flags, flags.ToString())
-            : throw reader.Wrong(NotificationsKey, $"letters of {NotificationFlags.Allowed}");
+    public static string[] ReadUserLines(SettingsReader reader, string key) => reader.IsList(key)
+        ? [.. reader.TextList(key, "a list")]
+        : throw reader.WrongSecret(key, "a list of lines such as \"user NAME RULE ...\"");
 
-    public static string[] FirstUsers(SettingsReader reader) => reader.IsList(FirstUsersKey)
-        ? [.. reader.TextList(FirstUsersKey, "a list")]
-        : throw reader.WrongSecret(FirstUsersKey, "a list of lines such as \"user NAME RULE ...\"");
-
-    private static TimeSpan Timeout(SettingsReader reader, string key, TimeSpan max)
-    {
-        var timeout = reader.Duration(key, TimeSpan.Zero, max);
-        if (timeout > TimeSpan.Zero && timeout < TimeSpan.FromSeconds(1)) throw reader.Wrong(key, "0, or a duration of at least 1s");
-        return timeout;
-    }
+    private static long AutoMemoryBytes(MemoryPlan container) =>
+        Math.Min(Math.Clamp(container.HeapBytes / 8, AutoMemoryBytesMin, AutoMemoryBytesMax), container.WorkBytesBeside(keyBytes: 0));
 }

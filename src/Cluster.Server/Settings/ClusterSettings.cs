@@ -4,6 +4,7 @@ using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.SqliteCluster;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Log;
@@ -14,12 +15,21 @@ namespace Cluster.Node.Configuration;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Endpoint(string Host, int Port);
 
-/// <summary>A node's validated settings. Defaults, meanings and units are in hocon/reference.conf under the same names.</summary>
+/// <summary>
+/// A node's validated settings. Defaults, meanings and units are in hocon/reference.conf under the same names. A setting has a property
+/// only if a release had one, or if its value depends on other keys.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterSettings
 {
     /// <summary>The name of a set, or empty.</summary>
-    internal string Defaults { get; init; } = "";
+    internal string Defaults => Get(NodeSection.Defaults);
+
+    /// <summary>Empty unless a loader has made these settings.</summary>
+    internal IReadOnlyDictionary<Setting, object?> Values { get; init; } = ImmutableDictionary<Setting, object?>.Empty;
+
+    /// <summary>Those that only <see cref="Get"/> gives.</summary>
+    internal IReadOnlyList<Setting> WithoutProperty { get; init; } = [];
 
     public required string Name { get; init; }
 
@@ -51,9 +61,6 @@ public sealed record ClusterSettings
 
     public required TimeSpan WriteTimeout { get; init; }
 
-    /// <summary>Null follows <see cref="WriteTimeout"/>.</summary>
-    internal TimeSpan? CommandTimeLimit { get; init; }
-
     /// <summary>A replica that may lag by more than this rejects READONLY reads. Zero means no limit.</summary>
     public required TimeSpan MaxStaleness { get; init; }
 
@@ -67,15 +74,6 @@ public sealed record ClusterSettings
 
     /// <summary>The replicas of a node unreachable for this long are re-created elsewhere. Zero means only on request.</summary>
     public required TimeSpan ReplaceAfter { get; init; }
-
-    internal TimeSpan KeepRetiredShards { get; init; }
-
-    internal bool DrainKeepsCopies { get; init; }
-
-    internal bool SteersClients { get; init; }
-
-    /// <summary>Zero disables the check.</summary>
-    internal TimeSpan DiskCheckInterval { get; init; }
 
     public required int MovesPerNode { get; init; }
 
@@ -100,8 +98,6 @@ public sealed record ClusterSettings
     /// <summary>The default limits of archiver and consumer slots.</summary>
     public required ReplicationSlotLimits SlotLimits { get; init; }
 
-    internal bool RefusesLateSlots { get; init; }
-
     public required long FreeBytesLow { get; init; }
 
     public required long FreeBytesHigh { get; init; }
@@ -111,18 +107,9 @@ public sealed record ClusterSettings
     /// <summary>Null: taken from the container.</summary>
     public long? MemoryLimit { get; init; }
 
-    /// <summary>Null: derived from the memory.</summary>
-    internal long? CacheSize { get; init; }
-
     internal ThreadSettings Threads { get; init; } = ThreadSettings.Auto;
 
     internal DataLimit DataLimit { get; init; } = DataLimit.None;
-
-    internal bool ReportsHeap { get; init; }
-
-    internal bool FeedsWholeStrings { get; init; } = true;
-
-    internal bool AllDatabases { get; init; }
 
     /// <summary>0 turns the scrub off.</summary>
     public long ScrubBytesPerSecond { get; init; }
@@ -160,26 +147,14 @@ public sealed record ClusterSettings
     /// <summary>Full path, or empty.</summary>
     public required string AclFile { get; init; }
 
-    /// <summary>Lines of an ACL file.</summary>
-    internal string[] FirstUsers { get; init; } = [];
-
-    internal bool RespAcceptsSecret { get; init; }
-
     public required ClientLimits ClientLimits { get; init; }
 
     public required NotificationFlags Notifications { get; init; }
 
     public required bool RespTls { get; init; }
 
-    internal bool RespReadOnly { get; init; }
-
     /// <summary>An empty host or port 0 falls back to <see cref="Resp"/>.</summary>
     public required Endpoint RespAnnounced { get; init; }
-
-    /// <summary>0 if the node does not answer as a Sentinel.</summary>
-    internal int SentinelPort { get; init; }
-
-    internal string SentinelMasterName { get; init; } = "mymaster";
 
     public required Endpoint Http { get; init; }
 
@@ -190,8 +165,6 @@ public sealed record ClusterSettings
 
     /// <summary>require-credentials = auto</summary>
     internal bool HttpFollowsClients { get; init; }
-
-    internal bool HttpAnonymousWrites { get; init; }
 
     public bool HttpRequireTls { get; init; }
 
@@ -208,4 +181,7 @@ public sealed record ClusterSettings
 
     /// <summary>Full Akka addresses.</summary>
     public required ImmutableArray<string> SeedNodes { get; init; }
+
+    internal T Get<T>(Setting<T> setting) =>
+        Values.TryGetValue(setting, out object? value) ? (T)value! : new SettingsReader(SettingsLoader.Reference, []).Get(setting);
 }

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Hocon;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -23,12 +24,11 @@ internal static partial class Definition
         string value = text.Trim();
         bool isClients = key == ClientSettings.PasswordKey;
         bool isQuoted = IsCompound(value) && (value[0] == '"' || (isClients && QuotedListPattern().IsMatch(value)));
-        if (isQuoted || !(isClients || IsCredential(key))) return new ConfigLayer($"-D {key}", Of(key, value));
+        if (isQuoted || !IsCredential(key)) return new ConfigLayer($"-D {key}", Of(key, value));
         return new ConfigLayer($"-D {key}", Of(key, "hidden")) { Credential = isClients ? text : value };
     }
 
-    private static bool IsCredential(string key) =>
-        key is "cluster.secret" or "cluster.tls.password" or "cluster.archive.access-key" or "cluster.archive.secret-key";
+    private static bool IsCredential(string key) => SettingTable.Find(key)?.Type.Secrecy == Secrecy.Credential;
 
     public static Config Of(string key, string value)
     {

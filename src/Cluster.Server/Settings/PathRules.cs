@@ -1,14 +1,11 @@
+using Cluster.Server.Settings.Table;
+
 namespace Cluster.Server.Settings;
 
 /// <summary>Refuses paths with control characters: "C:\temp\new" holds a tab and a line feed.</summary>
 internal static class PathRules
 {
-    public static readonly string[] Keys =
-    [
-        "cluster.data-dir", "cluster.secret-file", "cluster.tls.certificate", "cluster.tls.key", "cluster.archive.url",
-        "cluster.archive.test-restore-identity", "cluster.persistence.journal.folder", "cluster.persistence.snapshot-store.folder",
-        "cluster.sqlite.dir", ClientSettings.AclFileKey, AuthorityFiles.CertificatesKey, AuthorityFiles.KeyKey,
-    ];
+    public static IEnumerable<string> Keys => SettingTable.All.Where(setting => setting.Type.IsPath).Select(setting => setting.Key);
 
     public static void Check(SettingsReader reader)
     {

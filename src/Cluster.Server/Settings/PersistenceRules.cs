@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Cluster.Storage;
 
 namespace Cluster.Server.Settings;
 
@@ -20,9 +19,6 @@ internal static class PersistenceRules
     private static string CheckPlugin(SettingsReader reader, string name, string ownClass, string dataDir)
     {
         string plugin = $"{Section}.{name}";
-        reader.Choice($"{plugin}.fsync", ("always", true), ("interval", true), ("os", true));
-        reader.Size($"{plugin}.segment-bytes", 64L << 10, 1L << 30);
-        reader.Size($"{plugin}.write-bytes-max", 1, RecordFormat.RecordBytesMax - 1024);
         string type = reader.Text($"{plugin}.class");
         if (type != $"Cluster.Persistence.{ownClass}, Cluster.Persistence" && !typeof(ActorBase).IsAssignableFrom(AkkaRules.TypeOf(type)))
             throw reader.Wrong($"{plugin}.class", "a plugin's type, as \"Type, Assembly\"");

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -14,6 +15,18 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
 
     /// <summary>One line each, for the log.</summary>
     public List<string> Warnings { get; init; } = [];
+
+    /// <summary>The values that <see cref="Get(Setting)"/> has parsed.</summary>
+    public Dictionary<Setting, object?> Parsed { get; } = [];
+
+    public T Get<T>(Setting<T> setting) => (T)Get((Setting)setting)!;
+
+    /// <summary>Parses the value once, so each warning is given once.</summary>
+    public object? Get(Setting setting)
+    {
+        if (!Parsed.TryGetValue(setting, out object? value)) Parsed[setting] = value = setting.Parse(this);
+        return value;
+    }
 
     public bool Has(string key) => merged.HasPath(key);
 
@@ -69,13 +82,14 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
         return value;
     }
 
-    public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
+    /// <param name="isMistake">Judges a value without a unit.</param>
+    public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, Func<TimeSpan, bool>? isMistake = null)
     {
         string text = Text(key);
         if (Quantities.Duration(text) is { } value)
         {
             bool isBare = char.IsAsciiDigit(text[^1]) && value > TimeSpan.Zero;
-            if (isBare && BareDurations.IsMistake(key, value))
+            if (isBare && isMistake?.Invoke(value) == true)
                 throw Wrong(key, "a duration with a unit, such as 30s, 10m, 12h or 7d (a number alone means milliseconds)");
             if (isBare) Warnings.Add($"{key} has no unit and is read as milliseconds: {Show(value)}");
             if (value >= min && value <= max) return Spelled(key, value, Quantities.TextOf(value));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Cluster.Actors.Shards.Core;
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Time;
 
 namespace Cluster.Server.Settings;
@@ -34,13 +35,15 @@ internal static partial class SettingsRules
             "cluster.bootstrap-expect = 0 needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
         Require(settings.Identity == Identity.Cluster || settings.Routing == Routing.Forward,
             "cluster.identity = standalone needs cluster.routing = forward, because the clients of a single server do not follow -MOVED");
-        Require(settings.SentinelPort == 0 || settings.Routing == Routing.Forward,
+        Require(settings.Get(RespSection.SentinelPort) == 0 || settings.Routing == Routing.Forward,
             "cluster.sentinel.port needs cluster.routing = forward, because Sentinel clients do not follow -MOVED");
-        Require(NodeNamePattern().IsMatch(settings.SentinelMasterName),
-            $"cluster.sentinel.master-name: expected letters, digits, '.', '_' and '-', got '{settings.SentinelMasterName}'");
+        string masterName = settings.Get(RespSection.SentinelMasterName);
+        Require(NodeNamePattern().IsMatch(masterName),
+            $"cluster.sentinel.master-name: expected letters, digits, '.', '_' and '-', got '{masterName}'");
         Require(settings.Defaults.Length == 0 || settings.SharedConfig,
             "cluster.shared-config = off does not go with cluster.defaults, under which the cluster keeps its users and settings");
-        Require(settings.Defaults.Length > 0 || settings.FirstUsers.Length == 0, $"{ClientSettings.FirstUsersKey} needs cluster.defaults");
+        Require(settings.Defaults.Length > 0 || settings.Get(RespSection.FirstUsers).Length == 0,
+            $"{ClientSettings.FirstUsersKey} needs cluster.defaults");
         foreach (string seed in settings.SeedNodes) CheckSeed(seed, settings.Name, settings.EnableSsl);
         CheckEndpoint("cluster.resp.host", settings.Resp.Host);
         CheckEndpoint("cluster.http.host", settings.Http.Host);
@@ -71,7 +74,7 @@ internal static partial class SettingsRules
         (string Key, Endpoint Endpoint)[] all =
             [("cluster.resp.port", settings.Resp), ("cluster.http.port", settings.Http),
                 ("akka.remote.dot-netty.tcp.port", settings.Remoting),
-                ("cluster.sentinel.port", settings.Resp with { Port = settings.SentinelPort })];
+                ("cluster.sentinel.port", settings.Resp with { Port = settings.Get(RespSection.SentinelPort) })];
         for (int i = 0; i < all.Length; i++)
             for (int j = i + 1; j < all.Length; j++)
                 Require(all[i].Endpoint.Port == 0 || all[i].Endpoint.Port != all[j].Endpoint.Port,

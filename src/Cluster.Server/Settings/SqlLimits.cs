@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -15,17 +16,11 @@ internal sealed record SqlLimits(
     /// <summary>In 0.3.0 reply-bytes bounded all values and results. It still does for an operator who has lowered it.</summary>
     public bool IsLowered => ReplyBytes < Default.ReplyBytes;
 
-    public static SqlLimits Read(SettingsReader reader)
-    {
-        const string section = "cluster.sqlite.limits.";
-        return new(
-            Time("wait"), Time("statement"), Time("transaction"), Time("idle-transaction"), Time("idle-stream"),
-            (int)reader.Size(section + "reply-bytes", 64 << 10, 128 << 20), reader.Size(section + "memory-bytes", 64 << 20, 1L << 40),
-            reader.Integer(section + "streams", 1, 10_000), reader.Integer(section + "databases", 0, 1000),
-            (int)reader.Size(section + "value-bytes", 64 << 10, 128 << 20), reader.Size(section + "result-bytes", 64 << 10, 1L << 40));
-
-        TimeSpan Time(string key) => reader.Duration(section + key, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
-    }
+    public static SqlLimits Read(SettingsReader reader) => new(
+        reader.Get(SqliteSection.Wait), reader.Get(SqliteSection.Statement), reader.Get(SqliteSection.Transaction),
+        reader.Get(SqliteSection.IdleTransaction), reader.Get(SqliteSection.IdleStream), (int)reader.Get(SqliteSection.ReplyBytes),
+        reader.Get(SqliteSection.MemoryBytes), reader.Get(SqliteSection.Streams), reader.Get(SqliteSection.DatabasesMax),
+        (int)reader.Get(SqliteSection.ValueBytes), reader.Get(SqliteSection.ResultBytes));
 
     /// <summary>A deadline on the clock of <see cref="Environment.TickCount64"/>.</summary>
     public static long After(TimeSpan time) => Environment.TickCount64 + (long)time.TotalMilliseconds;

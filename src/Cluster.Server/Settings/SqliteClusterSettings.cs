@@ -1,6 +1,7 @@
 using Cluster.Node.Configuration;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Platform;
 
 namespace Cluster.Node.SqliteCluster;
@@ -16,9 +17,17 @@ public sealed record SqliteClusterSettings(
 
     internal bool PadsBase64 { get; init; }
 
-    internal static SqliteClusterSettings Read(SettingsReader reader)
+    internal static SqliteClusterSettings Read(SettingsReader reader) => new(
+        reader.Get(SqliteSection.Databases), reader.Get(SqliteSection.Dir), reader.Get(SqliteSection.SyncInterval),
+        reader.Get(SqliteSection.CompactionInterval), reader.Get(SqliteSection.TransactionRetention), reader.Get(SqliteSection.Retention),
+        reader.Get(SqliteSection.KeepSetAside))
     {
-        const string key = "cluster.sqlite.databases";
+        Limits = SqlLimits.Read(reader),
+        PadsBase64 = reader.Get(SqliteSection.PadBase64),
+    };
+
+    internal static IReadOnlyList<string> ReadNames(SettingsReader reader, string key)
+    {
         const string expected = $"a list of different names, as [app, logs], each of {PageLogName.Rule}";
         var names = reader.TextList(key, expected);
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -27,17 +36,6 @@ public sealed record SqliteClusterSettings(
                 throw new SettingsException($"{key}: expected {expected}, got {Definition.Quote(name)}");
         if (names.Select(FileNames.Problem).OfType<string>().FirstOrDefault() is { } problem)
             throw new SettingsException($"{key}: {problem}");
-        return new SqliteClusterSettings(
-            names,
-            reader.Text("cluster.sqlite.dir"),
-            reader.Duration("cluster.sqlite.sync-interval", TimeSpan.FromMilliseconds(10), TimeSpan.FromHours(1)),
-            reader.Duration("cluster.sqlite.compaction-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
-            reader.Duration("cluster.sqlite.transaction-retention", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-            reader.Duration("cluster.sqlite.retention", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-            reader.Integer("cluster.sqlite.keep-set-aside", 1, 10_000))
-        {
-            Limits = SqlLimits.Read(reader),
-            PadsBase64 = reader.Switch("cluster.sqlite.pad-base64"),
-        };
+        return names;
     }
 }

@@ -1,4 +1,5 @@
 using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -7,22 +8,18 @@ namespace Cluster.Server.Settings;
 /// <param name="TraceOneIn">0: no traces.</param>
 internal sealed record TelemetrySettings(Uri? OtlpEndpoint = null, bool UsesGrpc = false, int TraceOneIn = 0, bool LogsJson = false)
 {
-    public const string EndpointKey = "cluster.telemetry.otlp-endpoint";
-
     public static TelemetrySettings Read(SettingsReader reader) => new(
-        EndpointOf(reader),
-        reader.Choice("cluster.telemetry.otlp-protocol", ("http/protobuf", false), ("grpc", true)),
-        reader.Integer("cluster.telemetry.trace-one-in", 0, int.MaxValue),
-        reader.Choice("cluster.log-format", ("text", false), ("json", true)));
+        reader.Get(TelemetrySection.OtlpEndpoint), reader.Get(TelemetrySection.UsesGrpc), reader.Get(TelemetrySection.TraceOneIn),
+        reader.Get(TelemetrySection.LogsJson));
 
-    private static Uri? EndpointOf(SettingsReader reader)
+    public static Uri? ReadEndpoint(SettingsReader reader, string key)
     {
-        string text = reader.Text(EndpointKey);
+        string text = reader.Text(key);
         if (text.Length == 0) return null;
-        if (text.Contains('@')) throw new SettingsException($"{EndpointKey}: credentials belong in OTEL_EXPORTER_OTLP_HEADERS");
+        if (text.Contains('@')) throw new SettingsException($"{key}: credentials belong in OTEL_EXPORTER_OTLP_HEADERS");
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
             && url.AbsolutePath.TrimEnd('/').Split('/') is not [.., "v1", "traces" or "metrics" or "logs"]
             ? url
-            : throw reader.Wrong(EndpointKey, "a collector's URL without /v1/…, such as \"http://localhost:4318\"");
+            : throw reader.Wrong(key, "a collector's URL without /v1/…, such as \"http://localhost:4318\"");
     }
 }

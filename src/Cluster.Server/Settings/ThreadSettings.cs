@@ -1,4 +1,4 @@
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Settings;
@@ -8,15 +8,9 @@ internal sealed record ThreadSettings(int? EventLoops, int? Sync, int? Merge, in
 {
     public static ThreadSettings Auto { get; } = new(null, null, null, null, null, null);
 
-    public static ThreadSettings Read(SettingsReader reader)
-    {
-        int? Count(string name, int max) =>
-            SettingsLoader.AutoOrInteger(reader, "cluster.threads." + name, auto: 0, 1, max) is > 0 and var count ? count : null;
-
-        return new(
-            Count("event-loops", 256), Count("sync", 256), Count("merge", 256), Count("hints", 256), Count("disk-reads", 4096),
-            Count("scripts", 4096));
-    }
+    public static ThreadSettings Read(SettingsReader reader) => new(
+        reader.Get(ResourceSection.ThreadsEventLoops), reader.Get(ResourceSection.ThreadsSync), reader.Get(ResourceSection.ThreadsMerge),
+        reader.Get(ResourceSection.ThreadsHints), reader.Get(ResourceSection.ThreadsDiskReads), reader.Get(ResourceSection.ThreadsScripts));
 
     /// <summary>What a node with that many shards runs on this machine.</summary>
     public ThreadPlan PlanFor(int shards)

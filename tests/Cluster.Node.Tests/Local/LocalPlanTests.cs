@@ -1,5 +1,6 @@
 using Cluster.Node.Configuration;
 using Cluster.Node.Local;
+using Cluster.Server.Settings.Table;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -31,8 +32,12 @@ public class LocalPlanTests
         var plan = LocalPlan.Create(3, [], null);
         for (int i = 0; i < 3; i++)
         {
-            var example = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i + 1}.conf")], [], null).Settings;
-            var settings = Settings(plan.Nodes[i]);
+            var ofExample = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i + 1}.conf")], [], null);
+            var ofPlan = Load(plan.Nodes[i]);
+            var (example, settings) = (ofExample.Settings, ofPlan.Settings);
+            // The folder is compared below, as a full path.
+            foreach (var setting in SettingTable.All.Except([ResourceSection.MemoryLimit, NodeSection.DataDir]))
+                Assert.Equal(ofExample.ValueOf(setting.Key), ofPlan.ValueOf(setting.Key));
             Assert.False(
                 example.Secret.AreNeeded || settings.Secret.AreNeeded || example.RespPassword.AreNeeded || settings.RespPassword.AreNeeded);
 
@@ -41,6 +46,7 @@ public class LocalPlanTests
             Assert.Equal(example.Sqlite.Databases, settings.Sqlite.Databases);
             example = example with { Sqlite = example.Sqlite with { Databases = settings.Sqlite.Databases } };
             example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
+            example = example with { Values = settings.Values, WithoutProperty = settings.WithoutProperty };
             Assert.Equal(
                 example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword },
                 settings with { SeedNodes = [], MemoryLimit = null });
@@ -59,10 +65,12 @@ public class LocalPlanTests
         Assert.Equal(1L << 30, Settings(LocalPlan.Create(3, ["cluster.memory-limit=1GiB"], null).Nodes[2]).MemoryLimit);
     }
 
-    private static ClusterSettings Settings(LocalNode node)
+    private static ClusterSettings Settings(LocalNode node) => Load(node).Settings;
+
+    private static LoadedSettings Load(LocalNode node)
     {
         Assert.Equal(["node", "--data"], node.Arguments.Take(2));
         var definitions = node.Arguments.Skip(3).Where(argument => argument != "-D").ToArray();
-        return SettingsLoader.Load([], definitions, node.Arguments[2]).Settings;
+        return SettingsLoader.Load([], definitions, node.Arguments[2]);
     }
 }

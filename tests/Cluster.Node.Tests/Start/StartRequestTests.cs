@@ -6,6 +6,7 @@ using Cluster.Node.Start;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Platform;
@@ -46,7 +47,7 @@ public sealed class StartRequestTests : IDisposable
     {
         var loaded = await PrepareAsync("127.0.0.1");
         Assert.True(loaded.Settings is { RespTls: true, HttpRequireTls: true, Secret.AreNeeded: true, Authority.IssuesOwn: true });
-        var users = FirstUsers.Of(loaded.Settings.FirstUsers, new AccessControl([])).ToList();
+        var users = FirstUsers.Of(loaded.Settings.Get(RespSection.FirstUsers), new AccessControl([])).ToList();
         Assert.Equal(["admin"], users.Where(user => user is { IsOn: true, HasAllRights: true }).Select(user => user.Name));
         Assert.DoesNotContain(users, user => user.IsOpen);
         Assert.StartsWith("[\"age1", loaded.ValueOf("cluster.archive.recipients"));
@@ -107,7 +108,8 @@ public sealed class StartRequestTests : IDisposable
     }
 
     private static SharedConfig Founded(LoadedSettings loaded) =>
-        SharedDocument.Founding(StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.FirstUsers, new AccessControl([])));
+        SharedDocument.Founding(
+            StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.Get(RespSection.FirstUsers), new AccessControl([])));
 
     private void StoreTopology(SharedConfig? stored)
     {

@@ -17,11 +17,6 @@ public class SettingScopesTests
     });
 
     [Fact]
-    public void Every_name_of_a_scope_is_a_setting_or_a_section() => Assert.All(
-        SettingScopes.OfNode.Concat(SettingScopes.Stored).Concat(SettingScopes.Founding),
-        name => Assert.Contains(Keys, key => name.EndsWith('.') ? key.StartsWith(name, StringComparison.Ordinal) : key == name));
-
-    [Fact]
     public void A_setting_that_the_cluster_reads_only_when_it_forms_names_the_command_that_changes_it() =>
         Assert.All(SettingScopes.Founding, key => Assert.NotNull(SettingScopes.OtherCommandFor(key)));
 

@@ -1,6 +1,7 @@
 using Cluster.Node.Configuration;
 using Cluster.Node.Resp;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;
@@ -14,7 +15,7 @@ public class StoredSettingsTests
     {
         var settings = Load(Set, "cluster.drain-keeps-copies=off").Settings;
         Assert.Equal((1, Identity.Standalone, true), (settings.Shards, settings.Identity, settings.SharedConfig));
-        Assert.False(settings.DrainKeepsCopies);
+        Assert.False(settings.Get(ReplicationSection.DrainKeepsCopies));
         Assert.Equal((3, Identity.Cluster, false), (Load().Settings.Shards, Load().Settings.Identity, Load().Settings.SharedConfig));
     }
 

@@ -4,6 +4,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Node.Configuration;
 using Cluster.Server;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -48,7 +49,7 @@ internal sealed class OtlpExport : ILoggerProvider
         }
         catch (Exception e) when (e is ArgumentException or FormatException or InvalidOperationException or IOException)
         {
-            throw new SettingsException($"{TelemetrySettings.EndpointKey}: check the OTEL_ variables: {e.Message}", e);
+            throw new SettingsException($"{TelemetrySection.OtlpEndpoint.Key}: check the OTEL_ variables: {e.Message}", e);
         }
     }
 

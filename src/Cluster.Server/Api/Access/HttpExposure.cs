@@ -1,6 +1,7 @@
 using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Api.Access;
@@ -46,7 +47,7 @@ internal static class HttpExposure
     {
         if (!NeedsCredentials(settings, access) && IsClientPortNarrower(settings, access))
             yield return "whoever reaches it can read values without a password, and change buckets and slots"
-                + (settings.HttpAnonymousWrites || !access.NeedsPassword ? " and SQLite databases" : "")
+                + (settings.Get(HttpSection.AnonymousWrites) || !access.NeedsPassword ? " and SQLite databases" : "")
                 + ". Set cluster.http.require-credentials = on";
         if (settings.RespTls && !settings.HttpRequireTls) yield return "it accepts plain HTTP. Set cluster.http.require-tls = on";
     }

@@ -4,6 +4,7 @@ using Cluster.Node.Configuration;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -70,7 +71,7 @@ internal sealed class HttpGuard
         return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
         {
             IsValid = () => !NeedsCredentials,
-            LacksPassword = _resp.Access.NeedsPassword && !_settings.HttpAnonymousWrites,
+            LacksPassword = _resp.Access.NeedsPassword && !_settings.Get(HttpSection.AnonymousWrites),
             IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
         };
     }

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Node.Configuration;
@@ -27,8 +26,6 @@ internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, Pe
 {
     public const string Path = "/api/diagnosis";
 
-    private const int DepthMax = 3;
-
     public async Task<DiagnosisDocument> GetAsync(ConsoleRequest request)
     {
         var answers = await peers.AskOthersAsync<DiagnosisDocument>(resp.Node, request.Context).ConfigureAwait(false);
@@ -37,18 +34,6 @@ internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, Pe
             [.. rows.Select(row => request.Caller.Has(Right.Admin) ? row : row with { Settings = null })],
             [.. answers.Where(other => other.Answer is null).Select(other => other.Node.Name)]);
     }
-
-    /// <summary>
-    /// It chooses by type, and takes no text and no collection. So a later setting with a password, a key or a URL stays out by itself.
-    /// </summary>
-    private static IEnumerable<KeyValuePair<string, string>> FiguresOf(object? value, string name, int depth = 0) => value switch
-    {
-        bool or int or long or double or Enum or TimeSpan => [new(name[1..], FormattableString.Invariant($"{value}"))],
-        null or System.Collections.IEnumerable => [],
-        _ => value.GetType().GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-            .Where(property => property.CanWrite && depth < DepthMax)
-            .SelectMany(property => FiguresOf(property.GetValue(value), $"{name}.{property.Name}", depth + 1)),
-    };
 
     private DiagnosisDocument.NodeRow Own()
     {
@@ -59,6 +44,6 @@ internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, Pe
         return new(
             resp.NodeName, DateTime.UtcNow, platform, ReplicationDocument.Of(resp),
             [.. Encoding.UTF8.GetString(metrics.WrittenSpan).Split('\n').Where(line => line is [not '#', ..])],
-            FiguresOf(settings(), "").ToDictionary());
+            settings() is { } known ? SettingFigures.Of(known) : []);
     }
 }

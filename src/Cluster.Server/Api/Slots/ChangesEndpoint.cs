@@ -4,6 +4,7 @@ using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Keys;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 
@@ -63,7 +64,8 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
             return;
         }
 
-        if (!context.Request.Query.ContainsKey("db") && resp.Settings?.InForce.Settings.AllDatabases == true) database = null;
+        if (!context.Request.Query.ContainsKey("db") && resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true)
+            database = null;
         await StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database).ConfigureAwait(false);
     }
 

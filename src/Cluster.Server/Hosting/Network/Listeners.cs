@@ -10,6 +10,7 @@ using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings.Table;
 using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -61,7 +62,8 @@ internal sealed class Listeners : IAsyncDisposable
         ListenOptions? httpOptions = null;
 
         var httpGate = LimitClients(settings, resp);
-        var sentinel = settings.SentinelPort > 0 ? Sentinel.ServicesBeside(resp, settings.SentinelMasterName) : null;
+        int sentinelPort = settings.Get(RespSection.SentinelPort);
+        var sentinel = sentinelPort > 0 ? Sentinel.ServicesBeside(resp, settings.Get(RespSection.SentinelMasterName)) : null;
         List<ClientPort> clients = [OpenClientPort("cluster.resp", settings.Resp.Port, resp)];
         var transports = new HttpTransports(httpGate, logs);
         var keepAlive = KeepAlive.After(() => resp.Guard.Limits.KeepAlive);
@@ -78,7 +80,7 @@ internal sealed class Listeners : IAsyncDisposable
         HttpServer server;
         try
         {
-            if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", settings.SentinelPort, sentinel));
+            if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", sentinelPort, sentinel));
             server = await HttpServer.StartAsync(kestrel, transports, api.Build(settings), logs).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or SettingsException)
@@ -147,7 +149,7 @@ internal sealed class Listeners : IAsyncDisposable
     private static ConnectionGate LimitClients(ClusterSettings settings, RespServices resp)
     {
         // The Sentinel port takes as many clients as the port for data.
-        int ports = settings.SentinelPort > 0 ? 2 : 1;
+        int ports = settings.Get(RespSection.SentinelPort) > 0 ? 2 : 1;
         long descriptors = CurrentPlatform.DescriptorsMax / ports;
         var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
         int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);

@@ -15,10 +15,10 @@ internal static class SettingsPage
             the *node*, where `-D` or a file does. [Configuration](../operations/configuration.md) explains both ways.
             [reference.conf](../../hocon/reference.conf) also has the keys of Akka.NET whose defaults differ in a node.
             """);
-        var newer = Read($"defaults-{DefaultSets.Newest}.conf").Where(entry => entry.Value is not null)
+        var newer = Read(Repository.Text("hocon", $"defaults-{DefaultSets.Newest}.conf")).Where(entry => entry.Value is not null)
             .ToDictionary(entry => entry.Key, entry => entry.Value);
         newer[DefaultSets.Key] = $"\"{DefaultSets.Newest}\"";
-        var entries = Read("reference.conf").Where(entry => entry.Key.Split('.')[0] == "cluster");
+        var entries = Read(ReferenceFile.Text()).Where(entry => entry.Key.Split('.')[0] == "cluster");
         foreach (var section in entries.GroupBy(entry => entry.Value is null ? entry.Key : entry.Key[..entry.Key.LastIndexOf('.')]))
         {
             page.Heading(section.Key);
@@ -40,11 +40,11 @@ internal static class SettingsPage
         : "cluster";
 
     /// <summary>These files have one key to a line, and its comment above it. A section is an entry without a value.</summary>
-    private static IEnumerable<Entry> Read(string file)
+    private static IEnumerable<Entry> Read(string text)
     {
         List<string> sections = [];
         List<string> comment = [];
-        foreach (string line in Repository.Text("hocon", file).Split('\n').Select(line => line.Trim()))
+        foreach (string line in text.Split('\n').Select(line => line.Trim()))
         {
             if (line.StartsWith('#'))
             {

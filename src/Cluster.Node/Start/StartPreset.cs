@@ -1,0 +1,52 @@
+using Cluster.Node.Configuration;
+using Cluster.Node.Launching;
+using Cluster.Node.Local;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+
+namespace Cluster.Node.Start;
+
+/// <summary>`cluster start` writes each node's configuration, with the newest set of defaults, and guides its operator.</summary>
+/// <param name="authority">A file.</param>
+internal sealed class StartPreset(string? listen, TokenSource? token, string? authority) : Preset
+{
+    public const string Verb = "start";
+
+    public override async Task<(LoadedSettings Settings, Action<NodeHost>? Prepare)> LoadAsync(Launch launch, TextWriter errors)
+    {
+        var request = new StartRequest(launch.Files, launch.Definitions, launch.Data, listen, token, authority);
+        var (loaded, folder) = await request.PrepareAsync().ConfigureAwait(false);
+        if (folder.IsMember && LocalAccess.Publish(folder, loaded.Settings) is { } problem)
+            await errors.WriteLineAsync($"cluster: {problem}").ConfigureAwait(false);
+        var guide = new StartGuide(folder);
+        return (loaded, Guide);
+
+        void Guide(NodeHost host)
+        {
+            if (folder.IsMember || !launch.WithParent) host.Greeting = guide.Lines;
+            host.Health.AdviceSources.Enqueue(() => guide.Advice(loaded.Settings.NodeName));
+        }
+    }
+
+    /// <summary>Each node gets its own values as a file too, so that `cluster start --data FOLDER` brings one back.</summary>
+    public override async Task<LocalPlan> PlanAsync(Launch launch, int count)
+    {
+        if ((listen, token, authority) is not (null, null, null))
+            throw new NodeRefusedException($"--nodes runs on loopback: it goes with none of --listen, --join, {TokenSource.Variable} "
+                + "and --authority");
+        string[] definitions = [$"{DefaultSets.Key}={DefaultSets.Newest}", .. launch.Definitions];
+        var plan = await base.PlanAsync(launch with { Definitions = definitions }, count).ConfigureAwait(false);
+        string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
+        if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
+            throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
+        if (!plan.Nodes.Any(node => ShardFolders.AreIn(node.Folder)))
+        {
+            var given = SettingsLoader.Peek(SettingsLoader.LayersOf(launch.Files, definitions, launch.Data));
+            await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: false).ConfigureAwait(false);
+        }
+
+        foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);
+        var started = plan.Nodes.Select(node => node with { Arguments = [Verb, .. node.Arguments[1..]] });
+        return new LocalPlan([.. started]) { Greeting = StartGuide.ForLoopback };
+    }
+}

@@ -1,0 +1,45 @@
+using static Cluster.Server.Settings.Table.SettingScope;
+using static Cluster.Server.Settings.Table.SettingTypes;
+
+namespace Cluster.Server.Settings.Table;
+
+/// <summary>The HTTP port.</summary>
+internal static class HttpSection
+{
+    public static readonly SettingGroup Top = new();
+
+    private static readonly SettingGroup HttpGroup = Top.Group("http", """
+    Health, metrics and topology.
+    """);
+
+    public static readonly Setting<string> Host = HttpGroup.Add("host", Quoted("127.0.0.1"), OfNode, Text, """
+    Address to listen on.
+    """);
+
+    public static readonly Setting<int> Port = HttpGroup.Add("port", "8379", OfNode, PortNumber, """
+    0 = any free port; the ready line says which.
+    """);
+
+    public static readonly Setting<IReadOnlyList<string>> AllowedHosts = HttpGroup.Add(
+        "allowed-hosts", "[]", OfNode, ListOf("a list of host names"), """
+    Names under which a browser may reach this node over plain HTTP without the secret, like ["cluster.example.com"].
+    IP addresses, localhost and the node's own host names need no entry. Neither do probes, Prometheus and other programs.
+    Pages of a listed host may also send requests here.
+    """);
+
+    public static readonly Setting<bool?> RequireCredentials = HttpGroup.Add("require-credentials", "off", Stored, SwitchOrAuto, """
+    on = every request needs a user's password or the shared secret, also on loopback. /health/... and the sign-in page stay open.
+    off = that holds only if there is a secret and the host is no loopback address.
+    auto = as on, while clients need a password or lack a right, or this port reaches farther than theirs. Otherwise as off.
+    on and auto also give every right on HTTP to cluster.resp.password and to users with ~* +@all.
+    """);
+
+    public static readonly Setting<bool> AnonymousWrites = HttpGroup.Add("anonymous-writes", "off", Stored, Switch, """
+    Matters where clients need a password and this port needs none (docs/older-setups.md).
+    on = callers without credentials may also write with SQL, create and delete SQLite databases, and use every command of buckets.
+    """);
+
+    public static readonly Setting<bool?> RequireTls = HttpGroup.Add("require-tls", "off", Stored, SwitchOrAuto, """
+    on = plain HTTP is refused, except for /health/... Needs cluster.tls.certificate. auto = as cluster.resp.tls.
+    """);
+}

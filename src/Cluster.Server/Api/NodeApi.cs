@@ -6,15 +6,18 @@ using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
+using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Backend;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Server.Users;
@@ -27,18 +30,38 @@ namespace Cluster.Server.Api;
 /// <summary>A node's route table. It serves the HTTP port and the requests that arrive over links.</summary>
 /// <param name="buckets">Building the table does not load their libraries.</param>
 internal sealed class NodeApi(
-    RespServices resp, NodeHealth health, PeerClient peers, ClusterDatabases? sqlite = null, Lazy<ClusterBuckets>? buckets = null)
+    NodeHandle self, NodeHealth health, PeerClient peers, AuditLog audit, ClusterDatabases? sqlite, Lazy<ClusterBuckets>? buckets)
 {
-    private readonly TopologyGatherer _topology = new(resp.NodeId, resp.Topology, peers);
-    private readonly ArchiveGatherer _archive = new(resp, peers);
+    private readonly TopologyGatherer _topology = new(self.NodeId, self.Topology, peers);
+    private readonly ArchiveGatherer _archive = new(self, peers);
     private readonly Func<bool> _isStopping = () => health.NotReadyBecause == "stopping";
 
     /// <summary>Null until the shards are known, or if archiving is off.</summary>
     public RestoreEndpoint? Restore { private get; set; }
 
-    public ConsoleApi WebConsole { get; } = new(resp, health, peers);
+    public required ConsoleApi WebConsole { get; init; }
 
-    public SharedConfigService? SharedConfig { private get; init; }
+    public required NodeMetrics Metrics { get; init; }
+
+    public required NodeAlarms Alarms { private get; init; }
+
+    public required SharedConfigEndpoint SharedConfig { private get; init; }
+
+    public required ConfigEndpoint Config { private get; init; }
+
+    public required JoinEndpoint Join { private get; init; }
+
+    public required ChangesEndpoint Changes { private get; init; }
+
+    public required Func<HttpContext, FeedEndpoint> Feed { private get; init; }
+
+    public required Func<ClusterSettings, HttpGuard> NewGuard { private get; init; }
+
+    /// <summary>Returns null until the node listens.</summary>
+    public required Func<PortsDocument?> Ports { private get; init; }
+
+    /// <summary>READONLY reads have no limit on their staleness, unless a connection sets one.</summary>
+    public required bool ReadsAnyAge { private get; init; }
 
     public HttpRoute[] Routes() =>
     [
@@ -49,23 +72,23 @@ internal sealed class NodeApi(
             new(Get, "/health/serving", ServingAsync, Right.Probe),
             Probe("replicated", () => health.NotReplicatedBecause),
             Probe("stoppable", () => health.NotStoppableBecause),
-            Probe("readable", () => health.Pending ?? health.Shards?.ReadProblem(takesAnyAge: resp.MaxStaleness <= TimeSpan.Zero)),
+            Probe("readable", () => health.Pending ?? health.Shards?.ReadProblem(takesAnyAge: ReadsAnyAge)),
             new(Get, "/health", NotFoundAsync, Right.Probe),
             new(Get, "/health/{**unknown}", NotFoundAsync, Right.Probe),
             new(Get, "/api/session", SessionEndpoint.GetAsync, Right.SignedIn),
-            new(Post, "/api/session", context => SessionEndpoint.SignInAsync(context, resp.Audit), Right.Public),
+            new(Post, "/api/session", context => SessionEndpoint.SignInAsync(context, audit), Right.Public),
             new(Delete, "/api/session", SessionEndpoint.SignOutAsync, Right.Public),
             new(Get, PortsDocument.Path, PortsAsync, Right.Public),
-            new(Get, SharedConfigEndpoint.Path, context => SharedConfigEndpoint.GetAsync(context, resp, SharedConfig), Right.View),
-            new(Get, "/metrics", context => PrometheusWriter.ReplyAsync(context, to => NodeMetrics.Write(to, resp, health)), Right.Metrics),
+            new(Get, SharedConfigEndpoint.Path, SharedConfig.GetAsync, Right.View),
+            new(Get, "/metrics", context => PrometheusWriter.ReplyAsync(context, Metrics.Write), Right.Metrics),
             new(Get, "/api/openapi.json", context => context.ReplyJsonAsync(OpenApiDocument.Of(Routes())), Right.SignedIn),
-            new(Get, "/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(resp)), Right.View),
-            new(Get, "/api/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(resp)), Right.View),
-            new(Get, "/api/status", new StatusGatherer(resp, health, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
+            new(Get, "/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(self)), Right.View),
+            new(Get, "/api/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(self)), Right.View),
+            new(Get, "/api/status", new StatusGatherer(self, health, Alarms, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
             new(Get, "/api/topology", _topology.GetAsync, Right.View),
-            new(Get, "/api/changes/{**slot}", new ChangesEndpoint(resp, peers).HandleAsync, Right.Feed),
-            new(Get, "/api/feeds/{slot}", context => new FeedEndpoint(resp, peers, context).ReadAsync(), Right.Feed),
-            new(Put, "/api/feeds/{slot}", context => new FeedEndpoint(resp, peers, context).ConfirmAsync(), Right.Feed),
+            new(Get, "/api/changes/{**slot}", Changes.HandleAsync, Right.Feed),
+            new(Get, "/api/feeds/{slot}", context => Feed(context).ReadAsync(), Right.Feed),
+            new(Put, "/api/feeds/{slot}", context => Feed(context).ConfirmAsync(), Right.Feed),
             new(Get, "/api/archive", context => _archive.ReplyAsync(context, order: false), Right.View),
             new(Post, "/api/archive/snapshot", context => _archive.ReplyAsync(context, order: true), Right.Admin),
             new(Get, "/api/archive/points", context => Restore?.PointsAsync(context) ?? NotFoundAsync(context), Right.View),
@@ -73,7 +96,7 @@ internal sealed class NodeApi(
             new(Get, "/api/archive/verify", context => Restore?.VerifyAsync(context) ?? NotFoundAsync(context), Right.Admin),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
-        .. Group(NotAllowedAsync, [.. new ConfigEndpoint(resp, health.Settings).Routes(), .. new JoinEndpoint(resp).Routes()]),
+        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes()]),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),
@@ -117,7 +140,7 @@ internal sealed class NodeApi(
 
     public RequestDelegate Build(ClusterSettings settings, HttpRoute[] routes)
     {
-        var route = HttpRouter.Of(routes, new HttpGuard(settings, resp).CheckAsync, new RepeatGuard().CheckAsync);
+        var route = HttpRouter.Of(routes, NewGuard(settings).CheckAsync, new RepeatGuard().CheckAsync);
         return context =>
         {
             var headers = context.Response.Headers;
@@ -161,25 +184,25 @@ internal sealed class NodeApi(
     }
 
     private Task PortsAsync(HttpContext context) =>
-        resp.Ports() is { } ports ? context.ReplyJsonAsync(ports) : context.FailAsync(Status503ServiceUnavailable, resp.Loading);
+        Ports() is { } ports ? context.ReplyJsonAsync(ports) : context.FailAsync(Status503ServiceUnavailable, self.Loading);
 
-    private RequestDelegate Slots(Func<SlotsEndpoint, Task> handle) => context => resp.Backend is { } backend
-        ? handle(new SlotsEndpoint(resp, backend, peers, context))
-        : context.FailAsync(Status503ServiceUnavailable, resp.Loading);
+    private RequestDelegate Slots(Func<SlotsEndpoint, Task> handle) => context => self.Backend is { } backend
+        ? handle(new SlotsEndpoint(self, backend, peers, context))
+        : context.FailAsync(Status503ServiceUnavailable, self.Loading);
 
     private RequestDelegate Sqlite(Func<SqliteEndpoint, Task> handle) =>
-        context => new SqliteEndpoint(resp.Node, peers, sqlite!, context).HandleAsync(handle);
+        context => new SqliteEndpoint(self, peers, sqlite!, context).HandleAsync(handle);
 
     /// <summary>The writer checks the right to write for each statement.</summary>
     private HttpRoute Sql(string route) =>
-        new(Post, "/api/sqlite/{database}/" + route, context => new SqlEndpoint(resp.Node, peers, sqlite!, context, route).HandleAsync(),
+        new(Post, "/api/sqlite/{database}/" + route, context => new SqlEndpoint(self, peers, sqlite!, context, route).HandleAsync(),
             Right.ReadDatabase)
         {
             Postpone = (context, cause) => SqlEndpoint.RefuseAsync(context, new(SqlCallException.NotCommitted, cause)),
         };
 
     private RequestDelegate Bucket(string? command) =>
-        context => new BucketEndpoint(resp.Node, _isStopping, buckets!, context).HandleAsync(command);
+        context => new BucketEndpoint(self, _isStopping, buckets!, context).HandleAsync(command);
 
     private IEnumerable<HttpRoute> BucketRoutes(string[] methods, string commands, Right right) =>
         commands.Split(' ').Select(command => new HttpRoute(methods, "/api/buckets/{bucket}/" + command, Bucket(command), right));

@@ -1,9 +1,12 @@
 namespace Cluster.Server.Backend;
 
 /// <summary>What a service needs of the node that it runs on. It holds no state of its own. Any thread.</summary>
-internal sealed class NodeHandle(Guid nodeId, ITopologyView topology, TimeSpan writeTimeout, Func<RespBackend?> backend)
+internal sealed class NodeHandle(
+    Guid nodeId, string nodeName, ITopologyView topology, TimeSpan writeTimeout, Func<RespBackend?> backend, Func<string> loading)
 {
     public Guid NodeId => nodeId;
+
+    public string NodeName => nodeName;
 
     public ITopologyView Topology => topology;
 
@@ -11,4 +14,7 @@ internal sealed class NodeHandle(Guid nodeId, ITopologyView topology, TimeSpan w
 
     /// <summary>Null while the shards are not known or not open.</summary>
     public RespBackend? Backend => backend();
+
+    /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
+    public string Loading => loading();
 }

@@ -24,7 +24,9 @@ using Cluster.Server.Buckets;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
@@ -230,8 +232,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             MayGoOn = HasNewestSettings,
         };
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
-        _health.Settings = new SettingsWatch(_resp, _configuration, _peers, () => _node?.Topology?.Content);
-        _api = new NodeApi(_resp, _health, _peers, _sqlite, _buckets) { SharedConfig = _sharedConfig };
+        _health.Settings = new SettingsWatch(
+            _resp.Node, _resp.Access, new LiveSettings(_resp, _configuration), _peers, () => _node?.Topology?.Content);
+        _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig);
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
@@ -269,7 +272,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (!OwnsProcess && _settings.Telemetry is { OtlpEndpoint: not null } or { LogsJson: true })
             _log.LogWarning("otlp-endpoint and log-format have no effect in an embedded node: its application exports and logs");
         _listenerFailures = new ListenerFailureLog(_log);
-        _meter = new NodeMeter(_settings.NodeName, to => NodeMetrics.Write(to, _resp!, _health));
+        _meter = new NodeMeter(_settings.NodeName, _api!.Metrics.Write);
         _meter.Publish();
     }
 
@@ -430,7 +433,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
             _api!.Restore = new RestoreEndpoint(archive, root);
-            _api.WebConsole.History = new KeyHistory(_resp!, new OwnArchive(archive, root, _storage));
+            _api.WebConsole.History = new KeyHistory(new LocalPort(_resp!), _settings.NodeName, new OwnArchive(archive, root, _storage));
             _testRestore = TestRestore.Start(
                 archive, root, shards.Archive!, _storage.Folder, () => _node!.LeadsMeta, _logs.CreateLogger("test-restore"));
             if (_testRestore is not null) Monitored(_testRestore);

@@ -165,7 +165,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     }
 
     /// <summary>The part that SQL and buckets share with the Redis port.</summary>
-    internal NodeHandle Node => field ??= new NodeHandle(NodeId, Topology, WriteTimeout, () => _backend);
+    internal NodeHandle Node => field ??= new NodeHandle(NodeId, NodeName, Topology, WriteTimeout, () => _backend, () => Loading);
 
     /// <summary>New connections are not read until this completes, so a quick start rejects no client.</summary>
     public Task Admission { get; set; } = Task.CompletedTask;

@@ -4,13 +4,16 @@ using System.Text;
 using Cluster.Actors.Peers.Security;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Access;
 
 /// <summary>Finds the caller that a password, the shared secret or a session stands for. It asks no other node.</summary>
-internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool usersNeedGrants)
+/// <param name="clientAt">Describes a caller to the ACL log, as a connection that has not signed in.</param>
+internal sealed class Credentials(
+    SharedSecrets secrets, AccessControl access, Func<EndPoint?, ClientSession> clientAt, bool usersNeedGrants)
 {
     public HttpSessions Sessions { get; } = new(TimeProvider.System);
 
@@ -45,16 +48,16 @@ internal sealed class Credentials(SharedSecrets secrets, RespServices resp, bool
     {
         if (OfSecret(() => secrets.Contain(password)) is { } holder) return holder;
         var named = name is [] ? "default"u8 : name;
-        var (user, hash) = (resp.Access.Find(named), UserRules.HashOf(password));
+        var (user, hash) = (access.Find(named), UserRules.HashOf(password));
         var caller = new Caller(user, () => user?.Rules is { NeedsNoPassword: false } rules && rules.Admits(hash));
         if (caller.IsValid()) return caller with { NeedsGrants = usersNeedGrants };
-        resp.Access.Log.Add("auth", "http", "AUTH"u8, named, resp.ApplyDefaults(new ClientSession(0, AddressOf(context), null)));
+        access.Log.Add("auth", "http", "AUTH"u8, named, clientAt(AddressOf(context)));
         return null;
     }
 
     /// <summary>Only with the name of a user. The start of an outdated secret must not appear in the ACL log.</summary>
     private Caller? OfToken(HttpContext context, byte[] token) =>
-        token.AsSpan().IndexOf((byte)':') is >= 0 and var colon && (colon == 0 || resp.Access.Find(token.AsSpan(0, colon)) is not null)
+        token.AsSpan().IndexOf((byte)':') is >= 0 and var colon && (colon == 0 || access.Find(token.AsSpan(0, colon)) is not null)
             ? Check(context, token[..colon], token[(colon + 1)..])
             : null;
 

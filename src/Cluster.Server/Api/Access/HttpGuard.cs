@@ -1,8 +1,10 @@
+using System.Net;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
 using Cluster.Node.Configuration;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
@@ -18,21 +20,23 @@ internal sealed class HttpGuard
         + "or -H \"Authorization: Bearer $SECRET\". The command line reads CLUSTER_USER and CLUSTER_PASSWORD, or CLUSTER_SECRET";
 
     private readonly ClusterSettings _settings;
-    private readonly RespServices _resp;
+    private readonly AccessControl _access;
+    private readonly AuditLog _audit;
     private readonly Credentials _credentials;
     private readonly BrowserGuard _browsers;
 
     /// <summary>Each running request, and whether it may go on.</summary>
     private readonly Dictionary<HttpContext, Func<bool>> _running = [];
 
-    public HttpGuard(ClusterSettings settings, RespServices resp)
+    public HttpGuard(ClusterSettings settings, AccessControl access, AuditLog audit, Func<EndPoint?, ClientSession> clientAt)
     {
-        (_settings, _resp, _credentials) = (settings, resp, new Credentials(settings.Secret, resp, HttpExposure.UsersNeedGrants(settings)));
+        (_settings, _access, _audit) = (settings, access, audit);
+        _credentials = new Credentials(settings.Secret, access, clientAt, HttpExposure.UsersNeedGrants(settings));
         _browsers = new BrowserGuard(settings);
-        resp.Access.Changed += EndRevoked;
+        access.Changed += EndRevoked;
     }
 
-    private bool NeedsCredentials => HttpExposure.NeedsCredentials(_settings, _resp.Access);
+    private bool NeedsCredentials => HttpExposure.NeedsCredentials(_settings, _access);
 
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
@@ -49,7 +53,7 @@ internal sealed class HttpGuard
 
         if (_settings.HttpRequireTls && !context.Request.IsHttps)
             return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
-        bool isBehind = _resp.Access.IsBehind; // Read first: the users are then at least as new.
+        bool isBehind = _access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
         if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right)))) return ChallengeAsync(context);
         if (_browsers.Refusal(context.Request, needsCredentials: NeedsCredentials || caller is { IsAnonymous: false }) is { } reason)
@@ -67,11 +71,11 @@ internal sealed class HttpGuard
         if (_credentials.Check(context) is { } caller) return caller;
         bool hadSession = Credentials.Shown(context, "Bearer")?.StartsWith(HttpSessions.TokenPrefix, StringComparison.Ordinal) == true;
         if (NeedsCredentials || hadSession) return null;
-        var user = _resp.Access.Default;
+        var user = _access.Default;
         return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
         {
             IsValid = () => !NeedsCredentials,
-            LacksPassword = _resp.Access.NeedsPassword && !_settings.Get(HttpSection.AnonymousWrites),
+            LacksPassword = _access.NeedsPassword && !_settings.Get(HttpSection.AnonymousWrites),
             IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
         };
     }
@@ -100,7 +104,7 @@ internal sealed class HttpGuard
             if (HttpRoute.Of(context) is { IsAudited: true })
             {
                 string action = $"{request.Method} {request.Path}{request.QueryString}";
-                _resp.Audit.Request(caller.Name, Credentials.AddressOf(context), action, status);
+                _audit.Request(caller.Name, Credentials.AddressOf(context), action, status);
             }
         }
 

@@ -1,3 +1,4 @@
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
 using Microsoft.AspNetCore.Http;
 
@@ -7,11 +8,12 @@ namespace Cluster.Server.Api.Access;
 internal sealed record SharedConfigState(bool IsShared, long Epoch);
 
 /// <summary>GET /api/shared-config?epoch=N waits until the node has that topology, for at most cluster.write-timeout.</summary>
-internal static class SharedConfigEndpoint
+/// <param name="refresh">Puts the newest topology into force, and returns whether the cluster keeps users and settings.</param>
+internal sealed class SharedConfigEndpoint(NodeHandle self, Func<bool> refresh)
 {
     public const string Path = "/api/shared-config";
 
-    public static async Task GetAsync(HttpContext context, RespServices resp, SharedConfigService? shared)
+    public async Task GetAsync(HttpContext context)
     {
         if (!context.TryNumber("epoch", out long wanted))
         {
@@ -20,10 +22,10 @@ internal static class SharedConfigEndpoint
         }
 
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        timeout.CancelAfter(resp.WriteTimeout);
-        await resp.Topology.NewerThanAsync(wanted - 1, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        long epoch = resp.Topology.Current.Epoch;
-        shared?.Refresh();
-        await context.ReplyJsonAsync(new SharedConfigState(resp.Share is not null, epoch)).ConfigureAwait(false);
+        timeout.CancelAfter(self.WriteTimeout);
+        await self.Topology.NewerThanAsync(wanted - 1, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        long epoch = self.Topology.Current.Epoch;
+        bool isShared = refresh();
+        await context.ReplyJsonAsync(new SharedConfigState(isShared, epoch)).ConfigureAwait(false);
     }
 }

@@ -1,4 +1,5 @@
 using Cluster.Actors.Slots;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
@@ -7,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Server.Api.Archive;
 
 /// <summary>Sends archive status and snapshot requests to all nodes, because each archives only the shards it leads.</summary>
-internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
+internal sealed class ArchiveGatherer(NodeHandle self, PeerClient peers)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
@@ -18,10 +19,10 @@ internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
     public async Task ReplyAsync(HttpContext context, bool order)
     {
         string? warning = order && !context.IsLocalView() ? await CommitOrderAsync().ConfigureAwait(false) : null;
-        if (order) resp.Backend?.Archive?.WantSnapshots();
-        var own = ArchiveDocument.RowOf(resp.NodeName, resp.Backend?.Archive);
-        var (topology, (method, path)) = (resp.Topology.Current, RouteOf(order));
-        var others = await Task.WhenAll(topology.Nodes.Where(node => !context.IsLocalView() && node.Id != resp.NodeId).Select(async node =>
+        if (order) self.Backend?.Archive?.WantSnapshots();
+        var own = ArchiveDocument.RowOf(self.NodeName, self.Backend?.Archive);
+        var (topology, (method, path)) = (self.Topology.Current, RouteOf(order));
+        var others = await Task.WhenAll(topology.Nodes.Where(node => !context.IsLocalView() && node.Id != self.NodeId).Select(async node =>
         {
             var answer = await peers.AskAsync<ArchiveDocument>(node, method, path + "?view=local", Patience).ConfigureAwait(false);
             return answer?.Nodes.FirstOrDefault() ?? new ArchiveDocument.NodeRow(node.Name, ArchiveDocument.Silent);
@@ -32,7 +33,7 @@ internal sealed class ArchiveGatherer(RespServices resp, PeerClient peers)
     /// <summary>So that it outlasts the present leaders. They get it directly too, and need no meta shard. Returns a warning.</summary>
     private async Task<string?> CommitOrderAsync()
     {
-        if (resp.Backend is not { Archive: not null } backend || !resp.Topology.Features.Allows(Feature.SnapshotOrders)) return null;
+        if (self.Backend is not { Archive: not null } backend || !self.Topology.Features.Allows(Feature.SnapshotOrders)) return null;
         var batch = CommandBatch.Rent();
         AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
         var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);

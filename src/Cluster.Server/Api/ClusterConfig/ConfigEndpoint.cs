@@ -1,8 +1,10 @@
 using System.Text;
 using Cluster.Node.Configuration;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Redis.Steering;
@@ -14,11 +16,12 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Api.ClusterConfig;
 
 /// <summary>/api/config: the cluster's settings, and its adoption of a set of defaults.</summary>
-internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
+/// <param name="watch">Null for a port that has no node behind it.</param>
+internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SharedCommit commit, SettingsWatch? watch)
 {
     public const string Path = "/api/config", AdoptionPath = "/api/config/adoption";
 
-    private NodeValues Own => watch?.Own ?? throw new RequestRefusedException(Status503ServiceUnavailable, resp.Loading);
+    private NodeValues Own => watch?.Own ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
 
     public HttpRoute[] Routes() =>
     [
@@ -47,9 +50,9 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
             setting.Key, setting.Value, defaults.ValueOf(setting.Key),
             [.. nodes.Where(node => node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value).Select(node => node.Name)],
             SettingScopes.OtherCommandFor(setting.Key)));
-        return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. resp.Access.All.Select(RowOf)] : null)
+        return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. access.All.Select(RowOf)] : null)
         {
-            Connections = ConnectionsTo([.. resp.Topology.Current.Nodes.Where(node => !node.IsReader)], resp.Settings!.InForce.Settings),
+            Connections = ConnectionsTo([.. self.Topology.Current.Nodes.Where(node => !node.IsReader)], watch!.Settings.InForce.Settings),
         };
     }
 
@@ -69,7 +72,7 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
     private async Task<AdoptionDocument> AdoptAsync(ConsoleRequest request)
     {
         var (preview, change) = await PlanAsync(request).ConfigureAwait(false);
-        return await resp.Commit!(change).ConfigureAwait(false) is ({ } error, _)
+        return await commit(change).ConfigureAwait(false) is ({ } error, _)
             ? throw new RequestRefusedException(
                 error.StartsWith("ERR ", StringComparison.Ordinal) ? Status400BadRequest : Status503ServiceUnavailable, error)
             : preview;
@@ -82,10 +85,10 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
     private async Task<(AdoptionDocument Preview, SharedChange Change)> PlanAsync(ConsoleRequest request)
     {
         request.RequireAllRights();
-        var (own, settings, set) = (Own, resp.Settings!, request.Text("defaults"));
+        var (own, settings, set) = (Own, watch!.Settings, request.Text("defaults"));
         if (settings.Stored.AreKept) throw Invalid($"the cluster has the defaults {settings.Stored.Values[DefaultSets.Key]} already");
         if (set != DefaultSets.Newest) throw Invalid($"there is no set of defaults '{set}': expected {DefaultSets.Newest}");
-        if (!resp.Topology.Features.Allows(Feature.StoredSettings))
+        if (!self.Topology.Features.Allows(Feature.StoredSettings))
             throw Invalid($"this needs {Features.Lacking(Feature.StoredSettings)}");
         NodeValues[] nodes = [own, .. await watch!.AskOthersAsync().ConfigureAwait(false)];
         RefuseWeakening(own, nodes);
@@ -96,7 +99,7 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
             where node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value
             group node.Name by (setting.Key, From: node.Values[setting.Key], To: setting.Value) into same
             select new AdoptionDocument.ChangeRow(same.Key.Key, same.Key.From, same.Key.To, [.. same.Order(StringComparer.Ordinal)]);
-        var users = SharedDocument.LinesOf(resp.Access.All);
+        var users = SharedDocument.LinesOf(access.All);
         return (
             new AdoptionDocument(set, [.. changes], [.. users.Keys.Select(Unicode)]),
             new SharedChange { Config = stored, NewUsers = users, Settings = SettingValues.ForRedis(stored.Values) });
@@ -119,7 +122,7 @@ internal sealed class ConfigEndpoint(RespServices resp, SettingsWatch? watch)
     private void RefuseWeakening(NodeValues own, NodeValues[] nodes)
     {
         if (own.IsReader) throw Invalid($"the cluster would take the settings of the reader {own.Name}: name a voter with --at");
-        string[] silent = [.. resp.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
+        string[] silent = [.. self.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
         if (silent is not [])
             throw Invalid($"the settings of {string.Join(", ", silent)} are unknown: start all nodes, or forget the lost");
         var findings = new SettingFindings(own);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Settings;
@@ -22,17 +23,17 @@ internal sealed record NodeValues(string Name, bool IsReader, Dictionary<string,
     public static bool IsCredential(string key) => key is "cluster.secret" or "cluster.archive.access-key" or "cluster.archive.secret-key"
         or ClientSettings.PasswordKey or ClientSettings.AclFileKey;
 
-    public static NodeValues Of(RespServices resp, NodeSettings settings, TopologyContent topology)
+    public static NodeValues Of(NodeHandle self, AccessControl access, LiveSettings live, TopologyContent topology)
     {
-        var values = SettingValues.InForce(resp, settings);
+        var (settings, values) = (live.Loaded, live.InForce());
         foreach (string key in OwnKeys)
             values[key] = IsCredential(key) ? Digest(settings.InForce.ValueOf(key)) : settings.InForce.ValueOf(key);
         values["cluster.secret"] = Digest(settings.InForce.Settings.Secret.Hashes.Order(StringComparer.Ordinal));
-        var rules = resp.Access.Default.Rules;
+        var rules = access.Default.Rules;
         values[ClientSettings.PasswordKey] = rules.IsOpen ? Absent : Digest($"{rules}");
-        var others = resp.Access.All.Where(user => user.Name != AccessControl.DefaultName || user is { IsOpen: true, HasAllRights: false });
+        var others = access.All.Where(user => user.Name != AccessControl.DefaultName || user is { IsOpen: true, HasAllRights: false });
         values[ClientSettings.AclFileKey] = Digest(others.Select(user => $"{user}"));
-        return new(resp.NodeName, topology.IsReader(resp.NodeId), values);
+        return new(self.NodeName, topology.IsReader(self.NodeId), values);
 
         string Digest(params IEnumerable<string> texts) => string.Concat(texts) is { Length: > 0 } text
             ? Convert.ToHexString(HMACSHA256.HashData(topology.ClusterId.ToByteArray(), Encoding.UTF8.GetBytes(text)), 0, DigestBytes)

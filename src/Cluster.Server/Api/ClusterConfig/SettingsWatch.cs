@@ -1,7 +1,9 @@
 using System.Globalization;
 using Cluster.Node.Configuration;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
@@ -13,7 +15,8 @@ namespace Cluster.Server.Api.ClusterConfig;
 /// so an idle node sends nothing. Thread-safe.
 /// </summary>
 /// <param name="topology">Returns null until the node is in a cluster.</param>
-internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, PeerClient peers, Func<TopologyContent?> topology)
+internal sealed class SettingsWatch(
+    NodeHandle self, AccessControl access, LiveSettings live, PeerClient peers, Func<TopologyContent?> topology)
 {
     /// <summary>Scrapes and the console take the last answers, and have them renewed if they are older.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(5);
@@ -26,9 +29,11 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
     private Task<NodeValues[]> _round = Task.FromResult<NodeValues[]>([]);
     private long _askedAt;
 
+    public NodeSettings Settings => live.Loaded;
+
     /// <summary>Null until the node has its shards and its users.</summary>
     public NodeValues? Own =>
-        resp.Backend is not null && !resp.Access.IsBehind && topology() is { } content ? NodeValues.Of(resp, settings, content) : null;
+        self.Backend is not null && !access.IsBehind && topology() is { } content ? NodeValues.Of(self, access, live, content) : null;
 
     /// <summary>The values of the other nodes that answer.</summary>
     public Task<NodeValues[]> AskOthersAsync()
@@ -50,12 +55,12 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
         if (Own is not { } own) return null;
         if (TimeProvider.System.GetElapsedTime(Volatile.Read(ref _askedAt)) > AgeMax) _ = AskOthersAsync();
         var findings = new SettingFindings(own);
-        findings.CompareWithNodes(_others, settings.Stored.AreKept ? NodeValues.OwnKeys : own.Values.Keys);
-        if (settings.Stored.AreKept) JudgeAsMember(findings, own);
-        else if (settings.Own.Settings.Defaults is [_, ..] set)
+        findings.CompareWithNodes(_others, Settings.Stored.AreKept ? NodeValues.OwnKeys : own.Values.Keys);
+        if (Settings.Stored.AreKept) JudgeAsMember(findings, own);
+        else if (Settings.Own.Settings.Defaults is [_, ..] set)
             findings.Advice.Add($"{own.Name}: {DefaultSets.Key} has no effect, because the cluster has formed without it. "
                 + $"`cluster config adopt {set} --dry-run` shows what it would change.");
-        if (resp.BeginsReadOnly && !own.IsReader)
+        if (live.BeginsReadOnly && !own.IsReader)
             findings.Advice.Add($"{own.Name} is a voter with cluster.resp.readonly = on, so its clients' reads may be stale. "
                 + "Remove that setting unless this is meant.");
         return findings;
@@ -66,14 +71,14 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
     {
         await RefreshAsync().ConfigureAwait(false);
         if (Judge() is not { } findings) return;
-        foreach (var alarm in findings.Alarms) log.LogError("{Node}: {Problem}. {Remedy}", resp.NodeName, alarm.Text, alarm.Remedy);
+        foreach (var alarm in findings.Alarms) log.LogError("{Node}: {Problem}. {Remedy}", self.NodeName, alarm.Text, alarm.Remedy);
         foreach (string advice in findings.Advice) log.LogWarning("{Advice}", advice);
     }
 
     /// <summary>Each setting of the cluster but its users, as it is now.</summary>
     public Dictionary<string, string> OfCluster()
     {
-        var values = SettingValues.OfCluster(resp, settings);
+        var values = live.OfCluster();
         if (topology() is not { } content) return values;
         values["cluster.shards"] = content.Map.Serving.Length.ToString(CultureInfo.InvariantCulture);
         values["cluster.replicas"] = content.Replicas.ToString(CultureInfo.InvariantCulture);
@@ -82,51 +87,51 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
 
     private void JudgeAsMember(SettingFindings findings, NodeValues own)
     {
-        findings.CompareWithCluster(SettingValues.OfCluster(resp, settings));
+        findings.CompareWithCluster(live.OfCluster());
         foreach (var (key, value) in OfCluster())
             if (IgnoredValueOf(key) is { } inFile && inFile != value) findings.AddIgnored(key, inFile, value);
         JudgeUsers(findings, own);
         if (ProblemOfNextStart() is { } problem)
             findings.Alarms.Add(Alarm.Of(AlarmKind.Settings, $"its next start would fail: {problem}",
                 $"Correct that on {own.Name}, or with `cluster config set`, before it stops."));
-        if (!SettingsRules.IsLoopback(settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
-            && settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
+        if (!SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
+            && Settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
             findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "
                 + "`cluster config set archive.url URL` gives it one.");
-        if (Protection.AdviceOnEncryption(settings.Stored.Values) is { } advice) findings.Advice.Add(advice);
+        if (Protection.AdviceOnEncryption(Settings.Stored.Values) is { } advice) findings.Advice.Add(advice);
     }
 
     /// <summary>A value that the node started with is no contradiction: the cluster has changed since.</summary>
     private string? IgnoredValueOf(string key)
     {
-        if (!settings.Own.IsGiven(key) || settings.Own.ValueOf(key) is not { } value) return null;
-        bool isActedOn = SettingScopes.Founding.Contains(key) ? resp.RestartedAt is null : value == settings.InForce.ValueOf(key);
+        if (!Settings.Own.IsGiven(key) || Settings.Own.ValueOf(key) is not { } value) return null;
+        bool isActedOn = SettingScopes.Founding.Contains(key) ? live.IsFirstStart : value == Settings.InForce.ValueOf(key);
         return isActedOn || (key, value) is ("cluster.shards", "auto") ? null : value;
     }
 
     private void JudgeUsers(SettingFindings findings, NodeValues own)
     {
-        string[] overridden = resp.Access.Overridden;
-        bool isOpen = resp.Access.Default.Rules.IsOpen;
-        if (isOpen && !resp.Access.OwnDefault.IsOpen)
+        string[] overridden = access.Overridden;
+        bool isOpen = access.Default.Rules.IsOpen;
+        if (isOpen && !access.OwnDefault.IsOpen)
             findings.Alarms.Add(Alarm.Of(AlarmKind.Settings,
                 $"its {ClientSettings.PasswordKey} has no effect: the cluster keeps the user default without a password",
                 $"Send `CONFIG SET requirepass PASSWORD` to any node, or remove the password from {own.Name} and restart it."));
         else if (overridden is not [])
             findings.Advice.Add($"{own.Name}: its password or ACL file has no effect on {string.Join(", ", overridden)}, "
                 + "because the cluster keeps those users. `ACL SETUSER` changes them.");
-        if (resp.Access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(settings.InForce.Settings.Resp.Host))
+        if (access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host))
             findings.Advice.Add("clients on the network need no password. `CONFIG SET requirepass PASSWORD` sets one.");
     }
 
     private string? ProblemOfNextStart()
     {
-        if (settings.Stored.Values.All(setting => !SettingScopes.Stored.Contains(setting.Key)
-            || setting.Value == settings.InForce.ValueOf(setting.Key)))
+        if (Settings.Stored.Values.All(setting => !SettingScopes.Stored.Contains(setting.Key)
+            || setting.Value == Settings.InForce.ValueOf(setting.Key)))
             return null;
         try
         {
-            settings.Stored.ApplyTo(settings.Own);
+            Settings.Stored.ApplyTo(Settings.Own);
             return null;
         }
         catch (SettingsException e)
@@ -137,8 +142,8 @@ internal sealed class SettingsWatch(RespServices resp, NodeSettings settings, Pe
 
     private async Task<NodeValues[]> AskAsync()
     {
-        var others = resp.Topology.Current.Nodes
-            .Where(node => node.Id != resp.NodeId && peers.Links.RequestsTo(node.Id) is { IsOlder: false });
+        var others = self.Topology.Current.Nodes
+            .Where(node => node.Id != self.NodeId && peers.Links.RequestsTo(node.Id) is { IsOlder: false });
         var answers = await Task.WhenAll(others.Select(node =>
             peers.AskAsync<NodeValues>(node, HttpMethod.Get, $"{ConfigEndpoint.Path}?view=local", PeerClient.BusyPatience)))
             .ConfigureAwait(false);

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 using Microsoft.AspNetCore.Http;
@@ -21,7 +22,7 @@ internal sealed record CommandsRequest(string[] Commands, string? Watch = null, 
 internal sealed record CommandsDocument(CommandReply[] Replies);
 
 /// <summary>Runs commands for HTTP callers.</summary>
-internal sealed class CommandEndpoint(RespServices resp)
+internal sealed class CommandEndpoint(LocalPort port)
 {
     private const int CommandsMax = 100, BodyBytesMax = 1 << 20, ReplyBytesMax = 128 << 10, AttemptsMax = 5;
 
@@ -31,7 +32,7 @@ internal sealed class CommandEndpoint(RespServices resp)
         byte[][][] commands = [.. body.Commands.Select(Split)];
         RefuseUnfinished([.. commands.Select(words => CommandTable.Find(words[0])?.Name)]);
         return new(await LocalClient.RunAsync(
-            resp, request, request.Caller.User!,
+            port, request, request.Caller.User!,
             client => body.Watch is null ? client.PipelineAsync(commands) : RunCheckedAsync(client, body, commands), ReplyBytesMax)
             .ConfigureAwait(false));
     }
@@ -40,7 +41,7 @@ internal sealed class CommandEndpoint(RespServices resp)
     public Task<CommandReply> AdministerAsync(ConsoleRequest request, params object[] command) =>
         request.Caller.IsAnonymous && !request.Caller.MayRun(0, ConsoleRequest.Words(command))
             ? throw new RequestRefusedException(StatusCodes.Status401Unauthorized, "sign in as a user with the ACL rule http:admin")
-            : LocalClient.RunAsync(resp, request, Caller.Node.User!, client => client.CallAsync(command), ReplyReader.Unbounded);
+            : LocalClient.RunAsync(port, request, Caller.Node.User!, client => client.CallAsync(command), ReplyReader.Unbounded);
 
     /// <summary>A change of the key that leaves the checks true, such as one of another field, only costs an attempt.</summary>
     private static async Task<CommandReply[]> RunCheckedAsync(LocalClient client, CommandsRequest body, byte[][][] commands)

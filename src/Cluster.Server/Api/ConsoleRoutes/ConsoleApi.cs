@@ -4,10 +4,13 @@ using Cluster.Node.Http;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Journals;
+using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 using Cluster.Server.Users;
 using Cluster.Storage.Log;
 using Microsoft.AspNetCore.Http;
@@ -17,9 +20,12 @@ using static Cluster.Server.Http.Serving.HttpRoute;
 namespace Cluster.Server.Api.ConsoleRoutes;
 
 /// <summary>The console's rows of the route table.</summary>
-internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClient peers)
+internal sealed class ConsoleApi(
+    NodeHandle self, NodeHealth health, NodeAlarms alarms, NodeMetrics metrics, LocalPort port, PeerClient peers)
 {
-    public NodeRecorder Recorder { get; } = new(resp);
+    public required NodeRecorder Recorder { get; init; }
+
+    public required LoadGatherer Load { private get; init; }
 
     public SpaceGuard? Space { private get; set; }
 
@@ -36,20 +42,20 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
 
     public HttpRoute[] Routes()
     {
-        var (commands, keys) = (new CommandEndpoint(resp), new KeyBrowser(resp));
-        var drains = new DrainEndpoint(resp, health, commands);
-        var large = new LargeKeyGatherer(resp, peers, shard => Shards?.StoreOf(shard));
+        var (commands, keys) = (new CommandEndpoint(port), new KeyBrowser(port));
+        var drains = new DrainEndpoint(self, health, commands);
+        var large = new LargeKeyGatherer(self, peers, shard => Shards?.StoreOf(shard));
         return
         [
             new(Get, "/", context => ConsoleFiles.SendAsync(context, "index.html"), Right.Public),
             new(Get, "/console/{file}", context => ConsoleFiles.SendAsync(context, context.RouteValue("file")), Right.Public),
             new(Get, "/api/overview", Replying(OverviewAsync), Right.View),
-            new(Get, DiagnosisGatherer.Path, Replying(new DiagnosisGatherer(resp, health, peers, () => Settings).GetAsync), Right.View),
-            new(Get, "/api/load", Replying(new LoadGatherer(resp, peers).GetAsync), Right.Keys),
+            new(Get, DiagnosisGatherer.Path, Replying(new DiagnosisGatherer(self, metrics, peers, () => Settings).GetAsync), Right.View),
+            new(Get, "/api/load", Replying(Load.GetAsync), Right.Keys),
             new(Get, "/api/load/large-keys", Replying(large.GetAsync), Right.Keys),
             new(Get, "/api/keys", Replying(keys.ListAsync), Right.Keys),
             new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
-            .. JournalEndpoint.Routes(resp),
+            .. JournalEndpoint.Routes(port),
             new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
             new(Get, "/api/archive/changes", Replying(request => Archive.ChangesAsync(request)), Right.Keys),
             new(Get, "/api/archive/value", Replying(request => Archive.ValueAsync(request)), Right.Keys),
@@ -60,7 +66,7 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
             new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
             new(Post, "/api/replace", Permitted(request => ["REPLACE", request.Text("node")]), Right.Admin),
             new(Post, "/api/forget", Permitted(request => ["FORGET", request.Text("node")]), Right.Admin),
-            new(Get, ReshardEndpoint.Path, Replying(new ReshardEndpoint(resp, commands).PreviewAsync), Right.Admin),
+            new(Get, ReshardEndpoint.Path, Replying(new ReshardEndpoint(self, commands).PreviewAsync), Right.Admin),
             new(Post, ReshardEndpoint.Path, Permitted(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
             new(Delete, ReshardEndpoint.Path, Permitted(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
         ];
@@ -84,17 +90,17 @@ internal sealed class ConsoleApi(RespServices resp, NodeHealth health, PeerClien
     {
         var caller = Caller.Of(request.Context);
         var own = Recorder.Report(
-            NodeAlarms.Of(resp, health).For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
+            alarms.Find().For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
         if (request.Context.IsLocalView()) return own;
-        var topology = new TopologyGatherer(resp.NodeId, resp.Topology, peers).GatherAsync(PeerClient.BusyPatience);
+        var topology = new TopologyGatherer(self.NodeId, self.Topology, peers).GatherAsync(PeerClient.BusyPatience);
         var others = await peers.AskOthersAsync(
-            resp.Node, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
+            self, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
             .ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
         var answers = reports.ToDictionary(one => one.Node, one => one.Findings?.For(caller) ?? NodeFindings.OfOlder(one.Alarms));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
-        return OverviewDocument.Of(resp.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
+        return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
             with { Archives = History is not null, Events = Recorder.Events.Recent };
     }
 }

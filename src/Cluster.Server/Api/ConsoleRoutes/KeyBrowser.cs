@@ -1,5 +1,6 @@
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 
@@ -13,7 +14,7 @@ internal sealed record KeyListDocument(KeyListDocument.KeyRow[] Keys, int TooLon
 }
 
 /// <summary>Lists and reads keys with ordinary commands, as the caller. The work of one request does not grow with the data.</summary>
-internal sealed class KeyBrowser(RespServices resp)
+internal sealed class KeyBrowser(LocalPort port)
 {
     private const int KeysAim = 100, CountMax = 1000, LookedAtMax = 300_000, NamesMax = 1500;
 
@@ -70,5 +71,5 @@ internal sealed class KeyBrowser(RespServices resp)
     }
 
     private Task<T> AsCallerAsync<T>(ConsoleRequest request, Func<LocalClient, Task<T>> use) =>
-        LocalClient.RunAsync(resp, request, request.Caller.User!, use);
+        LocalClient.RunAsync(port, request, request.Caller.User!, use);
 }

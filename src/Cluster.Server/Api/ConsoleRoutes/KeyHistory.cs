@@ -4,6 +4,7 @@ using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Restore;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -27,7 +28,7 @@ internal sealed record KeyChangesDocument(KeyChangesDocument.ChangeRow[] Changes
 }
 
 /// <summary>What `archive find` and `archive restore --keys` do, for one key and within the caller's ACL rules.</summary>
-internal sealed class KeyHistory(RespServices resp, OwnArchive archive)
+internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive archive)
 {
     /// <summary>Of a string on its way to the shard.</summary>
     private const long Copies = 4;
@@ -73,9 +74,9 @@ internal sealed class KeyHistory(RespServices resp, OwnArchive archive)
         var (key, record, replaces) = (request.Key, RecordOf(request), request.Context.Query("replace") == "true");
         int? shard = ShardOf(request);
         request.Require("RESTORE", key, 0, "");
-        return LocalClient.RunAsync(resp, request, Caller.Node.User!, async client =>
+        return LocalClient.RunAsync(port, request, Caller.Node.User!, async client =>
         {
-            var writer = new KeyWriter(resp.NodeName, onlyMissing: !replaces, request.Database, _ => client.Blocking());
+            var writer = new KeyWriter(nodeName, onlyMissing: !replaces, request.Database, _ => client.Blocking());
             try
             {
                 await archive.VisitAsync(request.Database, key, shard, record, WriteString, writer.SetCollection, request.Aborted)

@@ -1,4 +1,5 @@
 using Cluster.Server.Api.Access;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Shards.Status;
 using Cluster.Storage;
@@ -12,7 +13,7 @@ internal sealed record LargeKeysDocument(LargeKeysDocument.KeyRow[] Keys, int[] 
 }
 
 /// <summary>Answers /api/load/large-keys. Each node searches the shards that it leads, for one request at a time.</summary>
-internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func<int, ShardStore?> storeOf)
+internal sealed class LargeKeyGatherer(NodeHandle self, PeerClient peers, Func<int, ShardStore?> storeOf)
 {
     private const int KeysMax = 50;
 
@@ -22,13 +23,13 @@ internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func
 
     public async Task<LargeKeysDocument> GetAsync(ConsoleRequest request)
     {
-        var asking = peers.AskOthersAsync<LargeKeysDocument>(resp.Node, request.Context);
+        var asking = peers.AskOthersAsync<LargeKeysDocument>(self, request.Context);
         var own = await SearchAsync(request.Aborted).ConfigureAwait(false);
         var all = (await asking.ConfigureAwait(false)).Select(other => other.Answer).OfType<LargeKeysDocument>().Append(own).ToList();
         var keys = all.SelectMany(part => part.Keys).Where(row => request.Caller.MaySee(row.Database, ByteText.Parse(row.Key)))
             .OrderByDescending(row => row.Bytes).DistinctBy(row => (row.Database, row.Key));
         int[] shards = [.. all.SelectMany(part => part.Shards).Distinct().Order()];
-        return new([.. keys.Take(KeysMax)], shards, shards.Length == resp.Backend?.Router.Map.Serving.Length);
+        return new([.. keys.Take(KeysMax)], shards, shards.Length == self.Backend?.Router.Map.Serving.Length);
     }
 
     private async Task<LargeKeysDocument> SearchAsync(CancellationToken aborted)
@@ -39,9 +40,9 @@ internal sealed class LargeKeyGatherer(RespServices resp, PeerClient peers, Func
         try
         {
             var (keys, shards) = (new List<LargeKey>(), new List<int>());
-            foreach (var shard in resp.Topology.Current.Serving)
+            foreach (var shard in self.Topology.Current.Serving)
             {
-                if (shard.Leader != resp.NodeId || storeOf(shard.Shard) is not { } store) continue;
+                if (shard.Leader != self.NodeId || storeOf(shard.Shard) is not { } store) continue;
                 var found = await Task.Run(() => LargeKeys.Find(store, KeysMax, stop.Token), aborted).ConfigureAwait(false);
                 keys = [.. keys.Concat(found.Keys).OrderByDescending(key => key.Bytes).Take(KeysMax)];
                 if (found.IsComplete) shards.Add(shard.Shard);

@@ -1,9 +1,11 @@
 using System.Text;
 using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
+using Cluster.Server.Redis.Diagnostics;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 
@@ -24,13 +26,13 @@ internal sealed record LoadDocument(LoadDocument.NodeRow[] Nodes, string[] Silen
 }
 
 /// <summary>Answers /api/load. Other nodes report everything, and this one removes what the caller may not see.</summary>
-internal sealed class LoadGatherer(RespServices resp, PeerClient peers)
+internal sealed class LoadGatherer(NodeHandle self, ClientRegistry connected, SlowLog slowLog, PeerClient peers)
 {
     private const int RowsMax = 50;
 
     public async Task<LoadDocument> GetAsync(ConsoleRequest request)
     {
-        var answers = await peers.AskOthersAsync<LoadDocument>(resp.Node, request.Context).ConfigureAwait(false);
+        var answers = await peers.AskOthersAsync<LoadDocument>(self, request.Context).ConfigureAwait(false);
         var rows = answers.SelectMany(other => other.Answer?.Nodes ?? []).Prepend(Own());
         return new(
             [.. rows.Select(row => Filter(row, request.Caller))],
@@ -55,7 +57,7 @@ internal sealed class LoadGatherer(RespServices resp, PeerClient peers)
 
     private LoadDocument.NodeRow Own()
     {
-        var (counts, directory) = (resp.Clients.CountSinceStart(), resp.Backend?.Directory);
+        var (counts, directory) = (connected.CountSinceStart(), self.Backend?.Directory);
         var commands =
             from spec in CommandTable.WithSubcommands
             let count = counts[spec]
@@ -64,15 +66,15 @@ internal sealed class LoadGatherer(RespServices resp, PeerClient peers)
         var hotKeys = (directory?.Serving ?? []).SelectMany(cell => cell.Traffic.Hot.Top(RowsMax))
             .OrderByDescending(hot => hot.PerSecond).Take(RowsMax)
             .Select(hot => new LoadDocument.HotKeyRow(hot.Database, ByteText.Of(hot.Name), hot.PerSecond));
-        var clients = resp.Clients.All.OrderBy(client => (IdleSeconds(client), client.Id)).Take(RowsMax).OrderBy(client => client.Id)
+        var clients = connected.All.OrderBy(client => (IdleSeconds(client), client.Id)).Take(RowsMax).OrderBy(client => client.Id)
             .Select(client => new LoadDocument.ClientRow(
                 client.Remote, TextOf(client.Name), TextOf(client.User.Rules.Name),
                 client.LastCommand is >= 0 and var last ? CommandTable.WithSubcommands[last].Name : "",
                 IdleSeconds(client), client.Connection?.HeldBytes ?? 0));
-        var slow = resp.SlowLog.Newest(RowsMax).Select(entry => new LoadDocument.SlowRow(
+        var slow = slowLog.Newest(RowsMax).Select(entry => new LoadDocument.SlowRow(
             DateTime.UnixEpoch.AddSeconds(entry.At), entry.Micros, [.. entry.Arguments.Select(TextOf)],
             entry.ClientName is "" ? entry.Address : TextOf(entry.ClientName)));
-        return new(resp.NodeName, [.. commands], [.. hotKeys], resp.Clients.Count, [.. clients], [.. slow]);
+        return new(self.NodeName, [.. commands], [.. hotKeys], connected.Count, [.. clients], [.. slow]);
 
         static long IdleSeconds(ClientSession client) => client.Connection?.Usage().IdleSeconds ?? 0;
     }

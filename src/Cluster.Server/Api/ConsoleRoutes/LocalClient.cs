@@ -26,16 +26,16 @@ internal sealed class LocalClient
     private sealed record Transport(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     public static async Task<T> RunAsync<T>(
-        RespServices resp, ConsoleRequest request, User user, Func<LocalClient, Task<T>> use, long budgetBytes = 4 << 20)
+        LocalPort port, ConsoleRequest request, User user, Func<LocalClient, Task<T>> use, long budgetBytes = 4 << 20)
     {
         var (database, origin) = (request.Database, request.Context.Connection);
-        var client = new LocalClient(resp.WriteTimeout + TimeSpan.FromSeconds(5), budgetBytes, request.Aborted);
-        var session = resp.NewSession(origin.RemoteIpAddress is { } host ? new IPEndPoint(host, origin.RemotePort) : null, local: null);
+        var client = new LocalClient(port.WriteTimeout + TimeSpan.FromSeconds(5), budgetBytes, request.Aborted);
+        var session = port.NewSession(origin.RemoteIpAddress is { } host ? new IPEndPoint(host, origin.RemotePort) : null);
         (session.User, session.IsKnown, session.Name) = (user, true, "console");
         (session.Scope, session.IsNeverRedirected, session.ReadOnly) = (KeyScope.Cluster, true, false);
         session.NoTouch = request.Context.Request.Method != "POST"; // Browsing makes no key hot, and saves none from eviction.
-        var connection = new RespConnection(resp, session, new Transport(client._commands.Reader, client._replies.Writer));
-        var serving = client.ServeAsync(resp.Clients, connection);
+        var connection = port.Connect(session, new Transport(client._commands.Reader, client._replies.Writer));
+        var serving = client.ServeAsync(port.Clients, connection);
         using var abort = request.Aborted.Register(connection.Close);
         try
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
 using Cluster.Shards.Topology.Moves;
 
@@ -10,7 +11,7 @@ namespace Cluster.Server.Api.ConsoleRoutes;
 internal sealed record ReshardPreview(int Move, bool CanBegin, string[] Lines);
 
 /// <summary>/api/reshard: CLUSTER RESHARD for callers with the right to administer.</summary>
-internal sealed class ReshardEndpoint(RespServices resp, CommandEndpoint commands)
+internal sealed class ReshardEndpoint(NodeHandle self, CommandEndpoint commands)
 {
     public const string Path = "/api/reshard";
 
@@ -18,7 +19,7 @@ internal sealed class ReshardEndpoint(RespServices resp, CommandEndpoint command
 
     public async Task<ReshardPreview> PreviewAsync(ConsoleRequest request)
     {
-        int move = (resp.Backend?.Directory.Map.Moves ?? 0) + 1;
+        int move = (self.Backend?.Directory.Map.Moves ?? 0) + 1;
         var reply = await commands.AdministerAsync(request, ["CLUSTER", .. WordsOf(request, $"{move}"), "DRYRUN"]).ConfigureAwait(false);
         string[] lines = Encoding.UTF8.GetString(reply.Bytes!).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
         return new(move, lines[^1] == MoveCost.Fits, lines);

@@ -37,7 +37,7 @@ internal sealed class EmbeddedFeedHandler(RespServices resp, PeerClient peers) :
     {
         try
         {
-            var (feed, slots) = (new FeedEndpoint(resp, peers, context), new SlotsEndpoint(resp, resp.Backend!, peers, context));
+            var (feed, slots) = (new FeedEndpoint(resp, peers, context), new SlotsEndpoint(resp.Node, resp.Backend!, peers, context));
             await (context.Request.Method switch
             {
                 "GET" => feed.ReadAsync(),

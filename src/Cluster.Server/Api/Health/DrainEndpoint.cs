@@ -1,6 +1,7 @@
 using Cluster.Actors.Slots;
 using Cluster.Node.Http;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Commands;
 using Cluster.Shards.Topology;
@@ -9,7 +10,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Api.Health;
 
 /// <summary>/api/drain: the cost of a drain, and the order.</summary>
-internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, CommandEndpoint commands)
+internal sealed class DrainEndpoint(NodeHandle self, NodeHealth health, CommandEndpoint commands)
 {
     public const string Path = "/api/drain";
 
@@ -30,7 +31,7 @@ internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, Comman
             // The meta leader checks again, because another drain may come first.
             var batch = CommandBatch.Rent();
             AdminRequest.AddTo(batch, AdminOperation.Drain, node, AdminRules.KeepCopies);
-            if ((await new SlotClient(resp.Backend!.Router).Submit(ShardId.Meta, batch).ConfigureAwait(false)).Error is { } error)
+            if ((await new SlotClient(self.Backend!.Router).Submit(ShardId.Meta, batch).ConfigureAwait(false)).Error is { } error)
                 throw new RequestRefusedException(
                     error.StartsWith("ERR ", StringComparison.Ordinal) ? Status400BadRequest : Status503ServiceUnavailable, error);
         }
@@ -47,7 +48,7 @@ internal sealed class DrainEndpoint(RespServices resp, NodeHealth health, Comman
 
     private (Guid Node, DrainCost Cost) Judge(ConsoleRequest request)
     {
-        if (resp.Backend is null) throw new RequestRefusedException(Status503ServiceUnavailable, resp.Loading);
+        if (self.Backend is null) throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
         var (verdict, name) = (health.Verdict, request.Text("node"));
         var node = Array.Find(verdict.Nodes, one => one.Name == name || ClusterCommands.NodeIdText(one.Id) == name || $"{one.Id}" == name)
             ?? throw ConsoleRequest.Invalid($"there is no node {name}: `cluster nodes` lists them");

@@ -1,4 +1,5 @@
 using Cluster.Node.Http;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 
@@ -7,12 +8,12 @@ namespace Cluster.Server.Api.Health;
 /// <summary>The verdict and the alarms, as this node sees them.</summary>
 internal static class HealthMetrics
 {
-    public static void Write(MetricWriter to, RespServices resp, NodeHealth health)
+    public static void Write(MetricWriter to, NodeHandle self, NodeHealth health, NodeAlarms ownAlarms)
     {
         var verdict = health.Verdict;
         to.Gauge("cluster_spare_nodes", "How many more nodes may fail; -1 while a data shard has no leader.").Sample(verdict.Spare);
-        to.Gauge("cluster_stoppable", "1 while this node may stop.").Sample(verdict.WhyNotStop(resp.NodeId) is null ? 1 : 0);
-        var alarms = ClusterAlarms.Of(verdict, resp.Topology.Current).Concat(NodeAlarms.Of(resp, health).Alarms).ToLookup(one => one.Kind);
+        to.Gauge("cluster_stoppable", "1 while this node may stop.").Sample(verdict.WhyNotStop(self.NodeId) is null ? 1 : 0);
+        var alarms = ClusterAlarms.Of(verdict, self.Topology.Current).Concat(ownAlarms.Find().Alarms).ToLookup(one => one.Kind);
         var gauge = to.Gauge("cluster_alarms", "The alarms of this node, and those of the whole cluster.");
         foreach (string kind in Enum.GetValues<AlarmKind>().Select(kind => ApiJson.NameOf(kind)))
             gauge.Sample("kind", kind, alarms[kind].Count());

@@ -1,22 +1,25 @@
 using Cluster.Actors.Slots;
 using Cluster.Node.Http;
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
+using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Resources;
+using Cluster.Shards.Status;
 using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Server.Api.Health;
 
 /// <summary>The alarms that only this node can know of.</summary>
-internal static class NodeAlarms
+internal sealed class NodeAlarms(NodeHandle self, NodeHealth health, LastingFailures failures, CrossShardReport crossShard)
 {
     private const int ObstaclesMax = 8;
 
-    public static NodeFindings Of(RespServices resp, NodeHealth health)
+    public NodeFindings Find()
     {
-        string name = resp.NodeName;
-        var alarms = OfProcess(resp, health, name);
-        if (resp.Backend is { } backend)
+        string name = self.NodeName;
+        var alarms = OfProcess(name);
+        if (self.Backend is { } backend)
         {
             alarms =
             [
@@ -30,8 +33,8 @@ internal static class NodeAlarms
         string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source())];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
-            resp.CrossShard.Recent(resp.Backend?.Router.Map), resp.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
-            BackupStatus.Of(resp.Backend?.Archive), advice is [] ? null : advice);
+            crossShard.Recent(self.Backend?.Router.Map), self.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
+            BackupStatus.Of(self.Backend?.Archive), advice is [] ? null : advice);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
@@ -48,7 +51,7 @@ internal static class NodeAlarms
     private static Alarm OfFailure(string text, string name) =>
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
 
-    private static IEnumerable<Alarm> OfProcess(RespServices resp, NodeHealth health, string name)
+    private IEnumerable<Alarm> OfProcess(string name)
     {
         if (health.Pending is { } cause)
             yield return Alarm.Of(AlarmKind.NotReady, $"not ready: {cause}", health.Survey is null
@@ -58,8 +61,8 @@ internal static class NodeAlarms
         else if (health.Rebuilding() is { } what)
             yield return Alarm.Of(AlarmKind.NotReady, $"not ready: it still rebuilds {what}",
                 $"Wait, and keep the other nodes running. If that lasts, follow the other alarms, and read the log of {name}.");
-        foreach (string failure in resp.Failures.All) yield return OfFailure(failure, name);
-        foreach (string other in (health.Shards?.CutLinks ?? []).Select(resp.Topology.Current.NameOf))
+        foreach (string failure in failures.All) yield return OfFailure(failure, name);
+        foreach (string other in (health.Shards?.CutLinks ?? []).Select(self.Topology.Current.NameOf))
             yield return Alarm.Of(AlarmKind.CutLink, $"one of its links is cut: that with {other}",
                 $"Check the network between {name} and {other}, and the certificates of both.");
         foreach (var alarm in health.AlarmSources.SelectMany(source => source())) yield return alarm;

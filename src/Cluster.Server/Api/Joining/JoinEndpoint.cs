@@ -2,7 +2,9 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
@@ -15,7 +17,8 @@ namespace Cluster.Server.Api.Joining;
 /// Makes tokens, and trades one for the cluster's secrets (M47). Neither changes anything, so both can be repeated, at any node and
 /// without a quorum.
 /// </summary>
-internal sealed class JoinEndpoint(RespServices resp)
+/// <param name="loaded">Null for a port that has no node behind it.</param>
+internal sealed class JoinEndpoint(NodeHandle self, NodeSettings? loaded, AuditLog audit)
 {
     public const string TokenPath = "/api/join/token", AuthorityPath = "/api/join/authority", Path = "/api/join";
 
@@ -23,11 +26,11 @@ internal sealed class JoinEndpoint(RespServices resp)
 
     private const int AddressesMax = 5, RequestBytesMax = 4096;
 
-    private NodeSettings Settings => resp.Settings is { Stored.AreKept: true, InForce.Settings.Authority: not null } settings
+    private NodeSettings Settings => loaded is { Stored.AreKept: true, InForce.Settings.Authority: not null } settings
         && settings.InForce.Settings is { Secret.AreNeeded: true, EnableSsl: true }
             ? settings
-            : throw new RequestRefusedException(Status404NotFound, resp.Backend is null
-                ? resp.Loading
+            : throw new RequestRefusedException(Status404NotFound, self.Backend is null
+                ? self.Loading
                 : "this node takes no tokens: it needs `cluster start --listen HOST`, or else defaults, a secret and tls.authority");
 
     public HttpRoute[] Routes() =>
@@ -85,28 +88,28 @@ internal sealed class JoinEndpoint(RespServices resp)
         request.RequireAllRights();
         long seconds = request.Context.Query("seconds") is null ? (long)LifetimeDefault.TotalSeconds : request.Number("seconds");
         if (seconds < 1 || seconds > LifetimeMax.TotalSeconds) throw ConsoleRequest.Invalid("a token lasts from a second to 365 days");
-        var nodes = resp.Topology.Current.Nodes.Where(node => node.Http.Length > 0)
-            .OrderBy(node => (node.Id != resp.NodeId, node.Status != NodeStatus.Up, node.IsReader));
+        var nodes = self.Topology.Current.Nodes.Where(node => node.Http.Length > 0)
+            .OrderBy(node => (node.Id != self.NodeId, node.Status != NodeStatus.Up, node.IsReader));
         string[] addresses = [.. nodes.Take(AddressesMax).Select(node => node.Http)];
         var secret = Settings.InForce.Settings.Secret;
-        if (addresses is []) throw new RequestRefusedException(Status503ServiceUnavailable, resp.Loading);
+        if (addresses is []) throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
         var token = JoinToken.Create(secret, Authority().Pin, DateTimeOffset.UtcNow.AddSeconds(seconds), addresses);
         return Task.FromResult(new TokenDocument(token.Text, token.ExpiresAt));
     }
 
     private async Task<object> AdmitAsync(HttpContext context)
     {
-        var (settings, topology) = (Settings, resp.Topology.Current);
+        var (settings, topology) = (Settings, self.Topology.Current);
         var loaded = settings.InForce;
         if (!context.Request.IsHttps) throw new RequestRefusedException(Status403Forbidden, "a node joins only over https://");
         var token = await ReadTokenAsync(context).ConfigureAwait(false);
         string? refusal = token is null || !token.IsProvenBy(loaded.Settings.Secret)
             ? "the token was not made with this cluster's present secret"
             : token.ExpiresAt < DateTimeOffset.UtcNow ? $"the token has expired at {token.ExpiresAt:u}" : null;
-        resp.Audit.Request("(token)", Credentials.AddressOf(context), "join", refusal is null ? Status200OK : Status403Forbidden);
+        audit.Request("(token)", Credentials.AddressOf(context), "join", refusal is null ? Status200OK : Status403Forbidden);
         if (refusal is not null) throw new RequestRefusedException(Status403Forbidden, refusal);
-        if (topology.Nodes.IsEmpty) throw new RequestRefusedException(Status503ServiceUnavailable, resp.Loading);
-        string own = topology.Find(resp.NodeId)?.Remote ?? "";
+        if (topology.Nodes.IsEmpty) throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
+        string own = topology.Find(self.NodeId)?.Remote ?? "";
         return new JoinDocument(
             loaded.Settings.Name,
             [.. topology.Nodes.Select(node => node.Remote).Prepend(own).Where(IsSeed).Distinct()],

@@ -4,6 +4,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
@@ -21,7 +22,7 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
 
     private string[] Keys => field ??= KeysOf(request.Text("journal"));
 
-    public static HttpRoute[] Routes(RespServices resp)
+    public static HttpRoute[] Routes(LocalPort port)
     {
         return
         [
@@ -33,7 +34,7 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
 
         RequestDelegate Serving<T>(Func<JournalEndpoint, Task<T>> serve, Caller? runsAs = null)
             where T : class => Replying(request => LocalClient.RunAsync(
-                resp, request, (runsAs ?? request.Caller).User!, client => serve(new(request, client)), ReplyReader.Unbounded));
+                port, request, (runsAs ?? request.Caller).User!, client => serve(new(request, client)), ReplyReader.Unbounded));
     }
 
     private static string[] KeysOf(string journal) => [.. HashTags.Select(tag => $"journal:{journal}:{{{tag}}}")];

@@ -6,6 +6,7 @@ using Cluster.Node.Http;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Users;
 
@@ -22,13 +23,13 @@ internal sealed record DiagnosisDocument(DiagnosisDocument.NodeRow[] Nodes, stri
         Dictionary<string, string>? Settings = null);
 }
 
-internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, PeerClient peers, Func<ClusterSettings?> settings)
+internal sealed class DiagnosisGatherer(NodeHandle self, NodeMetrics metrics, PeerClient peers, Func<ClusterSettings?> settings)
 {
     public const string Path = "/api/diagnosis";
 
     public async Task<DiagnosisDocument> GetAsync(ConsoleRequest request)
     {
-        var answers = await peers.AskOthersAsync<DiagnosisDocument>(resp.Node, request.Context).ConfigureAwait(false);
+        var answers = await peers.AskOthersAsync<DiagnosisDocument>(self, request.Context).ConfigureAwait(false);
         var rows = answers.SelectMany(other => other.Answer?.Nodes ?? []).Prepend(Own());
         return new(
             [.. rows.Select(row => request.Caller.Has(Right.Admin) ? row : row with { Settings = null })],
@@ -37,13 +38,13 @@ internal sealed class DiagnosisGatherer(RespServices resp, NodeHealth health, Pe
 
     private DiagnosisDocument.NodeRow Own()
     {
-        var metrics = new ArrayBufferWriter<byte>();
-        NodeMetrics.Write(new PrometheusWriter(metrics), resp, health);
+        var text = new ArrayBufferWriter<byte>();
+        metrics.Write(new PrometheusWriter(text));
         string platform = $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}, "
             + RuntimeInformation.FrameworkDescription;
         return new(
-            resp.NodeName, DateTime.UtcNow, platform, ReplicationDocument.Of(resp),
-            [.. Encoding.UTF8.GetString(metrics.WrittenSpan).Split('\n').Where(line => line is [not '#', ..])],
+            self.NodeName, DateTime.UtcNow, platform, ReplicationDocument.Of(self),
+            [.. Encoding.UTF8.GetString(text.WrittenSpan).Split('\n').Where(line => line is [not '#', ..])],
             settings() is { } known ? SettingFigures.Of(known) : []);
     }
 }

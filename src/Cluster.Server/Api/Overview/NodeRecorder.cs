@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Api.Overview;
@@ -12,16 +13,18 @@ internal sealed class NodeRecorder
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    private readonly RespServices _resp;
+    private readonly NodeHandle _self;
+    private readonly RespMetrics _metrics;
+    private readonly ClientRegistry _clients;
     private readonly Lock _lock = new();
     private readonly SampleSeries[] _series;
     private readonly Dictionary<int, (long Total, double PerSecond)> _operations = [];
     private TimeSpan _at = Now;
 
-    public NodeRecorder(RespServices resp)
+    public NodeRecorder(NodeHandle self, RespMetrics metrics, ClientRegistry clients)
     {
-        _resp = resp;
-        long[] bounds = [.. resp.Metrics.CommandDurations.BoundsMicros];
+        (_self, _metrics, _clients) = (self, metrics, clients);
+        long[] bounds = [.. metrics.CommandDurations.BoundsMicros];
         var start = new UsageReading(_at, Commands: 0, new long[bounds.Length + 1], ProcessorTime, MemoryBytes: 0, DiskBytes: 0);
         _series =
         [
@@ -29,6 +32,10 @@ internal sealed class NodeRecorder
             new(TimeSpan.FromMinutes(5), TimeSpan.FromDays(1), bounds, start),
         ];
     }
+
+    public required string Version { private get; init; }
+
+    public required DateTimeOffset StartedAt { private get; init; }
 
     public ClusterEvents Events { get; } = new();
 
@@ -56,9 +63,9 @@ internal sealed class NodeRecorder
             _at += elapsed;
             var reading = Read(elapsed.TotalSeconds);
             foreach (var series in _series) series.Add(reading);
-            if (_resp.Backend is not { } backend) return;
+            if (_self.Backend is not { } backend) return;
             var unlinked = backend.Links.All.Where(link => !link.Connected).Select(link => link.Node).ToHashSet();
-            Events.Observe(_resp.Topology.Current, unlinked, DateTime.UtcNow);
+            Events.Observe(_self.Topology.Current, unlinked, DateTime.UtcNow);
         }
     }
 
@@ -72,11 +79,11 @@ internal sealed class NodeRecorder
             var replicas = Cells().Where(cell => cell.IsRunning).Select(cell => new NodeOverview.ReplicaUsage(
                 cell.Shard, cell.Keys, cell.Storage?.LiveBytes, _operations.GetValueOrDefault(cell.Shard).PerSecond,
                 cell.Report is { Leads: true } report ? report.Replicas.ToDictionary(one => one.Node, one => one.LagRecords) : []));
-            long uptime = (long)(DateTimeOffset.UtcNow - _resp.StartedAt).TotalSeconds;
+            long uptime = (long)(DateTimeOffset.UtcNow - StartedAt).TotalSeconds;
             var usage = new NodeUsage(
-                _resp.Version, uptime, _resp.Clients.Count, MemoryBudget.OfProcess.Plan.Bytes, diskFreeBytes, samples,
+                Version, uptime, _clients.Count, MemoryBudget.OfProcess.Plan.Bytes, diskFreeBytes, samples,
                 Environment.ProcessorCount);
-            return new(_resp.NodeId, findings.Texts(), usage, [.. replicas], findings);
+            return new(_self.NodeId, findings.Texts(), usage, [.. replicas], findings);
         }
     }
 
@@ -98,10 +105,10 @@ internal sealed class NodeRecorder
             if (cell is { HasLocalReplica: true, Storage: { } files }) disk += files.LogBytes + files.DataBytes;
         }
 
-        var histogram = _resp.Metrics.CommandDurations;
+        var histogram = _metrics.CommandDurations;
         long[] durations = [.. Enumerable.Range(0, histogram.BoundsMicros.Length + 1).Select(histogram.CountOf)];
-        return new(_at, _resp.Metrics.Commands, durations, ProcessorTime, MemoryBudget.OfProcess.UsedBytes, disk);
+        return new(_at, _metrics.Commands, durations, ProcessorTime, MemoryBudget.OfProcess.UsedBytes, disk);
     }
 
-    private IEnumerable<ShardCell> Cells() => _resp.Backend?.Directory.Running ?? [];
+    private IEnumerable<ShardCell> Cells() => _self.Backend?.Directory.Running ?? [];
 }

@@ -1,5 +1,6 @@
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
@@ -14,7 +15,7 @@ namespace Cluster.Server.Api.Slots;
 /// Serves one request below /api/slots. A slot is changed on one shard (?shard=N) or all. The changes are idempotent, and any node forwards
 /// them to the leaders.
 /// </summary>
-internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, PeerClient peers, HttpContext context)
+internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerClient peers, HttpContext context)
 {
     public const string Path = "/api/slots";
     private const string LocalView = Path + "?view=local";
@@ -68,12 +69,12 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
         }
 
         var set = backend.Slots is { } manager ? await manager.SetAsync(limits).ConfigureAwait(false) : null;
-        var others = context.IsLocalView() ? [] : resp.Topology.Current.Nodes.Where(node => node.Id != resp.NodeId).ToArray();
+        var others = context.IsLocalView() ? [] : self.Topology.Current.Nodes.Where(node => node.Id != self.NodeId).ToArray();
         string target = $"{LocalView}&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}";
         var answers = await Task.WhenAll(others.Select(node => peers.AskAsync<SlotHistoryDocument>(node, HttpMethod.Put, target)))
             .ConfigureAwait(false);
         var unreachable = others.Where((_, i) => answers[i] is null).Select(node => node.Name).ToList();
-        if (set is null) unreachable.Insert(0, resp.NodeName);
+        if (set is null) unreachable.Insert(0, self.NodeName);
         string error = $"not set on {string.Join(", ", unreachable)}: repeat the request when these nodes are reachable";
         await (unreachable.Count > 0 ? context.FailAsync(Status503ServiceUnavailable, error) : HistoryAsync()).ConfigureAwait(false);
     }
@@ -81,7 +82,7 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
     private async Task HistoryAsync()
     {
         var reply = backend.Slots is { } manager && await manager.GetAsync().ConfigureAwait(false) is { } settings
-            ? context.ReplyJsonAsync(SlotHistoryDocument.Of(resp.NodeName, settings))
+            ? context.ReplyJsonAsync(SlotHistoryDocument.Of(self.NodeName, settings))
             : context.FailAsync(Status503ServiceUnavailable, "this node's slot manager is not responding: try again");
         await reply.ConfigureAwait(false);
     }
@@ -138,20 +139,20 @@ internal sealed class SlotsEndpoint(RespServices resp, RespBackend backend, Peer
 
     private async Task ListAsync()
     {
-        var topology = resp.Topology.Current;
+        var topology = self.Topology.Current;
         var map = backend.Router.Map;
         var cells = map.Running.Select(shard => backend.Directory[shard]).ToArray();
         // A parked shard's published state dates from when it was last active, so ask its leader.
         var answers = topology.Nodes
-            .Where(node => !context.IsLocalView() && node.Id != resp.NodeId && cells.Any(cell => cell.Leadership.Leader == node.Id))
+            .Where(node => !context.IsLocalView() && node.Id != self.NodeId && cells.Any(cell => cell.Leadership.Leader == node.Id))
             .ToDictionary(node => node.Id, node => peers.AskAsync<SlotList>(node, HttpMethod.Get, LocalView));
         var rows = await Task.WhenAll(cells.Select(async cell =>
         {
             var leader = cell.Leadership.Leader;
             var known = leader is { } id && answers.TryGetValue(id, out var answer) ? await answer.ConfigureAwait(false) : null;
             return known?.Shards.FirstOrDefault(row => row.Shard == cell.Shard && row.View == "leader")
-                ?? SlotList.RowOf(cell, leader == resp.NodeId, topology);
+                ?? SlotList.RowOf(cell, leader == self.NodeId, topology);
         })).ConfigureAwait(false);
-        await context.ReplyJsonAsync(new SlotList(resp.NodeName, [.. rows.Select(row => row.In(map))])).ConfigureAwait(false);
+        await context.ReplyJsonAsync(new SlotList(self.NodeName, [.. rows.Select(row => row.In(map))])).ConfigureAwait(false);
     }
 }

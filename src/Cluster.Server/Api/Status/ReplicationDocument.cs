@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Server.Backend;
 
 namespace Cluster.Server.Api.Status;
 
@@ -28,15 +29,15 @@ internal sealed record ReplicationDocument(string Node, ReplicationDocument.Link
         string Node, ShardRole Role, ShardState State, long Incarnation, long AppliedLsn, long DurableLsn, long SentLsn,
         long LagRecords, double? LagSeconds, double? HeardSecondsAgo, long ApplyErrors, long Divergences);
 
-    public static ReplicationDocument Of(RespServices resp)
+    public static ReplicationDocument Of(NodeHandle self)
     {
-        if (resp.Backend is not { } backend) return new(resp.NodeName, [], []);
-        var topology = resp.Topology.Current;
+        if (self.Backend is not { } backend) return new(self.NodeName, [], []);
+        var topology = self.Topology.Current;
         var links = backend.Links.All.Select(link => new LinkRow(
             topology.NameOf(link.Node), link.Connected, link.Opened, link.Lost, link.Dropped, link.WaitingBytes,
             link.FramesSent, link.BytesSent, link.FramesReceived, link.BytesReceived, link.SkewMicros / 1e3));
         var shards = backend.Directory.Running.Select(cell => RowOf(cell, topology));
-        return new(resp.NodeName, [.. links], [.. shards]);
+        return new(self.NodeName, [.. links], [.. shards]);
     }
 
     private static ShardRow RowOf(ShardCell cell, TopologyView topology)

@@ -1,6 +1,7 @@
 using Cluster.Node.Http;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Protocol;
@@ -10,7 +11,7 @@ namespace Cluster.Server.Api.Status;
 
 /// <summary>Answers /api/status. It asks the other nodes for their alarms, so that an operator has to reach only one node.</summary>
 internal sealed class StatusGatherer(
-    RespServices resp, NodeHealth health, TopologyGatherer topology, PeerClient peers, NodeRecorder recorder)
+    NodeHandle self, NodeHealth health, NodeAlarms alarms, TopologyGatherer topology, PeerClient peers, NodeRecorder recorder)
 {
     public const string Path = "/api/status";
 
@@ -22,15 +23,15 @@ internal sealed class StatusGatherer(
     public async Task GetAsync(HttpContext context)
     {
         if (health.Settings is { } settings) await settings.RefreshAsync().ConfigureAwait(false);
-        var findings = NodeAlarms.Of(resp, health).For(Caller.Of(context));
-        var own = new LocalView(resp.NodeId, findings.Texts(), recorder.Operations() is { Count: > 0 } busy ? busy : null, findings);
+        var findings = alarms.Find().For(Caller.Of(context));
+        var own = new LocalView(self.NodeId, findings.Texts(), recorder.Operations() is { Count: > 0 } busy ? busy : null, findings);
         object document = context.IsLocalView() ? own : await GatherAsync(own, Caller.Of(context)).ConfigureAwait(false);
         await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
     }
 
     private async Task<ClusterStatus> GatherAsync(LocalView own, Caller caller)
     {
-        var nodes = resp.Topology.Current.Nodes;
+        var nodes = self.Topology.Current.Nodes;
         var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
         var views = others.OfType<LocalView>().Append(own).ToList();
         var answers = views.ToDictionary(view => view.Node, view => view.Findings?.For(caller) ?? NodeFindings.OfOlder(view.Alarms));

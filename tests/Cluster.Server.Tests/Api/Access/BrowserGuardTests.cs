@@ -5,6 +5,7 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Server.Api;
+using Cluster.Server.Hosting;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Tests.Support;
@@ -82,7 +83,8 @@ public class BrowserGuardTests
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
         var peers = new PeerClient(settings.Secret);
-        return Listeners.StartAsync(settings, services, new NodeApi(services, new NodeHealth(), peers), peers, NullLoggerFactory.Instance);
+        var api = ApiWiring.Create(services, new NodeHealth(), peers);
+        return Listeners.StartAsync(settings, services, api, peers, NullLoggerFactory.Instance);
     }
 
     private static async Task<string> StatusAsync(Listeners listeners, string route, string headers)

@@ -4,6 +4,7 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Server.Api;
+using Cluster.Server.Hosting;
 using Cluster.Server.Http;
 using Cluster.Server.Tests.Support;
 using Cluster.Server.Users;
@@ -40,7 +41,7 @@ public sealed class RouteRightsTests
 
     public RouteRightsTests()
     {
-        _api = new NodeApi(_resp, new NodeHealth(), new PeerClient(new(Secret)));
+        _api = ApiWiring.Create(_resp, new NodeHealth(), new PeerClient(new(Secret)));
         _routes = [.. _api.Routes()];
     }
 

@@ -15,6 +15,7 @@ using Cluster.Node.Http;
 using Cluster.Node.Resp;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Api;
+using Cluster.Server.Hosting;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
@@ -303,5 +304,5 @@ public class ListenersTests
         StartAsync(_services, SettingsLoader.Load([], definitions, null).Settings);
 
     private Task<Listeners> StartAsync(RespServices resp, ClusterSettings settings, NodeCertificate? certificate = null) =>
-        Listeners.StartAsync(settings, resp, new NodeApi(resp, _health, _peers), _peers, NullLoggerFactory.Instance, certificate);
+        Listeners.StartAsync(settings, resp, ApiWiring.Create(resp, _health, _peers), _peers, NullLoggerFactory.Instance, certificate);
 }

@@ -1,5 +1,5 @@
 using Cluster.Actors.Topology;
-using Cluster.Server.Api.Access;
+using Cluster.Server.Hosting;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;

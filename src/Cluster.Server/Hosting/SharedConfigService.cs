@@ -1,12 +1,13 @@
 using Cluster.Actors;
 using Cluster.Actors.Slots;
+using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
 using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
-namespace Cluster.Server.Api.Access;
+namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Follows the users and settings in the topology, and sends this node's changes to the meta leader (M13, M14).

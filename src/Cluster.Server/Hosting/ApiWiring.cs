@@ -1,0 +1,56 @@
+using Cluster.Node.Http;
+using Cluster.Server.Api;
+using Cluster.Server.Api.Access;
+using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Feeds;
+using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Metrics;
+using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Slots;
+using Cluster.Server.Buckets;
+using Cluster.Server.Http;
+using Cluster.Server.Redis;
+using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Sqlite;
+
+namespace Cluster.Server.Hosting;
+
+/// <summary>Gives each HTTP endpoint what it uses of the Redis port. No endpoint sees the rest.</summary>
+internal static class ApiWiring
+{
+    public static NodeApi Create(
+        RespServices resp, NodeHealth health, PeerClient peers, ClusterDatabases? sqlite = null, Lazy<ClusterBuckets>? buckets = null,
+        SharedConfigService? sharedConfig = null)
+    {
+        var self = resp.Node;
+        var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
+        var metrics = new NodeMetrics(self, resp.Version, health, alarms, new ClientMetrics(resp));
+        return new NodeApi(self, health, peers, resp.Audit, sqlite, buckets)
+        {
+            WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
+            {
+                Recorder = new NodeRecorder(self, resp.Metrics, resp.Clients) { Version = resp.Version, StartedAt = resp.StartedAt },
+                Load = new LoadGatherer(self, resp.Clients, resp.SlowLog, peers),
+            },
+            Metrics = metrics,
+            Alarms = alarms,
+            SharedConfig = new SharedConfigEndpoint(self, RefreshSharedConfig),
+            Config = new ConfigEndpoint(self, resp.Access, change => resp.Commit!(change), health.Settings),
+            Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
+            Changes = new ChangesEndpoint(resp, peers),
+            Feed = context => new FeedEndpoint(resp, peers, context),
+            NewGuard = settings =>
+                new HttpGuard(settings, resp.Access, resp.Audit, remote => resp.ApplyDefaults(new ClientSession(0, remote, null))),
+            Ports = resp.Ports,
+            ReadsAnyAge = resp.MaxStaleness <= TimeSpan.Zero,
+        };
+
+        bool RefreshSharedConfig()
+        {
+            sharedConfig?.Refresh();
+            return resp.Share is not null;
+        }
+    }
+}

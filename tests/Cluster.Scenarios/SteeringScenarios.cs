@@ -153,6 +153,8 @@ public sealed class SteeringScenarios
         using var late = Connect(leader);
         Assert.StartsWith("LOADING this node reaches no leader", (await late.CallAsync("PING")).Text);
         Assert.Contains("redis_version", (await late.CallAsync("INFO")).Text);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        Assert.True((await http.GetAsync(new Uri(leader.HttpAddress, "health/live"))).Headers.ConnectionClose);
         using var busy = Connect(leader);
         await Poll.UntilAsync("a busy client that came later is sent away too", async () =>
             await Record.ExceptionAsync(() => busy.CallAsync("INCR", "count")) is IOException ? null : "it is still connected");

@@ -14,6 +14,7 @@ using Cluster.Server.Settings.Table;
 using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
@@ -81,7 +82,7 @@ internal sealed class Listeners : IAsyncDisposable
         try
         {
             if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", sentinelPort, sentinel));
-            server = await HttpServer.StartAsync(kestrel, transports, api.Build(settings), logs).ConfigureAwait(false);
+            server = await HttpServer.StartAsync(kestrel, transports, SendingAway(api.Build(settings), resp), logs).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or SettingsException)
         {
@@ -133,6 +134,13 @@ internal sealed class Listeners : IAsyncDisposable
     }
 
     private bool OwesReplies() => _resp.Clients.All.Any(client => client.Connection is { OwesReply: true });
+
+    /// <summary>A load balancer moves a client only when that opens a new connection.</summary>
+    private static RequestDelegate SendingAway(RequestDelegate handle, RespServices resp) => context =>
+    {
+        if (resp.Withdrawal is { IsActive: true }) context.Response.Headers.Connection = "close";
+        return handle(context);
+    };
 
     private static void Tick(RespServices resp, RespServices? sentinel, NodeMemory? memory)
     {

@@ -90,7 +90,7 @@ internal static class RespSection
     public static readonly Setting<NotificationFlags> NotifyKeyspaceEvents = RespGroup.Add(
         "notify-keyspace-events", Empty, Stored, Custom(ClientSettings.ReadNotifications), """
     Which keyspace notifications the shards led by this node send, in Redis's letters, like "KEA". Use the same value on all nodes.
-    CONFIG SET overrides it on all nodes, until the whole cluster has stopped. Empty = none.
+    CONFIG SET overrides it on all nodes: for good with cluster.shared-config, or else until all have stopped. Empty = none.
     """);
 
     public static readonly Setting<bool> ReadOnly = RespGroup.Add("readonly", "off", OfNode, Switch, """

@@ -96,6 +96,6 @@ internal static class SqliteSection
     """);
 
     public static readonly Setting<int> DatabasesMax = LimitsGroup.Add("databases", "100", Stored, Integer(0, 1000), """
-    A node that has this many databases creates no more. Each costs three threads on every node.
+    A node that has this many databases creates no more. Each costs up to three threads on every node.
     """);
 }

@@ -20,14 +20,16 @@ internal static class StoredTime
 
     /// <summary>Its length is fixed, so the texts have the order of the dates.</summary>
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.fffffff";
+    private const int Length = 27;
 
     /// <summary>The compared field of that type; null if it is no date.</summary>
     public static string? FieldOf(Type type) => type == typeof(DateTime) ? Clock : type == typeof(DateTimeOffset) ? Instant : null;
 
     public static string TextOf(DateTime time) => time.ToString(Format, CultureInfo.InvariantCulture);
 
+    /// <summary>The round-trip format is the same for a text without a zone, and much faster.</summary>
     public static bool TryParse(string? text, out DateTime time) =>
-        DateTime.TryParseExact(text, Format, CultureInfo.InvariantCulture, DateTimeStyles.None, out time);
+        DateTime.TryParseExact(text, text?.Length == Length ? "O" : Format, CultureInfo.InvariantCulture, DateTimeStyles.None, out time);
 
     public static DateTime Compared(BsonDocument stored) =>
         TryParse(((stored.GetValue(Clock, null) ?? stored.GetValue(Instant, null)) as BsonString)?.Value, out var time)

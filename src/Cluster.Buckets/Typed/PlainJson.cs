@@ -7,19 +7,27 @@ using MongoDB.Bson;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>A document as the serializer reads it, without type wrappers. A converter can ask for the stored value at its token.</summary>
-internal sealed class PlainJson(byte[] bson)
+internal sealed class PlainJson(byte[] bson, ArrayBufferWriter<byte> json)
 {
+    private const int SpareBytesMax = 64 << 10;
+
     [ThreadStatic]
     private static PlainJson? t_current;
 
-    private readonly ArrayBufferWriter<byte> _json = new(2 * bson.Length + 256);
+    /// <summary>The buffer of this thread's last load, unless a load is using it.</summary>
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? t_spare;
+
+    private readonly ArrayBufferWriter<byte> _json = json;
     private readonly Dictionary<long, BsonType> _extended = [];
     private Dictionary<long, BsonValue>? _byOffset;
 
     public static object? Read(byte[] bson, JsonTypeInfo contract)
     {
         var outer = t_current;
-        var json = (t_current = new PlainJson(bson))._json;
+        var json = t_spare ?? new(2 * bson.Length + 256);
+        t_spare = null;
+        t_current = new PlainJson(bson, json);
         try
         {
             JsonText.Write(json, RawValue.Document(bson), JsonForm.Plain, t_current._extended);
@@ -28,6 +36,8 @@ internal sealed class PlainJson(byte[] bson)
         finally
         {
             t_current = outer;
+            json.ResetWrittenCount();
+            if (json.Capacity <= SpareBytesMax) t_spare = json;
         }
     }
 

@@ -23,6 +23,9 @@ public sealed class BucketTransaction : IDisposable
     /// <summary>A <see cref="WriteGroup"/> commits it or rolls it back.</summary>
     internal bool IsPart { get; init; }
 
+    /// <summary>Set in a rehearsal, which never commits: the size of the documents that it returns.</summary>
+    internal long? RehearsedBytes { get; set; }
+
     internal DocumentWriter Writer =>
         _writer ?? throw new InvalidOperationException("The transaction has ended: it was committed or rolled back, or a write failed.");
 
@@ -170,7 +173,7 @@ public sealed class BucketTransaction : IDisposable
         CheckNotWriting();
         var catalog = Writer.Catalog;
         using (this)
-            if (evenIfEmpty || _pages.HasChanges) _bucket.Commit(_pages, catalog);
+            if (RehearsedBytes is null && (evenIfEmpty || _pages.HasChanges)) _bucket.Commit(_pages, catalog);
     }
 
     private static CompiledQuery Required(BucketQuery query) => new(BucketQuery.ForWrite(query));
@@ -191,7 +194,7 @@ public sealed class BucketTransaction : IDisposable
     private DocumentUpdate Compile<T>(ref BucketQuery query, T update, bool upsert)
     {
         (query, var change) = _bucket.Types.UpdateOf(query, update, upsert);
-        return new DocumentUpdate(change, Writer.Now);
+        return new DocumentUpdate(change, Writer.Now) { Takeovers = new(query?.Filter) };
     }
 
     private bool Store(DocumentWriter writer, Replacement request)

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cluster.Twins.Sql;
 using Xunit.Abstractions;
 
@@ -47,6 +48,7 @@ public class TwinTests(ITestOutputHelper output)
         if (plan.Rounds is [_]) steps.ForEach(step => output.WriteLine($"{step.Text}: {step.Actual}"));
         PrintCounts(plan.Subject, steps);
         PrintCounts(plan.Release, released);
+        PrintRefusals(steps, released);
         output.WriteLine($"{Judge.Pairs(steps, released).Count()} of {steps.Count} steps were compared with the release");
         Assert.Empty(plan.Rounds.Except(steps.Select(step => step.Round)));
         if (steps.Count(step => step.Round.Program == "sql.calls") >= CallsWithLocalReads)
@@ -59,6 +61,25 @@ public class TwinTests(ITestOutputHelper output)
         Finding[] fresh = [.. findings.Where(finding => ExpectedFailures.FaultOf(finding) is null)];
         Assert.True(
             fresh.Length == 0, $"{fresh.Length} findings, which docs/twins.md helps to replay:\n{string.Join('\n', fresh.Take(10))}");
+    }
+
+    /// <summary>Each kind of refusal, by the end of its message, with what the release gives for the same step.</summary>
+    private void PrintRefusals(List<Step> steps, List<Step> released)
+    {
+        var partners = Judge.Pairs(steps, released).ToLookup(pair => pair.Now, pair => pair.Then);
+        var kinds = steps.Where(step => step.Actual == Step.Refused).GroupBy(
+            step => Regex.Replace(step.Detail?.Split(": ")[^1] ?? "", @"\d+", "N"),
+            step => partners[step].FirstOrDefault() switch
+            {
+                null => "not reached",
+                { Actual: Step.Refused } => "refused",
+                var then => then.IsWrong ? "wrong" : "right",
+            });
+        foreach (var kind in kinds)
+        {
+            var counts = kind.CountBy(verdict => verdict).Select(count => $"{count.Value} {count.Key}");
+            output.WriteLine($"refused with '{kind.Key}'; in the release: {string.Join(", ", counts)}");
+        }
     }
 
     private void PrintCounts(Build build, List<Step> steps)

@@ -1,5 +1,6 @@
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Collections;
@@ -19,9 +20,26 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
             .SingleOrDefault();
 
     public CollectionWrite Write(string command, BsonDocument arguments, Action<BsonDocument>? complete = null) =>
-        new(command, arguments.Add(CollectionCommands.Argument, Name), complete);
+        new(command, arguments.Add(CollectionCommands.Argument, Name), complete) { TextRules = Form.TextRules };
 
-    public BsonDocument ById(object id) => new("filter", BucketQuery.ById(Form.StoreId(id)).Filter);
+    /// <summary>The document with that id, or else with an older form of it. Null if there is none.</summary>
+    /// <param name="arguments">Those of the command find, but the filter.</param>
+    public Task<byte[]?> GetAsync(object id, BsonDocument arguments, CancellationToken cancellation)
+    {
+        return OrOlderAsync(FindAsync(AnyOf([Form.StoreId(id)])));
+
+        async Task<byte[]?> OrOlderAsync(Task<byte[]?> exact) => await exact.ConfigureAwait(false)
+            ?? (Form.OlderFormsOf(id) is [_, ..] older ? await FindAsync(AnyOf(older).Add("limit", 1)).ConfigureAwait(false) : null);
+
+        Task<byte[]?> FindAsync(BsonDocument query) => ReadOneAsync("find", query.AddRange(arguments), cancellation);
+    }
+
+    /// <summary>A step that changes nothing, and fails if the query has a match.</summary>
+    public CollectionWrite Refusing(BsonDocument query, string reason)
+    {
+        var value = new BsonDocument(Computation.Operator, TypedComputation.Refusal(reason));
+        return Write("update", query.Add("update", new BsonDocument("any", value)));
+    }
 
     public CollectionWrite Insert(IEnumerable<object> values)
     {
@@ -53,23 +71,31 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
     }
 
     public CollectionWrite Replace(object value, string? ifVersion) =>
-        Write("replace", Replacement(value).Add(DocumentVersion.Argument, ifVersion ?? DocumentVersion.Any));
+        Replace(value, new BsonElement(DocumentVersion.Argument, ifVersion ?? DocumentVersion.Any));
 
     public CollectionWrite Upsert(object value)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
-        return Form.RequiredKey.IsUnset(value) ? Insert([value]) : Write("replace", Replacement(value).Add("upsert", true));
+        return Form.RequiredKey.IsUnset(value) ? Insert([value]) : Replace(value, new BsonElement("upsert", true));
     }
 
     public CollectionWrite Delete(object id, string? ifVersion) =>
-        Write("delete", ById(id).Add(DocumentVersion.Argument, ifVersion, ifVersion is not null));
+        Write("delete", AnyOf([Form.StoreId(id), .. Form.OlderFormsOf(id)])
+            .Add(DocumentVersion.Argument, ifVersion, ifVersion is not null));
 
-    private BsonDocument Replacement(object value)
+    private static BsonDocument AnyOf(BsonArray ids) => new("filter", ids is [var id]
+        ? BucketQuery.ById(id).Filter
+        : new BsonDocument("$or", new BsonArray(ids.Select(own => BucketQuery.ById(own).Filter))));
+
+    private CollectionWrite Replace(object value, BsonElement condition)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
-        if (Form.RequiredKey.Get(value) is null) throw BucketException.Invalid($"the {Form.Root.Type.Name} has no id yet; insert it");
+        object id = Form.RequiredKey.Get(value) ?? throw BucketException.Invalid($"the {Form.Root.Type.Name} has no id yet; insert it");
         var document = Form.Write(value);
-        return new() { ["id"] = document[RawBson.IdName], ["document"] = document };
+        var write = Write("replace", new BsonDocument { ["id"] = document[RawBson.IdName], ["document"] = document }.Add(condition));
+        if (Form.OlderFormsOf(id) is not [_, ..] older) return write;
+        const string Reason = "the document has its id in an older form, which cannot change; delete it, and insert the object";
+        return write with { Guard = Refusing(AnyOf(older), Reason) };
     }
 
     /// <summary>False if the collection must generate the id.</summary>

@@ -19,6 +19,9 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
     /// <summary>Runs before each attempt, and makes the update that is sent.</summary>
     public ResultCheck? Check { get; init; }
 
+    /// <summary>What the texts of the writer's class stand for. A unique index may be from a class that stores numbers.</summary>
+    public BsonDocument? TextRules { get; init; }
+
     public string? Collection => Arguments.GetValue(CollectionCommands.Argument, null)?.AsString;
 
     /// <summary>Commits all writes or none. Returns their replies.</summary>
@@ -46,8 +49,13 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
 
     public async Task<BsonDocument> RunAsync(IBucketChannel channel, CancellationToken cancellation) =>
         Finish(Guard is null && Check is null
-            ? await channel.WriteAsync(Command, Arguments, cancellation).ConfigureAwait(false)
+            ? await channel.WriteAsync(Command, Arguments, (LoadedKeys.Added, AddRulesTo([])), cancellation).ConfigureAwait(false)
             : (await SendCheckedAsync(channel, [this], isBatch: false, cancellation).ConfigureAwait(false))[0]);
+
+    /// <param name="rules">By collection.</param>
+    public BsonDocument AddRulesTo(BsonDocument rules) => TextRules is { ElementCount: > 0 }
+        ? rules.Set(Collection, rules.GetValue(Collection, new BsonDocument()).AsBsonDocument.Merge(TextRules))
+        : rules;
 
     private static async Task<BsonDocument[]> SendCheckedAsync(
         IBucketChannel channel, IReadOnlyList<CollectionWrite> writes, bool isBatch, CancellationToken cancellation)
@@ -57,49 +65,47 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            using var rehearsal = new Rehearsal(channel, writes);
-            var steps = new List<(int Write, CollectionWrite Step)>();
-            int position = 0;
+            int? checking = null;
             try
             {
-                for (; position < writes.Count; position++)
+                var rehearsed = await Rehearsal.RunAsync(channel, writes, cancellation).ConfigureAwait(false);
+                var steps = new TransactionSteps();
+                foreach (var (position, write) in writes.Index())
                 {
-                    var write = writes[position];
-                    if (write.Guard is { } guard) steps.Add((position, guard));
-                    if (write.Check is { } check)
-                    {
-                        var source = await rehearsal.StateBeforeAsync(position, cancellation).ConfigureAwait(false);
-                        var update = await check.RunAsync(source, widens: sent is not null, cancellation).ConfigureAwait(false);
-                        write = write with { Arguments = new BsonDocument(write.Arguments.Elements).Set("update", update) };
-                    }
-
-                    steps.Add((position, write));
+                    checking = position;
+                    var matches = rehearsed.TryGetValue(position, out var found)
+                        ? found?.ToAsyncEnumerable()
+                        : write.Check?.ReadMatchesAsync(channel, cancellation);
+                    bool widens = sent is not null;
+                    steps.Add(position, matches is null ? write : await write.CheckedAsync(matches, widens).ConfigureAwait(false));
                 }
 
-                BsonArray commands = [.. steps.Select(own => own.Step.AsStep())];
-                equalChecks = commands.Equals(sent) ? equalChecks + 1 : 1;
-                sent = commands;
-                var reply = await channel.WriteAsync("transaction", new("commands", commands), cancellation).ConfigureAwait(false);
+                checking = null;
+                equalChecks = steps.Commands.Equals(sent) ? equalChecks + 1 : 1;
+                sent = steps.Commands;
                 var replies = new BsonDocument[writes.Count];
-                foreach (var (step, result) in steps.Zip(reply["results"].AsBsonArray)) replies[step.Write] = result.AsBsonDocument;
+                foreach (var step in await steps.SendAsync(channel, cancellation).ConfigureAwait(false))
+                    replies[step.Position] = step.Reply;
                 return replies;
             }
-            catch (BucketException e) when (e.IsFinal && (position < writes.Count || e.CommandIndex is not null))
+            catch (BucketException e) when (e.IsFinal && (checking ?? e.CommandIndex) is { } failed)
             {
                 bool isOutdated = e.Message.Contains(ResultCheck.Outdated, StringComparison.Ordinal);
-                if (isOutdated && e.CommandIndex is not null && equalChecks < EqualChecksMax) continue;
-                position = position < writes.Count ? rehearsal.Failed ?? position : steps[e.CommandIndex!.Value].Write;
-                string reason = e.CommandIndex is null ? e.Message : e.Message.Split("): ", 2)[^1];
-                string message = isBatch ? $"command {position + 1} ({writes[position].Command}): {reason}" : reason;
+                if (isOutdated && checking is null && equalChecks < EqualChecksMax) continue;
+                string message = isBatch ? $"command {failed + 1} ({writes[failed].Command}): {e.Message}" : e.Message;
                 throw new BucketException(isOutdated ? BucketError.Conflict : e.Error, message, e)
                 {
-                    CommandIndex = isBatch ? position : null, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                    CommandIndex = isBatch ? failed : null, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
                 };
             }
         }
     }
 
-    private BsonDocument AsStep() => new BsonDocument(Arguments.Elements).Add("command", Command);
+    private async Task<CollectionWrite> CheckedAsync(IAsyncEnumerable<byte[]> matches, bool widens)
+    {
+        var update = await Check!.RunAsync(matches, widens).ConfigureAwait(false);
+        return this with { Arguments = new BsonDocument(Arguments.Elements).Set("update", update) };
+    }
 
     private BsonDocument Finish(BsonDocument reply) => Complete is null ? reply : AfterCommit(() =>
     {

@@ -27,7 +27,7 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     }
 
     /// <summary>Null if no object has that id.</summary>
-    public Task<T?> GetAsync(object id, CancellationToken cancellation = default) => FindOneAsync(Handle.ById(id), cancellation);
+    public Task<T?> GetAsync(object id, CancellationToken cancellation = default) => LoadAsync(Handle.GetAsync(id, [], cancellation));
 
     /// <summary>The object with its version, which a later write can require. Null if no object has that id.</summary>
     public async Task<Versioned<T>?> GetVersionedAsync(object id, CancellationToken cancellation = default) =>
@@ -39,8 +39,7 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// <param name="id">As everywhere, it may be the <see cref="BucketException.DocumentId"/> of an error.</param>
     public async Task<Versioned<BsonDocument>?> GetRawAsync(object id, CancellationToken cancellation = default)
     {
-        if (await Handle.ReadOneAsync("find", Handle.ById(id).Add("versions", true), cancellation).ConfigureAwait(false) is not { } bson)
-            return null;
+        if (await Handle.GetAsync(id, new("versions", true), cancellation).ConfigureAwait(false) is not { } bson) return null;
         var reply = RawBson.Decode(bson);
         return new(reply["document"].AsBsonDocument, reply["version"].AsString);
     }
@@ -89,8 +88,9 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
         Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default)
     {
         var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
-        var index = Handle.Write("index", Fields(members).Add("unique", unique));
-        return await Handle.Channel.EnsureIndexAsync(index.Arguments, rules, cancellation).ConfigureAwait(false);
+        var index = Fields(members).Add("unique", unique).Add(CollectionCommands.Argument, Name);
+        var reply = await Handle.Channel.WriteAsync("index", index, (LoadedKeys.Argument, rules), cancellation).ConfigureAwait(false);
+        return reply["created"].AsBoolean;
     }
 
     /// <summary>Returns whether the index existed.</summary>
@@ -114,6 +114,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
 
     private Task<BsonDocument> RunAsync(CollectionWrite write, CancellationToken cancellation) =>
         write.RunAsync(Handle.Channel, cancellation);
+
+    private async Task<T?> LoadAsync(Task<byte[]?> reading) => await reading.ConfigureAwait(false) is { } bson ? Load(bson) : null;
 
     private BsonDocument Fields(Expression<Func<T, object?>> members) =>
         new("fields", string.Join(',', IndexedBy(members).Select(member => FieldPath.Parse(member.FullPath).Text)));

@@ -110,15 +110,15 @@ public class DocumentQuery<T> where T : class
 
     internal CollectionWrite Delete(long? expect) => Handle.Write("delete", Arguments(_steps).Add("expect", expect));
 
-    private protected async Task<T?> FindOneAsync(BsonDocument arguments, CancellationToken cancellation) =>
-        await Handle.ReadOneAsync("find", arguments, cancellation).ConfigureAwait(false) is { } bson ? Load(bson) : null;
-
     private protected T Load(byte[] bson) => (T)Handle.Form.Read(bson);
 
     private static TValue LoadValue<TValue>(StoredMember place, BsonValue stored) =>
         (TValue)ObjectForm.Checked(() => $"a value of {place.Path} does not load", () => place.Load(stored))!;
 
     private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Root));
+
+    private async Task<T?> FindOneAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        await Handle.ReadOneAsync("find", arguments, cancellation).ConfigureAwait(false) is { } bson ? Load(bson) : null;
 
     private async Task<List<T>> FindAllAsync(BsonDocument arguments, CancellationToken cancellation) =>
         (await Handle.FindAllAsync(arguments, cancellation).ConfigureAwait(false)).ConvertAll(Load);
@@ -133,7 +133,7 @@ public class DocumentQuery<T> where T : class
             return update.Close();
         });
         if (change.ElementCount == 0) throw BucketException.Invalid("the update names no member");
-        var query = (_steps.Translate(Root) with { Limit = steps.Limit }).And(update.CastChecks);
+        var query = (_steps.Translate(Root) with { Limit = steps.Limit }).And(update.Conditions);
         var matches = CommandArguments.Query(query).Add(CollectionCommands.Argument, Handle.Name);
         return Handle.Write(command, CommandArguments.Query(query).Add("update", change)) with
         {
@@ -142,12 +142,10 @@ public class DocumentQuery<T> where T : class
         };
     }
 
-    /// <summary>An update of the second match that cannot succeed.</summary>
     private CollectionWrite RefuseSecondMatch(BucketQuery query, Expression random)
     {
         string reason = ExpressionValues.Refuse(random, "all matches would get the same value; update each by its id").Message;
-        var change = new BsonDocument("any", new BsonDocument(Computation.Operator, TypedComputation.Refusal(reason)));
-        return Handle.Write("update", CommandArguments.Query(query with { Offset = query.Offset + 1, Limit = 1 }).Add("update", change));
+        return Handle.Refusing(CommandArguments.Query(query with { Offset = query.Offset + 1, Limit = 1 }), reason);
     }
 
     /// <summary>The values with which the member loads in matches that lack a part of its path.</summary>

@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
@@ -31,6 +31,9 @@ internal sealed class ObjectForm
     public StoredMember Root { get; }
 
     public KeyMember? Key => Root.Key;
+
+    /// <inheritdoc cref="CollectionWrite.TextRules"/>
+    public BsonDocument TextRules => field ??= LoadRules.OfTexts(Root);
 
     public KeyMember RequiredKey => Key ?? throw BucketException.Invalid($"{Root.Type.Name} has no id; give it a member Id");
 
@@ -78,12 +81,14 @@ internal sealed class ObjectForm
     {
         ArgumentNullException.ThrowIfNull(id);
         if (id is BsonValue stored) return stored;
-        var type = RequiredKey.Type;
-        object? narrow = id;
-        if (!type.IsInstanceOfType(id) && !(id.GetType().IsPrimitive && type.IsPrimitive && ExpressionValues.TryNarrow(ref narrow, type)))
-            throw BucketException.Invalid($"the ids of {Root.Type.Name} have the type {type.Name}, but {id} is a {id.GetType().Name}");
-        return Checked(() => "the id cannot be stored", () => _storedKey!.StoreOne(narrow));
+        object own = Narrowed(id);
+        return Checked(() => "the id cannot be stored", () => _storedKey!.StoreOne(own));
     }
+
+    /// <summary>The other values of _id that load as this id, such as those that were stored before it had its converter.</summary>
+    public BsonArray OlderFormsOf(object id) => id is BsonValue || _storedKey is not { HasOtherForms: true } key
+        ? []
+        : new(Checked(() => "the id cannot be stored", () => new EqualForms(key, Expression.Constant(id)).OthersOf(Narrowed(id))));
 
     /// <summary>An _id as the id member has it, or as a plain value if there is none.</summary>
     public object LoadId(BsonValue id) => Key is null
@@ -97,12 +102,22 @@ internal sealed class ObjectForm
         _ => e.Message,
     };
 
-    private static void Append(ArrayBufferWriter<byte> target, RawValue value, ReadOnlySpan<byte> name)
+    /// <summary>Returns the number of bytes. The target has zeros.</summary>
+    private static int Write(Span<byte> target, RawValue value, ReadOnlySpan<byte> name)
     {
-        target.Write([(byte)value.Type]);
-        target.Write(name);
-        target.Write([(byte)0]);
-        target.Write(value.Bytes);
+        target[0] = (byte)value.Type;
+        name.CopyTo(target[1..]);
+        value.Bytes.CopyTo(target[(name.Length + 2)..]);
+        return name.Length + 2 + value.Bytes.Length;
+    }
+
+    private object Narrowed(object id)
+    {
+        var type = RequiredKey.Type;
+        object? narrow = id;
+        if (!type.IsInstanceOfType(id) && !(id.GetType().IsPrimitive && type.IsPrimitive && ExpressionValues.TryNarrow(ref narrow, type)))
+            throw BucketException.Invalid($"the ids of {Root.Type.Name} have the type {type.Name}, but {id} is a {id.GetType().Name}");
+        return narrow!;
     }
 
     private BsonDocument WithStoredId(BsonDocument document)
@@ -116,16 +131,16 @@ internal sealed class ObjectForm
 
     private byte[] WithOwnIdName(byte[] bson)
     {
-        var target = new ArrayBufferWriter<byte>(bson.Length + _keyName.Length);
-        target.Write(bson.AsSpan(0, sizeof(int)));
+        byte[] renamed = new byte[bson.Length + (RawBson.IdOf(bson).Exists ? _keyName.Length - RawBson.IdName.Length : 0)];
+        int length = sizeof(int);
         foreach (var element in RawValue.Document(bson))
         {
             bool isId = element.Name.SequenceEqual("_id"u8);
-            if (isId && Key is not null) Append(target, element, _keyName);
-            else if (!isId && !element.Name.SequenceEqual(_keyName)) Append(target, element, element.Name);
+            if (isId && Key is not null) length += Write(renamed.AsSpan(length), element, _keyName);
+            else if (!isId && !element.Name.SequenceEqual(_keyName)) length += Write(renamed.AsSpan(length), element, element.Name);
         }
 
-        byte[] renamed = [.. target.WrittenSpan, 0];
+        Array.Resize(ref renamed, length + 1);
         BinaryPrimitives.WriteInt32LittleEndian(renamed, renamed.Length);
         return renamed;
     }

@@ -19,17 +19,27 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
     /// <summary>A range is widened in steps of 1, 4, 16 and so on, up to these. Other writers must not outrun it.</summary>
     private const long LengthStepMax = 1L << 20, NumberStepMax = 1L << 60;
 
+    public IAsyncEnumerable<byte[]> ReadMatchesAsync(IBucketChannel store, CancellationToken cancellation) =>
+        store.ReadAsync("find", query, cancellation);
+
+    /// <summary>The arguments that find the matches after the first ones.</summary>
+    public BsonDocument MatchesAfter(int count)
+    {
+        var rest = new BsonDocument(query.Elements).Set("offset", query.GetValue("offset", 0).ToInt64() + count);
+        return query.TryGetValue("limit", out var limit) ? rest.Set("limit", limit.ToInt64() - count) : rest;
+    }
+
     /// <summary>Returns the update with its ranges.</summary>
     /// <param name="widens">Try values around the ranges too, because other writers are at work.</param>
-    public async Task<BsonDocument> RunAsync(IBucketChannel source, bool widens, CancellationToken cancellation)
+    public async Task<BsonDocument> RunAsync(IAsyncEnumerable<byte[]> matches, bool widens)
     {
-        var change = new DocumentUpdate(update, default);
+        var change = new DocumentUpdate(update, default) { Takeovers = new(query["filter"].AsBsonDocument) };
         var computed = members.FindAll(member => member.ValueType != typeof(bool) && ProgramOf(update, member) is not null);
         var ends = computed.ConvertAll(_ => (Low: (BsonDocument?)null, High: (BsonDocument?)null));
-        await foreach (byte[] bson in source.ReadAsync("find", query, cancellation).ConfigureAwait(false))
+        await foreach (byte[] bson in matches.ConfigureAwait(false))
         {
             var result = change.Apply(RawBson.Decode(bson));
-            if (FaultsOf(result) is [_, ..] faults) RefuseNew(faults, RawBson.Decode(bson));
+            if (FaultsOf(result) is [_, ..] faults) RefuseNew(faults, change.Takeovers.Apply(RawBson.Decode(bson)));
             foreach (var (i, member) in computed.Index())
             {
                 if (MeasureOf(result, member) is not { } measure) continue;

@@ -39,7 +39,7 @@ internal static class BucketCommands
     public static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BsonDocument values)
     {
         var arguments = new BucketArguments(values);
-        var write = ParseWhole(name, arguments);
+        var write = CollectionCommands.WithAddedRules(arguments, ParseWhole(name, arguments));
         arguments.RejectUnknown();
         return write;
     }
@@ -78,7 +78,7 @@ internal static class BucketCommands
                     return bucket.Status;
                 });
             default:
-                var write = ParseWhole(name, arguments);
+                var write = CollectionCommands.WithAddedRules(arguments, ParseWhole(name, arguments));
                 return Reply((bucket, cancellation) => bucket.Write(write, cancellation));
         }
     }
@@ -145,6 +145,7 @@ internal static class BucketCommands
     private static Func<BucketTransaction, BsonDocument> ParseWrite(string name, BucketArguments arguments)
     {
         if (name == CollectionCommands.EndConversion) return CollectionCommands.ParseEndConversion(arguments);
+        if (name == CollectionCommands.Rehearse) return CollectionCommands.ParseRehearse(arguments);
         if (arguments.Collection() is not { } collection) return ParseOnDocuments(name, arguments);
         var write = CollectionCommands.Parse(name) ?? ParseOnDocuments(name, arguments);
         return transaction => transaction.In(collection, write);

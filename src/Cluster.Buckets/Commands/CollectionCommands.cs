@@ -12,6 +12,9 @@ internal static class CollectionCommands
     public const string Drop = "drop-collection";
     public const string NextId = "next-id";
     public const string EndConversion = "end-conversion";
+    public const string Rehearse = "rehearse";
+
+    private const int RehearsedBytesMax = RawBson.SizeMax;
 
     /// <summary>Whether a command, or a step of a transaction, may store what earlier releases cannot read.</summary>
     public static bool AreUsedBy(BsonDocument arguments) =>
@@ -26,6 +29,42 @@ internal static class CollectionCommands
         ClusterMapping.ConvertStep => throw BucketException.Invalid("a collection has no mapping to convert"),
         _ => null,
     };
+
+    /// <summary>Returns the matches after the steps before it. Its transaction is rolled back at the end.</summary>
+    public static Func<BucketTransaction, BsonDocument> ParseRehearse(BucketArguments arguments)
+    {
+        var query = new CompiledQuery(arguments.Query(needsFilter: true));
+        return open =>
+        {
+            open.RehearsedBytes ??= 0;
+            var found = new BsonArray();
+            using var matches = open.Writer.Query(query);
+            bool more = matches.MoveNext();
+            for (; more && open.RehearsedBytes < RehearsedBytesMax; more = matches.MoveNext())
+            {
+                byte[] bson = matches.CopyDocument();
+                open.RehearsedBytes += bson.Length;
+                found.Add(RawBson.Decode(bson));
+            }
+
+            return new() { ["found"] = found, ["more"] = more };
+        };
+    }
+
+    /// <summary>The unique indexes first get those of the request's load rules that they lack.</summary>
+    public static Func<BucketTransaction, BsonDocument> WithAddedRules(
+        BucketArguments arguments, Func<BucketTransaction, BsonDocument> write)
+    {
+        if (arguments.Optional(LoadedKeys.Added) is null) return write;
+        var added = arguments.Document(LoadedKeys.Added);
+        if (!added.All(own => (CollectionList.IsName(own.Name) || CollectionList.IsStaged(own.Name)) && own.Value.IsBsonDocument))
+            throw BucketException.Invalid($"\"{LoadedKeys.Added}\" must have an object for each name of a collection");
+        return open =>
+        {
+            foreach (var rules in added) open.In(rules.Name, own => own.Writer.AddLoadRules(rules.Value.AsBsonDocument));
+            return write(open);
+        };
+    }
 
     /// <summary>Publishes the collections that a conversion has staged. Without their counts, it discards them.</summary>
     public static Func<BucketTransaction, BsonDocument> ParseEndConversion(BucketArguments arguments)

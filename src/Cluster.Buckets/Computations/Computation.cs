@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Computations;
@@ -41,6 +42,8 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
                 scope => (entries(scope) as BsonDocument)?.Contains(key.Value),
             ("load", [BsonString type, var value]) when Part(value) is var stored => scope => Scalars.Load(type.Value, stored(scope)),
             ("enum", [BsonDocument names, var value]) when Part(value) is var stored => scope => Scalars.NumberOf(stored(scope), names),
+            ("matches", [BsonDocument filter]) when Riders.In(filter, Riders.Fits).FirstOrDefault() is { } rider =>
+                Fits(Part(rider.GetValue("value", BsonNull.Value)), rider.GetValue(LoadedKeys.Shape, true)),
             ("matches", [BsonDocument filter]) when filters.Parse(filter, depth) is var test => scope => scope.Matches(test),
             ("strict", [var value, BsonBoolean isRequired]) => Strict(Part(value), isRequired.Value),
             ("if", [_, _, _]) when Parts() is [var test, var yes, var no] => scope => test(scope) is true ? yes(scope) : no(scope),
@@ -87,6 +90,8 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
         bool isOther = stored is BsonDocument fields && !kinds.Contains(fields.GetValue(marker, BsonNull.Value));
         return isOther ? throw BucketException.Invalid(reason.Value) : stored;
     };
+
+    private static Node Fits(Node value, BsonValue shape) => scope => value(scope) is BsonValue stored && Shapes.Fits(stored, shape);
 
     private static Node Call(string name, Node[] operands) => scope =>
         Functions.TryApply(name, Array.ConvertAll(operands, operand => operand(scope)), scope.IsStrict, out object? result)

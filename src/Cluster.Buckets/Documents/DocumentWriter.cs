@@ -142,6 +142,14 @@ internal sealed class DocumentWriter
         return true;
     }
 
+    /// <summary>In a collection. Returns whether it has an index that takes such rules.</summary>
+    public bool AddLoadRules(BsonDocument rules)
+    {
+        int[] positions = [.. Enumerable.Range(1, _indexes.Count - 1).Where(i => _indexes[i] is { IsUnique: true, IsSparse: false })];
+        foreach (int i in positions) _indexes[i] = _indexes[i] with { LoadRules = LoadedKeys.Complete(_indexes[i], rules) };
+        return positions is not [];
+    }
+
     public bool SetExpiry(string field, long? seconds)
     {
         if (_collection is not null) throw BucketException.Invalid("a collection has no expiry; delete its old documents with a filter");

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Documents;
@@ -13,11 +14,14 @@ internal sealed class LoadedKeys
     /// <summary>The argument of the command index that has the rules, by the path of each field.</summary>
     public const string Argument = "loads";
 
+    /// <summary>The argument of any write that has rules for <see cref="Complete"/>, by collection.</summary>
+    public const string Added = "addLoads";
+
     /// <summary>What a rule may have: the field that stands in for a missing one, or else its value; the numbers of texts.</summary>
     public const string Former = "former", Default = "default", Names = "names";
 
-    /// <summary>The part of a rule with the samples for <see cref="StandsIn"/>.</summary>
-    public const string Like = "like";
+    /// <summary>The part of a rule with the <see cref="Shapes">shape</see> that a former field must fit.</summary>
+    public const string Shape = "shape";
 
     private readonly StoredIndex _index;
     private readonly KeyRows _rows;
@@ -47,7 +51,7 @@ internal sealed class LoadedKeys
         foreach (var element in given)
         {
             if (element.Value is not BsonDocument rule || !rule.All(IsValid))
-                throw BucketException.Invalid($"the rule for {element.Name} takes {Former}, {Like}, {Default} and {Names}");
+                throw BucketException.Invalid($"the rule for {element.Name} takes {Former}, {Shape}, {Default} and {Names}");
             string path = FieldPath.Parse(element.Name).Text;
             var parts = rules.GetValue(path, new BsonDocument()).AsBsonDocument.Merge(rule, overwriteExistingElements: true);
             var kept = new BsonDocument(parts.Where(part => !part.Value.IsBsonNull));
@@ -61,15 +65,25 @@ internal sealed class LoadedKeys
         return merged;
 
         static bool IsValid(BsonElement part) => part is { Name: Default } or { Name: Former, Value: BsonString }
-            or { Name: Like, Value: BsonArray } or { Name: Names, Value: BsonNull }
+            or { Name: Shape } or { Name: Names, Value: BsonNull }
             || (part is { Name: Names, Value: BsonDocument names } && names.Values.All(number => number is BsonInt32 or BsonInt64));
     }
 
-    /// <summary>Whether the value of a former field compares with one of the samples. Without samples, any value stands in.</summary>
-    public static bool StandsIn(BsonValue value, BsonArray samples)
+    /// <summary>The rules of an index, with the given parts and names that concern its fields and that it lacks.</summary>
+    public static byte[]? Complete(StoredIndex index, BsonDocument given)
     {
-        byte rank = KeyBuffer.Encode(value)[0];
-        return samples.Count == 0 || samples.Any(sample => KeyBuffer.Encode(sample)[0] == rank);
+        var stored = index.LoadRules is null ? [] : RawBson.Decode(index.LoadRules);
+        var completed = new BsonDocument();
+        foreach (var element in given)
+        {
+            if (!Array.Exists(index.Fields, field => field.Path.Names.AsSpan().StartsWith(element.Name.Split('.')))) continue;
+            var parts = JsonInput.AsDocument(element.Value, $"the rule for {element.Name}");
+            var rule = stored.GetValue(element.Name, new BsonDocument()).AsBsonDocument;
+            if (rule.GetValue(Names, null) is BsonDocument known && parts.GetValue(Names, null) is BsonDocument more) known.Merge(more);
+            completed[element.Name] = rule.Merge(parts);
+        }
+
+        return Merge(index.LoadRules, completed);
     }
 
     /// <summary>Whether another document loads with a key that this one gets. The index has the entries of all documents.</summary>
@@ -99,7 +113,7 @@ internal sealed class LoadedKeys
 
     private static BsonValue? FormerIn(BsonDocument owner, BsonDocument rule) =>
         rule.TryGetValue(Former, out var former) && owner.TryGetValue(former.AsString, out var value)
-        && StandsIn(value, rule.GetValue(Like, new BsonArray()).AsBsonArray)
+        && Shapes.Fits(value, rule.GetValue(Shape, true))
             ? value
             : null;
 

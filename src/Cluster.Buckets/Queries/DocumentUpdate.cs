@@ -50,6 +50,9 @@ internal sealed class DocumentUpdate
 
     public UpsertTemplate Template { get; }
 
+    /// <summary>They run before all steps.</summary>
+    public Takeovers Takeovers { get; init; } = new(filter: null);
+
     public static BsonValue? Child(BsonValue? parent, string name) => parent switch
     {
         BsonDocument document => document.GetValue(name, null),
@@ -83,6 +86,7 @@ internal sealed class DocumentUpdate
     {
         _expressions.BeginDocument();
         Pattern.BeginDocument();
+        Takeovers.Apply(document);
         foreach (var (path, value) in _defaults)
         {
             if (path.Names.Aggregate((BsonValue?)document, Child) is null && value.Of(document) is { IsBsonNull: false } loaded)

@@ -1,4 +1,5 @@
 using Cluster.Buckets.Patterns;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
@@ -59,6 +60,13 @@ internal sealed class SizeFilter(FieldPath path, int size) : Filter, IValueTest
         foreach (var _ in value) count++;
         return count == size;
     }
+}
+
+internal sealed class ShapeFilter(FieldPath path, BsonValue shape) : Filter, IValueTest
+{
+    public override bool Matches(RawValue root) => path.Any(root, this);
+
+    public bool Accepts(RawValue value) => value.Exists && Shapes.Fits(RawBson.Decode(value), shape);
 }
 
 /// <param name="asDocuments">Test only documents, and nested arrays as documents with numbers for names.</param>

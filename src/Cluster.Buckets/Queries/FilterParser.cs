@@ -38,8 +38,7 @@ internal sealed class FilterParser(bool isVersion1 = false)
         {
             var (name, value) = (filter.GetElement(i).Name, filter[i]);
             if (name == "$and") parts.AddRange(Branches(name, value, depth, hasThis).SelectMany(branch => branch.Parts));
-            else if (Riders.Read(filter.GetElement(i)) is { } rider)
-                parts.AddRange(Parse(rider.GetValue(Riders.Also, null) as BsonDocument, depth + 1).Parts);
+            else if (Riders.Read(filter.GetElement(i)) is { } rider) parts.AddRange(ParseRider(rider, depth));
             else if (name == "$or") parts.Add(new OrFilter(Branches(name, value, depth, hasThis)));
             else if (name == "$nor") parts.Add(new NotFilter(new OrFilter(Branches(name, value, depth, hasThis))));
             else if (name == OnInsert) JsonInput.AsDocument(value, name);
@@ -98,6 +97,13 @@ internal sealed class FilterParser(bool isVersion1 = false)
     ]);
 
     private static KeyInterval Beginning(string text) => KeyInterval.Prefix(KeyBuffer.Encode(text)[..^KeyBuffer.TerminatorSize]);
+
+    private IEnumerable<Filter> ParseRider(BsonDocument rider, int depth)
+    {
+        var also = Parse(rider.GetValue(Riders.Also, null) as BsonDocument, depth + 1);
+        var shapes = rider.GetValue(Riders.Shaped, null) as BsonDocument ?? [];
+        return also.Parts.Concat(shapes.Select(own => new ShapeFilter(FieldPath.Parse(own.Name), own.Value)));
+    }
 
     private AndFilter[] Branches(string name, BsonValue value, int depth, bool hasThis) => value is BsonArray { Count: > 0 } branches
         ? [.. branches.Select(branch => Parse(JsonInput.AsDocument(branch, $"each element of {name}"), depth + 1, hasThis))]

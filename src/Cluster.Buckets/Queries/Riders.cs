@@ -17,6 +17,15 @@ internal static class Riders
     /// <summary>The type marker of the document that an upsert inserts.</summary>
     public const string Marker = "marker";
 
+    /// <summary>A further condition: each of these paths has a value that fits its shape. A node of 0.5.0 takes it for true too.</summary>
+    public const string Shaped = "shaped";
+
+    /// <summary>In a computation: whether the result of a program fits a shape.</summary>
+    public const string Fits = "fits";
+
+    /// <summary>The <see cref="Takeovers"/> of an update.</summary>
+    public const string Takes = "takes";
+
     public static BsonDocument Of(string kind, BsonDocument content) =>
         new("$or", new BsonArray { new BsonDocument(), new BsonDocument(FilterParser.OnInsert, new BsonDocument(kind, content)) });
 

@@ -32,6 +32,14 @@ internal sealed class EqualForms(StoredMember member, Expression source)
         return forms;
     }
 
+    /// <summary>Those that compare as different from the form that the member stores.</summary>
+    public List<BsonValue> OthersOf(object value)
+    {
+        var own = member.StoreOne(value);
+        var others = Candidates(value, own).Where(form => form.CompareTo(own) != 0).Distinct();
+        return [.. others.Where(form => LoadsAs(form, value, own.BsonType))];
+    }
+
     /// <summary>The name of an enum's value, and what the usual naming policies make of it.</summary>
     public static IEnumerable<string> Spellings(string name) => name is []
         ? []

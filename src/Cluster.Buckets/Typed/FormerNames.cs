@@ -9,7 +9,7 @@ namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// A member Mail is stored as mail. Whoever renames it and writes [JsonPropertyName("Mail")] means those values. So a member whose field
-/// is missing loads from the field that a member of its given name would have, unless that has a type which the member never stores.
+/// is missing loads from the field that a member of its given name would have, unless it cannot load that value.
 /// </summary>
 internal static class FormerNames
 {
@@ -26,7 +26,23 @@ internal static class FormerNames
         return owner.Properties.Any(other => other.Name == former) ? null : former;
     }
 
-    /// <summary>One value of each BSON type that the member takes from its former field. Empty if it takes any.</summary>
+    /// <summary>The other of its two spellings, in a class with the attribute or without. Null if it has none.</summary>
+    public static string? OtherSpellingOf(StoredMember member)
+    {
+        if (member.FormerName is not null || member.Property is null) return member.FormerName;
+        string? given = MemberRules.NameOf(member.Property);
+        bool isSpelling = given is not null && JsonNamingPolicy.CamelCase.ConvertName(given) == member.Name;
+        return isSpelling && !member.Parent!.Contract.Properties.Any(other => other.Name == given) ? given : null;
+    }
+
+    /// <summary>Gives a field the name of a member, whose own field is missing.</summary>
+    public static void TakeOver(BsonDocument owner, string former, string name)
+    {
+        owner.InsertAt(owner.IndexOfName(former), new BsonElement(name, owner[former]));
+        owner.Remove(former);
+    }
+
+    /// <summary>One value of each BSON type that its shape may have; empty for any. A node of 0.5.0 can test only these.</summary>
     public static BsonArray SamplesOf(StoredMember member)
     {
         BsonArray samples = member switch
@@ -73,6 +89,19 @@ internal static class FormerNames
 
     private static bool HasFormerName(StoredMember member) => member.FormerName is not null;
 
+    private static bool Converts(StoredMember member, BsonValue stored)
+    {
+        try
+        {
+            member.Load(stored);
+            return true;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return false; // The converter refuses that value, in whichever way it likes.
+        }
+    }
+
     private static void Rename(BsonValue value, Type declared)
     {
         var type = Contracts.ContractOf(declared, value);
@@ -82,10 +111,8 @@ internal static class FormerNames
         foreach (var member in Renamed.GetOrAdd(type.Type, static own => [.. new StoredMember(own).Members.Where(HasFormerName)]))
         {
             if (document.Contains(member.Name) || !document.TryGetValue(member.FormerName, out var older)) continue;
-            if (!LoadedKeys.StandsIn(older, member.FormerSamples)) continue;
-            document.InsertAt(document.IndexOfName(member.FormerName), new BsonElement(member.Name, older.DeepClone()));
-            // The field may be another class's, so [JsonExtensionData] keeps it like any unknown one.
-            if (!type.Properties.Any(other => other.IsExtensionData)) document.Remove(member.FormerName);
+            if (member.IsOpaque ? Converts(member, older) : Shapes.Fits(older, member.Shape))
+                TakeOver(document, member.FormerName!, member.Name);
         }
 
         foreach (var member in type.Properties.Where(HasContract))

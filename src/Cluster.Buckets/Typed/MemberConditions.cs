@@ -35,6 +35,9 @@ internal static class MemberConditions
         $"{(member.FullPath is [_, ..] path ? path : "an object")} is cast to {member.Type.Name}, but one is of another class; "
         + $"test `is {member.Type.Name}` first";
 
+    public static string UnknownFormer(this StoredMember member) =>
+        $"a document has {member.FormerName} in place of {member.Name}, which only its converter reads; load and save the older objects";
+
     public static BsonDocument Has(this StoredMember member, string name, BsonValue operand) => member.Has(new(name, operand));
 
     public static BsonDocument Has(this StoredMember member, BsonDocument condition) =>
@@ -63,14 +66,15 @@ internal static class MemberConditions
     /// <summary>Whether the former field of a member has a value that the member takes.</summary>
     public static BsonDocument TakesFormer(this StoredMember member) => Loaded(member.Parent!.Steps, "", path => StandsIn(member, path));
 
-    /// <summary>The filter for <see cref="LoadedKeys.StandsIn"/>. A range has only values of its bound's type.</summary>
+    /// <summary>Whether the former field fits the member's shape. A range has only values of its bound's type.</summary>
     private static BsonDocument StandsIn(StoredMember member, string parent)
     {
         string path = Below(parent, member.FormerName!);
         var exists = On(path, new("$exists", true));
-        if (member.FormerSamples.Count == 0) return exists;
+        var fits = Riders.Of(Riders.Shaped, new(path, member.Shape));
+        if (FormerNames.SamplesOf(member) is not [_, ..] samples) return Join("$and", exists, fits);
         var isList = Join("$or", On(path, new("$any", new BsonDocument())), On(path, new("$size", 0)));
-        return Join("$and", exists, Join("$or", [.. member.FormerSamples.Select(IsLike)]));
+        return Join("$and", exists, Join("$or", [.. samples.Select(IsLike)]), fits);
 
         BsonDocument IsLike(BsonValue sample) => sample switch
         {
@@ -105,7 +109,12 @@ internal static class MemberConditions
         {
             var standsIn = StandsIn(step, parent);
             var older = Join("$and", standsIn, Loaded(rest, Below(parent, former), test));
-            var otherwise = Join("$or", older, Join("$and", Negate(standsIn), OfDefault(step.Default(), rest, test)));
+            var byDefault = OfDefault(step.Default(), rest, test);
+            // The member has its default too if a converter rejects the former field, which the store cannot know.
+            var lacks = step.IsOpaque && byDefault != Always(false)
+                ? Join("$or", Negate(standsIn), TypeCheck.Refusal(step.UnknownFormer()))
+                : Negate(standsIn);
+            var otherwise = Join("$or", older, Join("$and", lacks, byDefault));
             return Join("$or", Join("$and", stored, Negate(Absent())), Join("$and", Absent(), otherwise));
         }
 

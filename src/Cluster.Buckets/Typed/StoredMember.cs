@@ -30,8 +30,11 @@ internal sealed class StoredMember(Type type)
     /// <summary>The field that it loads from if its own is missing.</summary>
     public string? FormerName { get; private init; }
 
-    /// <summary>The BSON types that it takes from that field. Empty for any.</summary>
-    public BsonArray FormerSamples => field ??= FormerNames.SamplesOf(this);
+    /// <summary>The stored values that it loads from.</summary>
+    public BsonValue Shape => field ??= Shapes.Of(this);
+
+    /// <summary>Whether a filter can name its field.</summary>
+    public bool HasPlainName => IsPlain(Name);
 
     /// <summary>Null for the document and for an element.</summary>
     public JsonPropertyInfo? Property { get; private init; }
@@ -82,8 +85,11 @@ internal sealed class StoredMember(Type type)
 
     /// <summary>A number that is stored as text or loads from text, or an enum that is stored as names.</summary>
     public bool MayBeText => ValueType.IsEnum
-        ? Store(Enum.GetValues(ValueType).Cast<object>()).Any(stored => stored.IsString)
+        ? Enum.GetValues(ValueType).Cast<object>().Any(value => TryStore(value) is BsonString)
         : (Numbers & AsText) > 0 && Type.GetTypeCode(ValueType) is >= TypeCode.SByte and <= TypeCode.Decimal;
+
+    /// <summary>Only its converter knows which stored values it loads from.</summary>
+    public bool IsOpaque => HasOwnConverter && !MayBeText;
 
     /// <summary>Whether one value may load from several stored ones, such as those that an older class has written.</summary>
     public bool HasOtherForms => _hasOtherForms ??= HasOwnConverter || MayBeText;
@@ -187,7 +193,9 @@ internal sealed class StoredMember(Type type)
         return Contracts.Serialize(entries, Contracts.Writing.GetTypeInfo(entries.GetType())).GetElement(0).Name;
     }
 
-    private static string Below(string path, string name) => name is "" or ['$', ..] || name.Contains('.')
+    private static bool IsPlain(string name) => name is not ("" or ['$', ..]) && !name.Contains('.');
+
+    private static string Below(string path, string name) => !IsPlain(name)
         ? throw BucketException.Invalid($"a filter cannot name the field '{name}': it is empty, has a dot or begins with $")
         : path == "" ? name : $"{path}.{name}";
 

@@ -42,10 +42,19 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     {
         BsonArray own = ["get", owner, new BsonArray { member.Name }, false, member.Default()];
         if (member.FormerName is not { } former) return own;
+        if (member.IsOpaque)
+        {
+            BsonArray required = ["get", owner, new BsonArray { member.Name }, false, new BsonJavaScript(member.UnknownFormer())];
+            return ["if", new BsonArray { "ContainsKey", owner, former }, required, own];
+        }
+
+        BsonArray older = ["get", owner, new BsonArray { former }, false, BsonNull.Value];
         BsonArray either = ["get", owner, new BsonArray { member.Name, former }, false, member.Default()];
-        // A program can test the type of a field only by a filter, which starts at the document.
-        bool canTest = member.FormerSamples.Count > 0 && member.Steps[0].Parent!.IsDocument;
-        return canTest ? ["if", new BsonArray { "matches", member.TakesFormer() }, either, own] : either;
+        // A filter starts at the document, so it cannot reach the current element of a list.
+        var standsIn = member.Steps[0].Parent!.IsDocument
+            ? member.TakesFormer()
+            : Riders.Of(Riders.Fits, new() { ["value"] = older, [LoadedKeys.Shape] = member.Shape });
+        return ["if", new BsonArray { "matches", standsIn }, either, own];
     }
 
     private static BsonArray Load(Term term, Expression source)

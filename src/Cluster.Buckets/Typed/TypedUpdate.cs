@@ -9,16 +9,20 @@ namespace Cluster.Buckets.Typed;
 internal sealed class TypedUpdate(StoredMember root)
 {
     private readonly BsonDocument _update = [];
+    private readonly BsonDocument _takeovers = [];
     private readonly List<StoredMember> _changed = [];
 
     /// <summary>For the end of the query's filter.</summary>
-    public BsonDocument[] CastChecks => [.. _changed.SelectMany(member => member.CheckCasts()).Distinct()];
+    public BsonDocument[] Conditions =>
+        _takeovers.ElementCount == 0 ? [.. CastChecks] : [.. CastChecks, Riders.Of(Riders.Takes, _takeovers)];
 
     /// <summary>Set if a step makes one random value, which would be wrong for a second document.</summary>
     public Expression? RandomValue { get; private set; }
 
     /// <summary>The changed members whose load runs code of the application. Only the matches show what that code will get.</summary>
     public List<StoredMember> Unproven => _changed.FindAll(UpdateTrial.NeedsTrial);
+
+    private IEnumerable<BsonDocument> CastChecks => _changed.SelectMany(member => member.CheckCasts()).Distinct();
 
     public void Set(LambdaExpression place, object? value)
     {
@@ -27,6 +31,7 @@ internal sealed class TypedUpdate(StoredMember root)
             throw Refuse(place.Body, $"{value ?? "null"} is not a {member.ValueType.Name}");
         var stored = member.Store([value], isWritten: true)[0];
         UpdateTrial.Check(member, stored);
+        if (member.IsOpaque) TakeOver(member, Shapes.Like(stored));
         Put("$set", member, new BsonDocument("$literal", stored));
     }
 
@@ -109,6 +114,7 @@ internal sealed class TypedUpdate(StoredMember root)
         foreach (var step in member.Steps)
         {
             bool isLast = step.Path == member.Path;
+            TakeOver(step, step.Shape);
             // As in C#, a step changes an object or an element that is there. It makes none.
             if (!isLast || step.IsAtPosition) Put(DocumentUpdate.Defaults, step, Required(step));
             else if (readsOld) Put(DocumentUpdate.Defaults, step, TypedComputation.Stored(step));
@@ -116,6 +122,12 @@ internal sealed class TypedUpdate(StoredMember root)
 
         _changed.Add(member);
         return member;
+    }
+
+    private void TakeOver(StoredMember member, BsonValue shape)
+    {
+        if (FormerNames.OtherSpellingOf(member) is { } other)
+            _takeovers[member.Path] = new BsonDocument { [LoadedKeys.Former] = other, [LoadedKeys.Shape] = shape };
     }
 
     private void Put(string name, StoredMember member, BsonValue operand) =>

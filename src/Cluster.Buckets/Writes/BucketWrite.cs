@@ -8,4 +8,8 @@ internal sealed record BucketWrite(
     Func<BucketTransaction, BsonDocument> Run, RequestStamp? Request = null, CancellationToken Cancellation = default);
 
 /// <summary>A reply in BSON, or why the write changed nothing.</summary>
-internal readonly record struct WriteOutcome(byte[] Reply, Exception? Failure = null);
+internal readonly record struct WriteOutcome(byte[] Reply, Exception? Failure = null)
+{
+    /// <summary>It was rolled back, so it may run again, and needs no receipt.</summary>
+    public bool IsRehearsal { get; init; }
+}

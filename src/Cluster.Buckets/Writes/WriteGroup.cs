@@ -33,7 +33,7 @@ internal sealed class WriteGroup : IDisposable
         if (Receipts.Find(request) is { } settled) return settled;
         var outcome = Attempt(write);
         // A refusal is recorded too: a delayed attempt must not succeed after the client has seen it.
-        if (outcome.Failure is not (null or BucketException { IsFinal: true })) return outcome;
+        if (outcome.IsRehearsal || outcome.Failure is not (null or BucketException { IsFinal: true })) return outcome;
         if (Pages.PageCount == 0)
         {
             _whole.Writer.Initialize();
@@ -59,8 +59,10 @@ internal sealed class WriteGroup : IDisposable
         {
             using var part = _bucket.BeginPart(Pages, _catalog, write.Cancellation);
             byte[] reply = RawBson.Encode(write.Run(part));
-            _catalog = part.Writer.Catalog;
-            return new WriteOutcome(reply);
+            bool isRehearsal = part.RehearsedBytes is not null;
+            if (isRehearsal) Pages.RollBackToSaved();
+            else _catalog = part.Writer.Catalog;
+            return new WriteOutcome(reply) { IsRehearsal = isRehearsal };
         }
         catch (Exception e) when (!IsDamage(e))
         {

@@ -87,6 +87,38 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
+    public async Task A_batch_is_checked_with_the_ids_that_the_store_will_give()
+    {
+        await Items.NextIdAsync();
+        await Items.NextIdAsync();
+        var third = Items.Where(item => item.Id == 3);
+        var breaking = Store.CreateBatch().Insert(Items, new Item { Stock = 5, Reserved = 4 })
+            .UpdateAll(third, u => u.Set(item => item.Stock, 3));
+        Assert.Equal(new BsonInt32(3), (await FailsAsync(BucketError.InvalidInput, () => breaking.CommitAsync())).DocumentId);
+        await Store.CreateBatch().Insert(Items, new Item { Stock = 5 }).UpdateAll(third, Take(1), expect: 1).CommitAsync();
+        Assert.Equal((3, 4), (await Items.ToListAsync()).Select(item => (item.Id, item.Stock)).Single());
+        Assert.Equal(2, (await Items.GetChangeCursorAsync()).Sequence);
+    }
+
+    [Fact]
+    public async Task A_batch_is_checked_on_the_match_that_an_index_gives_first()
+    {
+        await Items.EnsureIndexAsync(item => item.Floor);
+        await Items.InsertManyAsync([new() { Floor = 9 }, new() { Floor = 2, Stock = 5 }]);
+        var any = Items.Where(item => item.Floor > 1).Take(1);
+        await Store.CreateBatch().Insert(Items, new Item()).UpdateAll(any, Take(1)).CommitAsync();
+        Assert.Equal([0, 4, 0], (await Items.ToListAsync()).Select(item => item.Stock));
+    }
+
+    [Fact]
+    public async Task A_batch_is_checked_on_more_matches_than_one_reply_holds()
+    {
+        await Items.InsertManyAsync(Enumerable.Range(0, 6).Select(_ => new Item { Stock = 1, Tags = [new string('x', 3 << 20)] }));
+        var added = Store.CreateBatch().Insert(Items, new Item { Stock = 1, Reserved = 1 }).UpdateAll(Items.Take(7), Take(1));
+        Assert.Equal(new BsonInt32(7), (await FailsAsync(BucketError.InvalidInput, () => added.CommitAsync())).DocumentId);
+    }
+
+    [Fact]
     public async Task A_large_increment_succeeds_although_another_writer_follows_each_check()
     {
         var meters = Store.Collection<Meter>();

@@ -153,7 +153,7 @@ public sealed class TwoVersionTests : StoreTest
     }
 
     [Fact]
-    public async Task Extension_data_keeps_a_former_field_whether_or_not_a_member_loads_from_it()
+    public async Task Extension_data_keeps_a_former_field_that_no_member_loads_from()
     {
         var keeping = Store.Collection<Keeping>("box");
         await Of<string>().InsertAsync(new(1, "ada"));
@@ -162,8 +162,114 @@ public sealed class TwoVersionTests : StoreTest
         Assert.Equal(["ada", null], loaded.Select(own => own.Text));
         foreach (var own in loaded) await keeping.ReplaceAsync(own with { Text = "new" });
         Assert.Equal(["new", "new"], (await keeping.ToListAsync()).Select(own => own.Text));
-        Assert.Equal("ada", (await Of<string>().GetAsync(1))!.Value);
         Assert.Equal(7, (await Of<long>().GetAsync(2))!.Value);
+        await Of<string>().Where(box => box.Id == 1).UpdateAllAsync(u => u.Set(box => box.Value, "newer"));
+        Assert.Equal("newer", (await keeping.GetAsync(1))!.Text);
+    }
+
+    [Fact]
+    public async Task Two_spellings_of_a_member_update_one_value_in_turn()
+    {
+        var (old, cased) = (Of<int>(), Store.Collection<Cased<int>>("box"));
+        await old.InsertAsync(new(1, 10));
+        await cased.InsertAsync(new(2, 20));
+        for (int round = 0; round < 2; round++)
+        {
+            await cased.UpdateAllAsync(u => u.Increment(own => own.Value, 1));
+            await old.UpdateAllAsync(u => u.Increment(box => box.Value, 2));
+        }
+
+        Assert.Equal([16, 26], (await cased.ToListAsync()).Select(own => own.Value));
+        Assert.Equal([16, 26], (await old.ToListAsync()).Select(box => box.Value));
+        await Store.Collection<Cased<User>>("box").InsertAsync(new(3, new(7, "ada")));
+        await Of<User>().Where(box => box.Id == 3).UpdateAllAsync(u => u.Set(box => box.Value.Mail, "bo"));
+        Assert.Equal(new(7, "bo"), (await Store.Collection<Cased<User>>("box").GetAsync(3))!.Value);
+    }
+
+    [Fact]
+    public async Task An_update_leaves_the_other_spelling_alone_if_that_is_another_member()
+    {
+        await Store.Collection<Both>("box").InsertAsync(new(1, 2, 3));
+        await Store.Collection<Cased<string>>("box").InsertAsync(new(2, "ada"));
+        await Of<int>().UpdateAllAsync(u => u.Set(box => box.Value, 9));
+        Assert.Equal(new(1, 9, 3), await Store.Collection<Both>("box").GetAsync(1));
+        Assert.Equal("ada", (await Store.Collection<Cased<string>>("box").GetAsync(2))!.Value);
+    }
+
+    [Fact]
+    public async Task A_member_leaves_a_former_value_alone_that_it_cannot_load()
+    {
+        await Of<double>().InsertManyAsync([new(1, 1.5), new(2, 2), new(3, 5e9)]);
+        await Of<string>().InsertManyAsync([new(4, "paid"), new(5, "Lost")]);
+        await Of<string[]>().InsertAsync(new(6, ["a"]));
+        await Of<Box<string>>().InsertAsync(new(7, new(1, "a")));
+        await Of<Box<int>>().InsertAsync(new(8, new(1, 4)));
+        var (counted, named) = (Store.Collection<Cased<int>>("box"), Store.Collection<Cased<Named>>("box"));
+        Assert.Equal([0, 2, 0, 0, 0, 0, 0, 0], (await counted.ToListAsync()).Select(own => own.Value));
+        Assert.Equal([0, 2, 0, 1, 0, 0, 0, 0], (await named.ToListAsync()).Select(own => (int)own.Value));
+        await AssertAsLinqAsync(counted, own => own.Value == 0, own => own.Value > 1, own => own.Value * 2 == 4);
+        await AssertAsLinqAsync(named, own => own.Value == Named.Open, own => own.Value == Named.Paid);
+        await AssertAsLinqAsync(Store.Collection<Cased<int[]?>>("box"), own => own.Value == null);
+        await AssertAsLinqAsync(Store.Collection<Cased<Box<int>?>>("box"), own => own.Value != null);
+        await counted.UpdateAllAsync(u => u.Increment(own => own.Value, 1));
+        Assert.Equal([1, 3, 1, 1, 1, 1, 1, 1], (await counted.ToListAsync()).Select(own => own.Value));
+        Assert.Equal(1.5, (await Of<double>().GetAsync(1))!.Value);
+    }
+
+    [Fact]
+    public async Task A_computation_over_elements_takes_only_the_former_values_that_load()
+    {
+        await Of<Box<string>[]>().InsertAsync(new(1, [new(0, "ada")]));
+        await Of<Box<double>[]>().InsertAsync(new(2, [new(0, 1.5), new(0, 3)]));
+        var boxes = Of<Cased<int>[]>();
+        Assert.Equal([0, 3], (await boxes.ToListAsync()).Select(box => box.Value.Sum(own => own.Value)));
+        Assert.Equal(2, (await boxes.Where(box => box.Value.Sum(own => own.Value) == 3).ToListAsync()).Single().Id);
+        Assert.Equal(2, await boxes.Where(box => box.Value.Any(own => own.Value == 0)).CountAsync());
+    }
+
+    [Fact]
+    public async Task A_converter_decides_itself_whether_it_loads_a_former_field()
+    {
+        var key = Guid.NewGuid();
+        await Of<Guid>().InsertAsync(new(1, key));
+        await Of<bool>().InsertAsync(new(2, true));
+        var references = Store.Collection<Cased<Reference>>("box");
+        Assert.Equal([key, Guid.Empty], (await references.ToListAsync()).Select(own => own.Value.Key));
+        await AssertAsLinqAsync(references, own => own.Value == new Reference(key));
+        await FailsAsync(BucketError.InvalidInput, () => references.Where(own => own.Value == default).CountAsync());
+    }
+
+    [Fact]
+    public async Task An_id_is_found_in_its_older_form_and_not_saved_a_second_time()
+    {
+        var id = new Reference(Guid.NewGuid());
+        await Store.Collection<With<Guid>>("c").InsertAsync(new(id.Key));
+        var converted = Store.Collection<With<Reference>>("c");
+        var (found, version) = (await converted.GetVersionedAsync(id))!;
+        Assert.Equal((id, found), (found.Id, await converted.GetAsync(id)));
+        await FailsAsync(BucketError.InvalidInput, () => converted.UpsertAsync(found));
+        await Store.CreateBatch().Delete(converted, id, version).Insert(converted, found).CommitAsync();
+        await converted.ReplaceAsync(found);
+        Assert.Equal([found], await converted.ToListAsync());
+    }
+
+    [Fact]
+    public async Task A_unique_index_learns_from_a_write_what_its_texts_stand_for()
+    {
+        await Of<State>().EnsureIndexAsync(box => box.Value, unique: true);
+        await Of<State>().InsertManyAsync([new(0, State.Paid), new(0, (State)9)]);
+        await FailsAsync(BucketError.DuplicateKey, () => Of<Named>().InsertAsync(new(0, Named.Paid)));
+        await FailsAsync(BucketError.DuplicateKey, () => Store.Collection<WritesText>("box").InsertAsync(new(0, 9)));
+        await Store.CreateBatch().Insert(Of<Named>(), new Box<Named>(3, Named.Sent)).CommitAsync();
+        await FailsAsync(BucketError.DuplicateKey, () => Of<State>().InsertAsync(new(0, State.Sent)));
+        var last = Of<Named>().Where(box => box.Id == 3);
+        await FailsAsync(BucketError.DuplicateKey, () => last.UpdateAllAsync(u => u.Set(box => box.Value, Named.Paid)));
+
+        await Store.Collection<Box<Box<State>[]>>("lists").EnsureIndexAsync(box => box.Value.Select(own => own.Value), unique: true);
+        await Store.Collection<Box<Box<State>[]>>("lists").InsertAsync(new(0, [new(0, State.Paid)]));
+        var lists = Store.Collection<Box<Box<Named>[]>>("lists");
+        await FailsAsync(BucketError.DuplicateKey, () => lists.InsertAsync(new(0, [new(0, Named.Paid)])));
+        File.Verify();
     }
 
     [Fact]
@@ -288,6 +394,10 @@ public sealed class TwoVersionTests : StoreTest
         [JsonExtensionData]
         public Dictionary<string, JsonElement>? Rest { get; init; }
     }
+
+    private sealed record Both(int Id, int Value, [property: JsonPropertyName("Value")] int Other);
+
+    private sealed record With<T>(T Id);
 
     private sealed record Keyed(string Id);
 

@@ -189,9 +189,10 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
             && await CheckBothAsync($"{version}: {call}: {outcome.Result}", isDone ? [.. items.Select(item => item.Id)] : before);
     }
 
-    /// <summary>Whether a unique key has a member that this class lacks, and an item shares the rest. It may then be a duplicate.</summary>
+    /// <summary>Whether this class lacks a member of a unique key or cannot load it, and an item shares the rest of that key.</summary>
     private bool MayRepeatWiderKey(T[] items) => ledger.Indexes.Exists(index =>
-        index.IsUnique && OwnOf(index.Members) is var key && key.Length < index.Members.Length && Sharing(key, items) is not []);
+        index.IsUnique && Array.FindAll(OwnOf(index.Members), member => _view.CanName(member)) is var key
+        && key.Length < index.Members.Length && Sharing(key, items) is not []);
 
     private Member[] OwnOf(Member[] indexed) => [.. version.Members.Where(member => indexed.Any(other => other.Field == member.Field))];
 

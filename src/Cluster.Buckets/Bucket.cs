@@ -151,6 +151,12 @@ public sealed partial class Bucket : IDisposable
         return BucketStatus.Of(snapshot, CatalogOf(snapshot), collection, _pager.WalBytes);
     }
 
+    internal StoredIndex[] IndexesOf(string? collection)
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        return CatalogOf(snapshot).Select(snapshot, collection).Indexes;
+    }
+
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
 
     private TypedDocuments ReadTypes() => new(_options.Json, () =>

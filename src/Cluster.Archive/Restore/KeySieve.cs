@@ -12,7 +12,7 @@ namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Fills a shard with the changes of some keys only. It streams the archive, so nothing else reaches the disk. The result has other LSNs
-/// and is fit only for <see cref="RestoredKeys"/>. One caller at a time.
+/// and is fit only for reading those keys. One caller at a time.
 /// Invariant: every change of a wanted name, of the table of databases, and of the pages that such a name ever had is applied in order.
 /// A page may precede the head that names its owner. So a run that learns of an owner is followed by one that knows all of them.
 /// </summary>
@@ -117,7 +117,7 @@ internal sealed class KeySieve(RestoreOptions options, Func<ReadOnlySpan<byte>, 
     private void Take(KeyOperationKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiresAt, byte tag)
     {
         var isWanted = PageKey.Is(key) ? _owners.Contains(PageKey.OwnerOf(PageKey.Hash(key)))
-            : SpaceKeys.IsHidden(key) ? key.SequenceEqual(MoveMark.Key)
+            : SpaceKeys.IsHidden(key) ? key.SequenceEqual(MoveMark.Key) || wants(key)
             : wants(SpaceKeys.NameOf(key));
         if (!isWanted)
             return;

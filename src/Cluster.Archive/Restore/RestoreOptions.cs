@@ -64,7 +64,7 @@ public sealed record RestoreOptions : RestoredFolderOptions
 
     public int ShardsAtOnce { get; init; } = Math.Max(2, System.Environment.ProcessorCount);
 
-    /// <summary>If set, the data shards get only the keys whose names it accepts (<see cref="KeySieve"/>). Any thread.</summary>
+    /// <summary>If set, the data shards get only the keys and system keys that it accepts (<see cref="KeySieve"/>). Any thread.</summary>
     internal Func<ReadOnlySpan<byte>, bool>? OnlyKeys { get; init; }
 
     /// <summary>The size limit of the download cache.</summary>

@@ -61,15 +61,17 @@ internal static class ArchiveRestoreVerb
         };
         var into = new Option<string?>("--into")
         {
-            Description = $"Writes the keys to a running cluster, using the password in {AdminClient.PasswordVariable}. "
+            Description = $"Writes keys, a bucket or a journal to a running cluster, using the password in {AdminClient.PasswordVariable}. "
                 + "--to is then a temporary folder.",
             HelpName = "HOST:PORT",
         };
-        var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys." };
+        var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys or documents." };
         var database = SharedOptions.Database("With --into: the database of the keys. Default: all under a set of defaults, or 0.");
         var json = SharedOptions.Json();
         var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
             { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, database, json };
+        var objects = new ObjectRestoreOptions();
+        objects.AddTo(command);
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
@@ -92,10 +94,17 @@ internal static class ArchiveRestoreVerb
                 });
             }
 
+            bool hasKeyOptions = parsed.GetValue(keys) is not null || parsed.GetValue(database) is not null || parsed.GetValue(keepExpired);
+            if (objects.Choose(parsed, parsed.GetValue(into), folder, parsed.GetValue(missing), hasKeyOptions) is { } restore)
+            {
+                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, (archive, token) =>
+                    restore(new(archive, request, parsed.InvocationConfiguration.Error) { AcceptGap = parsed.GetValue(acceptGap) }, token));
+            }
+
             if (parsed.GetValue(into) is { } address)
             {
                 string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException(
-                    "--into requires --keys PATTERN; '*' matches all keys");
+                    "--into requires --keys PATTERN, --bucket NAME or --journal NAME; '*' matches all keys");
                 return source.RestoreAsync(
                     parsed, request, "the keys written so far remain", cancellation, async (archive, token) => await KeyRestore.RunAsync(
                     archive, request, pattern, await AdminClient.FindClientPortAsync(address, "--into", token).ConfigureAwait(false),

@@ -3,6 +3,7 @@ using System.Text;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Resources;
 using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 
 namespace Cluster.Node.Verbs.Archive;
@@ -31,7 +32,8 @@ internal static class KeyRestore
             using var progress = new ProgressLine(errors);
             byte[] glob = Encoding.UTF8.GetBytes(pattern);
             var options = ArchiveRestoreVerb.OptionsOf(archive, folder.Content, writers, keepExpired, acceptGap, progress) with
-                { Waiting = errors.WriteLine, OnlyKeys = pattern == "*" ? null : name => GlobPattern.Matches(glob, name) };
+                { Waiting = errors.WriteLine, OnlyKeys = pattern == "*" ? null : Wants };
+            bool Wants(ReadOnlySpan<byte> name) => !SystemKeys.Contains(name) && GlobPattern.Matches(glob, name);
             var report = await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
             progress.Dispose();
             foreach (var lacking in report.Lacking) await errors.WriteLineAsync(RestorePlanText.Of(lacking)).ConfigureAwait(false);

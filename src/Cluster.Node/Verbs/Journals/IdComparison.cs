@@ -8,7 +8,7 @@ namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>Reads all of one persistence id on both sides, byte for byte, and mends in the journal what differs.</summary>
 /// <param name="listedAt">Its time in the journal's list of ids.</param>
-internal sealed class IdComparison(SqlJournal source, MigrationTarget target, string id, long listedAt)
+internal sealed class IdComparison(IJournalSource source, MigrationTarget target, string id, long listedAt)
 {
     /// <summary>One to remove the id, one to copy it, and one that finds both sides equal.</summary>
     private const int PassesMax = 3;
@@ -24,7 +24,7 @@ internal sealed class IdComparison(SqlJournal source, MigrationTarget target, st
         return events is null || snapshots is null ? null : (events.Value, snapshots.Value);
     }
 
-    private static bool AreEqual(SqlRow row, Entry stored) => stored.TakeNumber() == row.Time && stored.TakeNumber() == row.Tags.Length
+    private static bool AreEqual(SourceRow row, Entry stored) => stored.TakeNumber() == row.Time && stored.TakeNumber() == row.Tags.Length
         && row.Tags.All(tag => stored.TakeText() == tag) && stored.Rest.Span.SequenceEqual(row.Bytes);
 
     private async Task<long?> CompareEventsAsync()
@@ -35,7 +35,7 @@ internal sealed class IdComparison(SqlJournal source, MigrationTarget target, st
         bool hasCopy = await copies.MoveNextAsync(), isEqual = true;
         await foreach (var page in source.EventsOf(id))
         {
-            List<SqlRow> missing = [];
+            List<SourceRow> missing = [];
             foreach (var row in page.Where(row => row.Bytes.Length > 0))
             {
                 for (; hasCopy && copies.Current.Number < row.Number; hasCopy = await copies.MoveNextAsync())
@@ -56,7 +56,7 @@ internal sealed class IdComparison(SqlJournal source, MigrationTarget target, st
         await _partition.DeleteAsync(id, surplus, target.Claim);
         if (stored > highest) await _partition.CallAsync(Request.Of("JOURNAL.FORGET", _partition.Key, id).Add(listedAt).Add(target.Claim));
         else if (stored < highest && await MigrationTarget.PeekAsync(_partition, series) < highest)
-            await target.ImportAsync([new SqlRow(id, highest, Tail.MigratedTime, [], [])]);
+            await target.ImportAsync([new SourceRow(id, highest, Tail.MigratedTime, [], [])]);
         return isEqual && surplus == 0 && stored == highest ? count : null;
     }
 

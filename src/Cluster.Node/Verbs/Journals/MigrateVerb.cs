@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Data.Common;
 using System.Net.Sockets;
-using Akka.Configuration;
-using Akka.Persistence.Replicated;
 using Akka.Persistence.Replicated.Client;
 using Cluster.Node.Configuration;
 
@@ -52,7 +50,8 @@ internal static class MigrateVerb
             var source = new SqlJournal(
                 tables, parsed.GetValue<string?>("--tag-separator") ?? ";", parsed.GetValue<int?>("--serializer-id"));
             console.Output.WriteLine($"reading {events.Name}: {tables}");
-            var store = await OpenAsync(parsed, life.Token);
+            string address = await AdminClient.FindClientPortAsync(parsed.GetValue<string>("--at")!, "--at", life.Token);
+            var store = MigrationTarget.OpenStore(address, parsed.GetValue<string>("JOURNAL")!, life.Token);
             var target = await MigrationTarget.ClaimAsync(
                 store, $"{tables.Journal.Name} of {events.Name}", parsed.GetValue<bool>("--again"));
             using var progress = new ProgressLine(console.Error);
@@ -68,30 +67,6 @@ internal static class MigrateVerb
         {
             console.Error.WriteLine($"cluster: {(e is IOException ? "" : "the source: ")}{e.Message.ReplaceLineEndings(" ")}");
             return ExitCode.Failed;
-        }
-    }
-
-    private static async Task<Store> OpenAsync(ParseResult parsed, CancellationToken life)
-    {
-        string address = await AdminClient.FindClientPortAsync(parsed.GetValue<string>("--at")!, "--at", life);
-        var options = new ReplicatedPersistenceOptions
-        {
-            Endpoints = { address.Replace(AdminClient.TlsScheme, "", StringComparison.Ordinal) },
-            Name = parsed.GetValue<string>("JOURNAL"),
-            Tls = address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal),
-            User = Environment.GetEnvironmentVariable(AdminClient.UserVariable) is { Length: > 0 } user ? user : null,
-            Password = Environment.GetEnvironmentVariable(AdminClient.PasswordVariable)?.TrimEnd('\r', '\n'),
-            Timeout = TimeSpan.FromMinutes(1),
-        };
-        try
-        {
-            var config = options.ToConfig().WithFallback(ReplicatedPersistence.PluginConfiguration()).GetConfig(StoreSettings.Path);
-            return new Store(
-                new(config, local: null, "journal") { Secure = (plain, host, stop) => ClientTls.SecureAsync(plain, host, stop) }, life);
-        }
-        catch (ConfigurationException e)
-        {
-            throw new SettingsException(e.Message);
         }
     }
 }

@@ -5,10 +5,11 @@ using Akka.Persistence.Replicated.Queries;
 namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>
-/// One run of a migration (C87). The copy in the table's order is only the fast way: it misses late commits, deletions, snapshots and
+/// One run of a migration (C87). The copy in the source's order is only the fast way: it misses late commits, deletions, snapshots and
 /// what a killed run had in flight. The comparison mends all of these, so no position is stored.
 /// </summary>
-internal sealed class Migration(SqlJournal source, MigrationTarget target, TextWriter output, ProgressLine progress, CancellationToken stop)
+internal sealed class Migration(
+    IJournalSource source, MigrationTarget target, TextWriter output, ProgressLine progress, CancellationToken stop)
 {
     private const int IdsAtOnce = 8, NamedMax = 20;
 
@@ -35,8 +36,7 @@ internal sealed class Migration(SqlJournal source, MigrationTarget target, TextW
         {
             await target.OpenAsync();
             Say($"both sides are equal, and the journal {target.Store.Settings.Name} is open");
-            Say($"a projection at offset {_ordering} goes on at {Tail.OffsetAfter(_ordering)}; `cluster journal offset` converts others");
-            Say("give the new plugins the event adapters and the `serializer` of the old plugins' sections");
+            Array.ForEach(source.AdviceAfter(_ordering), Say);
             return true;
         }
 

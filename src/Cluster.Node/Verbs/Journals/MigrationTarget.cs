@@ -1,7 +1,10 @@
+using Akka.Configuration;
+using Akka.Persistence.Replicated;
 using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Events;
 using Akka.Persistence.Replicated.Queries;
 using Cluster.Commands.Journals;
+using Cluster.Node.Configuration;
 
 namespace Cluster.Node.Verbs.Journals;
 
@@ -11,6 +14,30 @@ internal sealed class MigrationTarget(Store store, string source)
     public Store Store => store;
 
     public string Claim { get; } = $"{(char)PartitionState.Migrating}{Guid.NewGuid():N} {source}";
+
+    /// <param name="address">That of a client port. Nothing connects before the first call.</param>
+    public static Store OpenStore(string address, string name, CancellationToken life)
+    {
+        var options = new ReplicatedPersistenceOptions
+        {
+            Endpoints = { address.Replace(AdminClient.TlsScheme, "", StringComparison.Ordinal) },
+            Name = name,
+            Tls = address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal),
+            User = Environment.GetEnvironmentVariable(AdminClient.UserVariable) is { Length: > 0 } user ? user : null,
+            Password = Environment.GetEnvironmentVariable(AdminClient.PasswordVariable)?.TrimEnd('\r', '\n'),
+            Timeout = TimeSpan.FromMinutes(1),
+        };
+        try
+        {
+            var config = options.ToConfig().WithFallback(ReplicatedPersistence.PluginConfiguration()).GetConfig(StoreSettings.Path);
+            return new Store(
+                new(config, local: null, "journal") { Secure = (plain, host, stop) => ClientTls.SecureAsync(plain, host, stop) }, life);
+        }
+        catch (ConfigurationException e)
+        {
+            throw new SettingsException(e.Message);
+        }
+    }
 
     /// <exception cref="NodeRefusedException">The journal has other data. It stays as it was.</exception>
     public static async Task<MigrationTarget> ClaimAsync(Store store, string source, bool mayRepeat)
@@ -69,9 +96,9 @@ internal sealed class MigrationTarget(Store store, string source)
         return ids;
     }
 
-    public Task ImportAsync(List<SqlRow> events) => Task.WhenAll(events.GroupBy(row => store.PartitionOf(row.Id)).Select(async rows =>
+    public Task ImportAsync(List<SourceRow> events) => Task.WhenAll(events.GroupBy(row => store.PartitionOf(row.Id)).Select(async rows =>
     {
-        for (var left = new Queue<SqlRow>(rows); left.Count > 0;)
+        for (var left = new Queue<SourceRow>(rows); left.Count > 0;)
         {
             var request = Request.Of("JOURNAL.IMPORT", rows.Key.Key, Claim);
             while (request.Length < Appender.CommandBytes && left.TryDequeue(out var row))

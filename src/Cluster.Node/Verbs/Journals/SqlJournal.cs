@@ -4,13 +4,8 @@ using Akka.Persistence.Replicated.Queries;
 
 namespace Cluster.Node.Verbs.Journals;
 
-/// <summary>An event or snapshot of the source, in the journal's format.</summary>
-/// <param name="Time">An event's time by C87, or a snapshot's timestamp.</param>
-/// <param name="Bytes">An event's body or a snapshot's payload. Empty for an event that is marked as deleted.</param>
-internal sealed record SqlRow(string Id, long Number, long Time, string[] Tags, byte[] Bytes);
-
 /// <summary>Reads the rows of Akka.Persistence.Sql as that plugin does, but deserializes nothing. Each page is one short query.</summary>
-internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? missingSerializer)
+internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? missingSerializer) : IJournalSource
 {
     private const int PageRowsMax = 4000, PageBytes = 8 << 20;
     private const char UnitSeparator = '\x1f';
@@ -25,13 +20,13 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
     public Task<long> LastOrderingAsync() => HighestAsync(_journal, _ordering, id: null);
 
     /// <summary>A row that commits late may be missed.</summary>
-    public IAsyncEnumerable<List<SqlRow>> EventsAfter(long ordering) =>
+    public IAsyncEnumerable<List<SourceRow>> EventsAfter(long ordering) =>
         PagesAsync(_journal, $"{_selectEvents} WHERE", _ordering, ordering, null, ReadEvent, row => row.Time - Tail.MigratedTime);
 
-    public IAsyncEnumerable<List<SqlRow>> EventsOf(string id) => RowsOf(id, _journal, _selectEvents, ReadEvent);
+    public IAsyncEnumerable<List<SourceRow>> EventsOf(string id) => RowsOf(id, _journal, _selectEvents, ReadEvent);
 
-    public IAsyncEnumerable<List<SqlRow>> SnapshotsOf(string id) =>
-        tables.Snapshots is { } table ? RowsOf(id, table, _selectSnapshots!, ReadSnapshot) : AsyncEnumerable.Empty<List<SqlRow>>();
+    public IAsyncEnumerable<List<SourceRow>> SnapshotsOf(string id) =>
+        tables.Snapshots is { } table ? RowsOf(id, table, _selectSnapshots!, ReadSnapshot) : AsyncEnumerable.Empty<List<SourceRow>>();
 
     /// <summary>The highest number, where a deletion has left it in the metadata table.</summary>
     public async Task<long> MarkOfAsync(string id) => tables.Metadata is { } table ? await HighestAsync(table, table.Number, id) : 0;
@@ -62,6 +57,12 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
         return string.Join(';', parts);
     }
 
+    public string[] AdviceAfter(long lastOrdering) =>
+    [
+        $"a projection at offset {lastOrdering} goes on at {Tail.OffsetAfter(lastOrdering)}; `cluster journal offset` converts others",
+        "give the new plugins the event adapters and the `serializer` of the old plugins' sections",
+    ];
+
     private static string SelectEvents(SqlTable journal, SqlTable? tags)
     {
         string listed = tags is null ? "NULL" : $"(SELECT string_agg({tags["tag"]}, '{UnitSeparator}') FROM {tags} "
@@ -82,12 +83,12 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
     private static async Task<long> HighestAsync(SqlTable table, string column, string? id) => (await table.Database.QueryAsync(
         $"SELECT MAX({column}) FROM {table}{(id is null ? "" : $" WHERE {table.Id} = @id")}", id, row => NumberAt(row, 0)))[0];
 
-    private IAsyncEnumerable<List<SqlRow>> RowsOf(string id, SqlTable table, string select, Func<DbDataReader, SqlRow> read) =>
+    private IAsyncEnumerable<List<SourceRow>> RowsOf(string id, SqlTable table, string select, Func<DbDataReader, SourceRow> read) =>
         PagesAsync(table, $"{select} WHERE {table.Id} = @id AND", table.Number, -1, id, read, row => row.Number);
 
     /// <summary>The rows of one page decide how many the next has.</summary>
-    private async IAsyncEnumerable<List<SqlRow>> PagesAsync(
-        SqlTable table, string where, string key, long after, string? id, Func<DbDataReader, SqlRow> read, Func<SqlRow, long> keyOf)
+    private async IAsyncEnumerable<List<SourceRow>> PagesAsync(
+        SqlTable table, string where, string key, long after, string? id, Func<DbDataReader, SourceRow> read, Func<SourceRow, long> keyOf)
     {
         for (int limit = table == _journal ? 100 : 4; ;)
         {
@@ -106,12 +107,13 @@ internal sealed class SqlJournal(SqlTables tables, string tagSeparator, int? mis
         }
     }
 
-    private SqlRow ReadSnapshot(DbDataReader row) => new(row.GetString(0), NumberAt(row, 1), NumberAt(row, 5), [], Encode(row, _ => { }));
+    private SourceRow ReadSnapshot(DbDataReader row) =>
+        new(row.GetString(0), NumberAt(row, 1), NumberAt(row, 5), [], Encode(row, _ => { }));
 
-    private SqlRow ReadEvent(DbDataReader row)
+    private SourceRow ReadEvent(DbDataReader row)
     {
         if (NumberAt(row, 6) is < 0 or > Tail.OrderingMax) throw Unfit(row, $"has an ordering outside 0 to {Tail.OrderingMax}");
-        var mark = new SqlRow(row.GetString(0), NumberAt(row, 1), Tail.MigratedTime + NumberAt(row, 6), [], []);
+        var mark = new SourceRow(row.GetString(0), NumberAt(row, 1), Tail.MigratedTime + NumberAt(row, 6), [], []);
         if (NumberAt(row, 7) != 0) return mark;
         string[] listed = (row[8] as string)?.Split(UnitSeparator) ?? [];
         if (row[9] is string { Length: > 0 } text && !text.EndsWith(tagSeparator, StringComparison.Ordinal))

@@ -5,7 +5,6 @@ using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Sqlite;
 using Cluster.Sqlite;
 using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Log;
 
 namespace Cluster.Node.Verbs.Sqlite;
 
@@ -38,7 +37,7 @@ internal sealed class ArchiveFallback
             : isGiven;
     }
 
-    /// <summary>Restores the whole cluster to a temporary folder, and the database from that.</summary>
+    /// <summary>Restores the database's log to a temporary folder, and the database from that.</summary>
     public async Task<SqliteRestorePlan> RestoreAsync(
         ParseResult parsed, string source, string path, SqliteRestoreOptions at, CancellationToken cancellation)
     {
@@ -60,15 +59,12 @@ internal sealed class ArchiveFallback
 
         async Task<int> RestoreFromAsync(OpenArchive archive, CancellationToken token)
         {
-            var errors = parsed.InvocationConfiguration.Error;
-            using var folder = ScratchFolder.Create(Path.GetTempPath());
-            using var writers = new WriterPool();
-            using var progress = new ProgressLine(errors);
-            var options = ArchiveRestoreVerb.OptionsOf(archive, folder.Content, writers, keepExpired: false, acceptGap: false, progress);
-            var report = await ArchiveRestore.RunAsync(options with { Waiting = errors.WriteLine }, request, token).ConfigureAwait(false);
-            using var keys = ArchivedPageLog.Find(options, report, $"sqlite/{name}", token)
-                ?? throw new SettingsException($"the archive has no database {name} at {request}; nothing was changed");
-            var store = new PageLogStore(new PageLog(keys, $"sqlite/{name}"));
+            var moment = new ArchivedMoment(archive, request, parsed.InvocationConfiguration.Error);
+            using var keys = await ArchivedKeys.ReadAsync(moment, ArchivedKeys.OfPageLog($"sqlite/{name}"), token).ConfigureAwait(false);
+            var log = new PageLog(keys, $"sqlite/{name}");
+            if ((await log.ReadHeadAsync(token).ConfigureAwait(false)).Position == 0)
+                throw new SettingsException($"the archive has no database {name} at {request}; nothing was changed");
+            var store = new PageLogStore(log);
             var latest = at with { Timestamp = null, IsExact = false };
             plan = await SqliteRestore.RestoreAsync(store, path, latest, token).ConfigureAwait(false);
             return ExitCode.Ok;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Server.Api.Slots;
+using Cluster.Server.Api.Feeds;
 using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
 
@@ -16,11 +16,11 @@ public sealed class ChangeSubscription
     private readonly string _slot;
     private readonly ChangeFeed _feed;
     private readonly SlotClient _slots;
-    private readonly RemoteChanges _remote;
+    private readonly ShardPieces _pieces;
     private int? _database = 0;
 
-    internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots, RemoteChanges remote) =>
-        (_slot, _feed, _slots, _remote) = (slot, feed, slots, remote);
+    internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots, ShardPieces pieces) =>
+        (_slot, _feed, _slots, _pieces) = (slot, feed, slots, pieces);
 
     /// <summary>The numbers of the shards that have a feed. A move's parents come before their children.</summary>
     public IReadOnlyList<int> Shards => SlotClient.WithFeeds(_slots.Map);
@@ -28,11 +28,11 @@ public sealed class ChangeSubscription
     /// <summary>The same feed for another database than 0. A SWAPDB of that database ends it.</summary>
     /// <param name="database">From 0 to 15.</param>
     public ChangeSubscription OfDatabase(int database) => database is >= 0 and < DatabaseTable.Count
-        ? new(_slot, _feed, _slots, _remote) { _database = database }
+        ? new(_slot, _feed, _slots, _pieces) { _database = database }
         : throw new ArgumentOutOfRangeException(nameof(database), database, "Expected a database from 0 to 15.");
 
     /// <summary>The same feed for all databases, with their swaps.</summary>
-    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots, _remote) { _database = null };
+    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots, _pieces) { _database = null };
 
     /// <summary>Creates the slot on each shard that lacks it. It then keeps all later changes, within the default limits.</summary>
     public Task CreateAsync(CancellationToken cancellationToken = default) =>
@@ -121,45 +121,9 @@ public sealed class ChangeSubscription
         int shard, long after = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         Checked(shard);
-        for (var sources = _remote.RoundOf(shard); ;)
-        {
-            var pieces = sources.Dequeue() is { } other
-                ? _remote.ReadAsync(other, shard, _slot, after, _database, cancellationToken)
-                : ReadLocallyAsync(shard, after, cancellationToken);
-            await using var reading = pieces.GetAsyncEnumerator(cancellationToken);
-            for (long answers = 0; ; answers++)
-            {
-                try
-                {
-                    if (!await reading.MoveNextAsync().ConfigureAwait(false)) yield break;
-                }
-                catch (ChangeFeedException e) when (e.IsTransient && (answers > 1 || sources.Count > 0))
-                {
-                    // The reading fails when all sources of a round have failed. The first answer does not show that one works,
-                    // because it waits for nothing.
-                    if (answers > 1) sources = _remote.RoundOf(shard);
-                    break;
-                }
-
-                var piece = reading.Current;
-                after = piece.Through;
-                if (piece.Through > piece.After) yield return new ChangeBatch(shard, piece.Through, piece.Changes);
-            }
-        }
-    }
-
-    private async IAsyncEnumerable<ChangePiece> ReadLocallyAsync(
-        int shard, long after, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        await foreach (var records in _feed.ReadPiecesAsync(shard, _slot, new Lsn(after), cancellation).ConfigureAwait(false))
-        {
-            var changes = new List<Change>();
-            for (var reader = new ChangeReader(records, _database); reader.TryNext(out var change);)
-                changes.Add(change with { Key = change.Key.ToArray(), Value = change.Value.ToArray() });
-            // A slow application must not keep other readers from their turn at large records.
-            records.Dispose();
-            yield return new ChangePiece(records.After.Value, records.Last.Value, changes);
-        }
+        var pieces = _pieces.ReadAsync(new StringSource(_feed, _slot, shard, _database), StringSource.After(after), cancellationToken);
+        await foreach (var piece in pieces.ConfigureAwait(false))
+            if (piece.Items is not []) yield return new ChangeBatch(shard, piece.Position.Lsn, ChangeItems.Read(shard, piece.Items));
     }
 
     private int Checked(int shard) => shard >= 0 && shard < _slots.Shards

@@ -118,7 +118,7 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         ArgumentException.ThrowIfNullOrEmpty(slot);
         _ = Self;
         var backend = Host!.Backend!;
-        var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.RemoteChanges);
+        var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.ShardPieces);
         return Host.Settings.Get(StorageSection.AllDatabases) ? changes.OfAllDatabases() : changes;
     }
 

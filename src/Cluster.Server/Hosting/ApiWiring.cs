@@ -13,6 +13,7 @@ using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Settings.Table;
 using Cluster.Server.Sqlite;
 
 namespace Cluster.Server.Hosting;
@@ -27,6 +28,9 @@ internal static class ApiWiring
         var self = resp.Node;
         var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
         var metrics = new NodeMetrics(self, resp.Version, health, alarms, new ClientMetrics(resp));
+        var consumers = new ConsumerRules(
+            () => resp.Guard.Limits.StallTimeout, () => resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true,
+            resp.Metrics.ClientEvicted);
         return new NodeApi(self, health, peers, resp.Audit, sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
@@ -39,8 +43,8 @@ internal static class ApiWiring
             SharedConfig = new SharedConfigEndpoint(self, RefreshSharedConfig),
             Config = new ConfigEndpoint(self, resp.Access, change => resp.Commit!(change), health.Settings),
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
-            Changes = new ChangesEndpoint(resp, peers),
-            Feed = context => new FeedEndpoint(resp, peers, context),
+            Changes = new ChangesEndpoint(self, peers, consumers),
+            Feed = context => new FeedEndpoint(self, peers, consumers.StallTimeout, context),
             NewGuard = settings =>
                 new HttpGuard(settings, resp.Access, resp.Audit, remote => resp.ApplyDefaults(new ClientSession(0, remote, null))),
             Ports = resp.Ports,

@@ -18,7 +18,6 @@ using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
 using Cluster.Server.Hosting.Network;
@@ -145,10 +144,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     public RespBackend? Backend => _resp?.Backend;
 
     /// <summary>For a node that is ready.</summary>
-    internal RemoteChanges RemoteChanges => new(_resp!, _peers);
+    internal ShardPieces ShardPieces => new(_resp!.Node, _peers);
 
-    /// <inheritdoc cref="RemoteChanges"/>
-    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!, _peers);
+    /// <inheritdoc cref="ShardPieces"/>
+    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, () => _resp.Guard.Limits.StallTimeout);
 
     /// <summary>The address advertised to clients, with the actual port.</summary>
     private string RespAddress

@@ -1,13 +1,14 @@
 using System.IO.Pipelines;
 using System.Net;
 using Cluster.Server.Api.Slots;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>Serves the requests of a feed's client within the process, with all rights. It needs no port.</summary>
-internal sealed class EmbeddedFeedHandler(RespServices resp, PeerClient peers) : HttpMessageHandler
+internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, Func<TimeSpan> stallTimeout) : HttpMessageHandler
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -37,7 +38,8 @@ internal sealed class EmbeddedFeedHandler(RespServices resp, PeerClient peers) :
     {
         try
         {
-            var (feed, slots) = (new FeedEndpoint(resp, peers, context), new SlotsEndpoint(resp.Node, resp.Backend!, peers, context));
+            var feed = new FeedEndpoint(self, peers, stallTimeout, context);
+            var slots = new SlotsEndpoint(self, self.Backend!, peers, context);
             await (context.Request.Method switch
             {
                 "GET" => feed.ReadAsync(),

@@ -2,6 +2,7 @@ using System.Buffers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Api.Slots;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Shards.Slots.Changes;
@@ -12,7 +13,8 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>Serves one request for /api/feeds/SLOT: the elements of all shards under one cursor (docs/operations/feed.md).</summary>
-internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpContext context)
+/// <param name="stallTimeout">How long the consumer may take no bytes. Zero is no limit.</param>
+internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeSpan> stallTimeout, HttpContext context)
 {
     public const string Path = "/api/feeds/";
 
@@ -20,11 +22,9 @@ internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpCont
     private readonly ArrayBufferWriter<byte> _lines = new();
     private bool _hasSent;
 
-    private ChangeFeed Changes => resp.Backend?.Changes ?? throw new ChangeFeedException(resp.Loading, isTransient: true);
+    private ChangeFeed Changes => self.Backend?.Changes ?? throw new ChangeFeedException(self.Loading, isTransient: true);
 
-    private SlotClient Slots => new(resp.Backend!.Router);
-
-    private ShardPieces Pieces => new(resp, peers, Changes.Elements, _slot);
+    private SlotClient Slots => new(self.Backend!.Router);
 
     public Task ReadAsync() =>
         RunAsync(ReferenceEquals(Caller.Of(context), Caller.Node) && context.Query("shard") is not null ? ServeNodeAsync : StreamAsync);
@@ -80,7 +80,7 @@ internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpCont
             throw new FormatException("expected from=copy or from=now, and until=now, each optional");
         var cursor = context.Query("cursor") is { Length: > 0 } text ? Parse(text) : await BeginAsync().ConfigureAwait(false);
         var ends = context.Query("until") is null ? null : await AskAllAsync(SlotCommand.Mark).ConfigureAwait(false);
-        var reading = new FeedReading(Pieces, Changes, Slots, _slot, cursor);
+        var reading = new FeedReading(new ShardPieces(self, peers), Changes, Slots, _slot, cursor);
         var json = new FeedJson(Caller.Of(context), _lines, SendAsync);
         context.Response.ContentType = "application/x-ndjson; charset=utf-8";
         if (HttpMethods.IsHead(context.Request.Method)) return;
@@ -96,9 +96,10 @@ internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpCont
     }
 
     private Task ServeNodeAsync() =>
-        context.TryNumber("shard", out long shard) && shard < (resp.Backend?.Router.Shards ?? 0)
+        context.TryNumber("shard", out long shard) && shard < (self.Backend?.Router.Shards ?? 0)
         && context.TryNumber("stage", out long stage) && context.TryNumber("lsn", out long lsn) && context.TryNumber("term", out long term)
-            ? Pieces.ServeAsync(context.Response.Body, (int)shard, new((FeedStage)stage, lsn, term), context.RequestAborted)
+            ? PieceFrames.WriteAsync(
+                context, Changes.Elements.ReadAsync((int)shard, _slot, new((FeedStage)stage, lsn, term), context.RequestAborted))
             : throw new ChangeFeedException("this node does not know that shard yet", isTransient: true);
 
     private FeedCursor Parse(string text) => FeedCursor.Parse(text.Trim(), Changes.Elements.Lineage, _slot, Slots.Map);
@@ -129,7 +130,7 @@ internal sealed class FeedEndpoint(RespServices resp, PeerClient peers, HttpCont
     private async Task SendAsync()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        if (resp.Guard.Limits.StallTimeout is { Ticks: > 0 } timeout) limit.CancelAfter(timeout);
+        if (stallTimeout() is { Ticks: > 0 } timeout) limit.CancelAfter(timeout);
         _hasSent = true;
         await context.Response.Body.WriteAsync(_lines.WrittenMemory, limit.Token).ConfigureAwait(false);
         _lines.ResetWrittenCount();

@@ -106,7 +106,8 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
             bool isCopy = position.Stage < FeedStage.Reading;
             if (position.Stage == FeedStage.Ended || _sources.ContainsKey(shard)) continue;
             if (isCopy && _sources.Values.Any(static source => source.IsCopy)) continue;
-            _sources[shard] = new Source(pieces.ReadAsync(shard, position, cancellation).GetAsyncEnumerator(cancellation), isCopy);
+            var reading = pieces.ReadAsync(new ElementSource(changes.Elements, slot, shard), position, cancellation);
+            _sources[shard] = new Source(reading.GetAsyncEnumerator(cancellation), isCopy);
         }
     }
 

@@ -2,9 +2,10 @@ using System.Buffers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Keys;
+using Cluster.Server.Api.Feeds;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
-using Cluster.Server.Settings.Table;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 
@@ -15,7 +16,7 @@ namespace Cluster.Server.Api.Slots;
 /// advancing the slot, and resumes from there on any node. The next chunk is read only after the previous one has been written to the
 /// connection.
 /// </summary>
-internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
+internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, ConsumerRules rules)
 {
     public const string Path = "/api/changes/";
 
@@ -30,9 +31,9 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
     public async Task HandleAsync(HttpContext context)
     {
         string slot = context.RouteValue("slot");
-        if (resp.Backend is not { Changes: { } feed } backend)
+        if (self.Backend is not { Changes: { } feed } backend)
         {
-            await Fail(context, StatusCodes.Status503ServiceUnavailable, resp.Loading).ConfigureAwait(false);
+            await Fail(context, StatusCodes.Status503ServiceUnavailable, self.Loading).ConfigureAwait(false);
             return;
         }
 
@@ -53,7 +54,7 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
         }
 
         if (!backend.Directory[(int)shard].HasLocalReplica && !context.IsLocalView()
-            && RemoteChanges.Sources(resp, (int)shard) is [{ Http: var other }, ..])
+            && new ShardPieces(self, peers).OtherReplicas((int)shard) is [{ Http: var other }, ..])
         {
             // A proxy that ends TLS says so in a header.
             bool isEncrypted = context.Request.IsHttps
@@ -64,10 +65,22 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
             return;
         }
 
-        if (!context.Request.Query.ContainsKey("db") && resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true)
-            database = null;
-        await StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database).ConfigureAwait(false);
+        if (!context.Request.Query.ContainsKey("db") && rules.GetsAllDatabases()) database = null;
+        try
+        {
+            var serving = PieceFrames.AreAskedFor(context)
+                ? ServeNodeAsync(context, new StringSource(feed, slot, (int)shard, database), after)
+                : StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database);
+            await serving.ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The consumer disconnected, or the node is stopping.
+        }
     }
+
+    private static Task ServeNodeAsync(HttpContext context, StringSource source, long after) =>
+        PieceFrames.WriteAsync(context, source.ServeAsync(StringSource.After(after), context.RequestAborted));
 
     private async Task StreamAsync(HttpContext context, ChangeFeed feed, int shard, string slot, Lsn after, long valueMax, int? database)
     {
@@ -112,10 +125,6 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
             lines.Write(line);
             await response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            // The consumer disconnected, or the node is stopping.
-        }
     }
 
     /// <summary>Skips the keys that the caller may not read. The last change that it gets of a record ends that record.</summary>
@@ -142,12 +151,12 @@ internal sealed class ChangesEndpoint(RespServices resp, PeerClient peers)
     private async Task SendAsync(HttpContext context, ArrayBufferWriter<byte> lines, ChangeFeed feed, CommittedRecords piece)
     {
         var writing = context.Response.Body.WriteAsync(lines.WrittenMemory, context.RequestAborted).AsTask();
-        var timeout = resp.Guard.Limits.StallTimeout;
+        var timeout = rules.StallTimeout();
         for (var stalled = TimeSpan.Zero; !writing.IsCompleted; stalled += ContendedStall)
         {
             if (stalled > TimeSpan.Zero && (feed.IsWaitedFor(piece) || (timeout > TimeSpan.Zero && stalled >= timeout)))
             {
-                resp.Metrics.ClientEvicted();
+                rules.CountEviction();
                 context.Abort();
                 break;
             }

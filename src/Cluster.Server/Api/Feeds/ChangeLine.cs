@@ -2,10 +2,11 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Api.Slots;
 using Cluster.Server.Http.Serving;
 using Cluster.Storage;
 
-namespace Cluster.Server.Api.Slots;
+namespace Cluster.Server.Api.Feeds;
 
 /// <summary>A line of a change feed as its reader sees it: a change that <see cref="ChangeJson"/> wrote, a position, or an error.</summary>
 internal sealed record ChangeLine(

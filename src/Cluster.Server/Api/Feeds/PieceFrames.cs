@@ -1,0 +1,75 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Http;
+using Cluster.Shards.Slots.Changes;
+using Microsoft.AspNetCore.Http;
+
+namespace Cluster.Server.Api.Feeds;
+
+/// <summary>The pieces of either feed on a link: a header with the stage, length, LSN, term and lag, and then the items.</summary>
+internal static class PieceFrames
+{
+    public const string MediaType = "application/x-cluster-pieces";
+
+    private const int HeaderBytes = 1 + sizeof(int) + 3 * sizeof(long);
+
+    // In the place of a stage. The frame then holds a message.
+    private const byte Transient = 0xFD, Gap = 0xFE, OtherHistory = 0xFF;
+
+    public static bool AreAskedFor(HttpContext context) =>
+        ReferenceEquals(Caller.Of(context), Caller.Node) && context.Request.Headers.Accept == MediaType;
+
+    public static async Task WriteAsync(HttpContext context, IAsyncEnumerable<FeedPiece> pieces)
+    {
+        var (to, aborted) = (context.Response.Body, context.RequestAborted);
+        context.Response.ContentType = MediaType;
+        await to.FlushAsync(aborted).ConfigureAwait(false);
+        try
+        {
+            await foreach (var piece in pieces.ConfigureAwait(false)) await WriteAsync(to, piece, aborted).ConfigureAwait(false);
+        }
+        catch (ChangeFeedException e)
+        {
+            var kind = (FeedStage)(e.IsTransient ? Transient : e.IsOfOtherHistory ? OtherHistory : Gap);
+            await WriteAsync(to, new FeedPiece(new(kind), Encoding.UTF8.GetBytes(e.Message)), aborted).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends only with an exception.</summary>
+    /// <param name="prefix">Precedes the message of the other node's error.</param>
+    public static async IAsyncEnumerable<FeedPiece> ReadAsync(
+        HttpResponseMessage reply, string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var from = await reply.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
+        byte[] header = new byte[HeaderBytes];
+        while (true)
+        {
+            await from.ReadExactlyAsync(header, cancellation).ConfigureAwait(false);
+            byte[] items = new byte[BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(1))];
+            await from.ReadExactlyAsync(items, cancellation).ConfigureAwait(false);
+            if (header[0] >= Transient)
+            {
+                string message = prefix + Encoding.UTF8.GetString(items);
+                throw new ChangeFeedException(message, header[0] == Transient) { IsOfOtherHistory = header[0] == OtherHistory };
+            }
+
+            yield return new FeedPiece(new((FeedStage)header[0], NumberAt(5), NumberAt(13)), items, NumberAt(21));
+        }
+
+        long NumberAt(int offset) => BinaryPrimitives.ReadInt64LittleEndian(header.AsSpan(offset));
+    }
+
+    private static async Task WriteAsync(Stream to, FeedPiece piece, CancellationToken cancellation)
+    {
+        byte[] header = new byte[HeaderBytes];
+        header[0] = (byte)piece.Position.Stage;
+        BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(1), piece.Items.Length);
+        BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(5), piece.Position.Lsn);
+        BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(13), piece.Position.Term);
+        BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(21), piece.Behind);
+        await to.WriteAsync(header, cancellation).ConfigureAwait(false);
+        await to.WriteAsync(piece.Items, cancellation).ConfigureAwait(false);
+    }
+}

@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Cluster.Sqlite.Client;
 
 namespace Cluster.Feed;
 
@@ -15,11 +16,10 @@ public sealed class FeedClient : IDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250), ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _slot;
-    private readonly Uri[] _nodes;
+    private readonly NodeRing _nodes;
     private readonly TimeSpan _retryFor;
     private readonly HttpClient _http;
     private readonly bool _takesEdits;
-    private int _preferred;
 
     /// <param name="slot">One name for each consumer.</param>
     /// <param name="nodes">The HTTP ports of some nodes, or of a load balancer.</param>
@@ -28,8 +28,9 @@ public sealed class FeedClient : IDisposable
         ArgumentException.ThrowIfNullOrEmpty(slot);
         ArgumentNullException.ThrowIfNull(nodes);
         options ??= new();
-        (_slot, _nodes, _retryFor) = (Uri.EscapeDataString(slot), [.. nodes], options.RetryFor);
-        if (_nodes is [] || !Array.TrueForAll(_nodes, static node => node is { IsAbsoluteUri: true, Scheme: "http" or "https" }))
+        Uri[] given = [.. nodes];
+        (_slot, _nodes, _retryFor) = (Uri.EscapeDataString(slot), new(given), options.RetryFor);
+        if (given is [] || !Array.TrueForAll(given, static node => node is { IsAbsoluteUri: true, Scheme: "http" or "https" }))
             throw new ArgumentException("Expected one or more addresses such as http://HOST:8379.", nameof(nodes));
         _takesEdits = options.TakesEdits;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
@@ -60,9 +61,9 @@ public sealed class FeedClient : IDisposable
         string? cursor = null, FeedRange range = FeedRange.All, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         string options = (range.HasFlag(FeedRange.FromNow) ? "&from=now" : "") + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "");
-        for (var failing = new Stopwatch(); ;)
+        for (var failover = BeginCall(); ;)
         {
-            var (node, began) = (Volatile.Read(ref _preferred), Stopwatch.GetTimestamp());
+            var (node, began) = (failover.Node, Stopwatch.GetTimestamp());
             string target = $"api/feeds/{_slot}?cursor={Uri.EscapeDataString(cursor ?? "")}{options}";
             FeedResponse? response = null;
             try
@@ -77,14 +78,14 @@ public sealed class FeedClient : IDisposable
                     }
                     catch (Exception e) when (IsPassing(e, cancellationToken))
                     {
-                        if (cursor is not null && Stopwatch.GetElapsedTime(began) > 2 * _retryFor) failing.Reset();
-                        await TurnFromAsync(node, e, failing, cancellationToken).ConfigureAwait(false);
+                        if (cursor is not null && Stopwatch.GetElapsedTime(began) > 2 * _retryFor) failover.ResetClock();
+                        await FailOverAsync(failover, e, cancellationToken).ConfigureAwait(false);
                         break;
                     }
 
                     if (batch is null) yield break;
                     // Any node sends a first batch. Only one that reaches all shards knows the lag.
-                    if (batch.Behind is not null) failing.Reset();
+                    if (batch.Behind is not null) failover.ResetClock();
                     cursor = batch.Cursor;
                     yield return batch;
                 }
@@ -133,24 +134,23 @@ public sealed class FeedClient : IDisposable
 
     private async Task CallAsync(HttpMethod method, string target, CancellationToken cancellation)
     {
-        for (var failing = new Stopwatch(); ;)
+        for (var failover = BeginCall(); ;)
         {
-            int node = Volatile.Read(ref _preferred);
             try
             {
-                (await SendAsync(node, method, target, cancellation).ConfigureAwait(false)).Dispose();
+                (await SendAsync(failover.Node, method, target, cancellation).ConfigureAwait(false)).Dispose();
                 return;
             }
             catch (Exception e) when (IsPassing(e, cancellation))
             {
-                await TurnFromAsync(node, e, failing, cancellation).ConfigureAwait(false);
+                await FailOverAsync(failover, e, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<HttpResponseMessage> SendAsync(int node, HttpMethod method, string target, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> SendAsync(Uri node, HttpMethod method, string target, CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(method, new Uri(_nodes[node], target));
+        using var request = new HttpRequestMessage(method, new Uri(node, target));
         var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         if (response.IsSuccessStatusCode) return response;
         using (response)
@@ -160,12 +160,11 @@ public sealed class FeedClient : IDisposable
         }
     }
 
-    private Task TurnFromAsync(int node, Exception cause, Stopwatch failing, CancellationToken cancellation)
+    private Failover BeginCall() => _nodes.RetryFor(_retryFor, static _ => Pause);
+
+    private static async Task FailOverAsync(Failover failover, Exception cause, CancellationToken cancellation)
     {
-        failing.Start();
-        Interlocked.CompareExchange(ref _preferred, (node + 1) % _nodes.Length, node);
-        return failing.Elapsed < _retryFor
-            ? Task.Delay(Pause, cancellation)
-            : throw new FeedException(FeedError.Unavailable, $"no node serves the feed, last {_nodes[node].Authority}: {cause.Message}");
+        if (!await failover.TryNextNodeAsync(cancellation).ConfigureAwait(false))
+            throw new FeedException(FeedError.Unavailable, $"no node serves the feed, last {failover.Node.Authority}: {cause.Message}");
     }
 }

@@ -26,7 +26,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
     private readonly SslClientAuthenticationOptions _tls = Tls(settings, Trust(settings));
-    private int _current;
+    private readonly NodeRing _nodes = new(settings.Nodes);
 
     private HttpClient Shared =>
         field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
@@ -55,10 +55,10 @@ internal sealed class NodeClient(ConnectionSettings settings)
     {
         var unreached = new List<(Uri Node, Exception Cause)>();
         var http = call.Lane?.Http ?? Shared;
-        var nodes = only is null ? settings.Nodes : [only];
-        for (int next = Volatile.Read(ref _current); unreached.Count < nodes.Length; next++)
+        var failover = _nodes.TryEachOnce(only);
+        do
         {
-            var node = nodes[next % nodes.Length];
+            var node = failover.Node;
             var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}{request.Path}");
             var body = new Body(request.Body) { Headers = { ContentType = new("application/json") } };
             using var message = new HttpRequestMessage(request.Method, url) { Content = body };
@@ -76,7 +76,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
                 using var response = call.IsAsync
                     ? await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
                     : http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
-                if (response.StatusCode >= HttpStatusCode.InternalServerError) Leave(node);
+                if (response.StatusCode >= HttpStatusCode.InternalServerError) failover.LeaveNode();
                 var reply = await DownloadAsync(response, call, limit).ConfigureAwait(false);
                 return response.IsSuccessStatusCode ? request.Read(reply) : throw Refusal(node, response, reply, request.MayCommit);
             }
@@ -87,12 +87,13 @@ internal sealed class NodeClient(ConnectionSettings settings)
             catch (Exception error) when (error is not ClusterSqliteException)
             {
                 abort.ThrowIfCancellationRequested();
-                Leave(node);
+                failover.LeaveNode();
                 var cause = limit.IsCancellationRequested ? new TimeoutException("no reply in time") : error;
                 if (!body.TryWithdraw()) throw Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
                 unreached.Add((node, cause));
             }
         }
+        while (failover.TryAgainAtOnce());
 
         string causes = string.Join("; ", unreached.Select(pair => $"{pair.Node.Authority}: {pair.Cause.GetBaseException().Message}"));
         throw unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
@@ -183,12 +184,6 @@ internal sealed class NodeClient(ConnectionSettings settings)
         Task[] others = [.. probes.Select(probe => Shared.GetByteArrayAsync(probe, brief.Token))];
         await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Array.Exists(others, other => other.IsCompletedSuccessfully);
-    }
-
-    private void Leave(Uri node)
-    {
-        int current = Volatile.Read(ref _current);
-        if (settings.Nodes[current] == node) Interlocked.CompareExchange(ref _current, (current + 1) % settings.Nodes.Length, current);
     }
 
     private ClusterSqliteException Refusal(Uri node, HttpResponseMessage response, RowBuffer reply, bool mayCommit)

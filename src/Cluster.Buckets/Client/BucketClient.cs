@@ -36,7 +36,7 @@ public sealed class BucketClient : IBucket
     {
         options ??= new();
         if (!Enum.IsDefined(options.Mapping)) throw new ArgumentOutOfRangeException(nameof(options), "Unknown Mapping.");
-        return new BucketClient(new ClusterChannel(new NodeRing(nodes, name), options));
+        return new BucketClient(new ClusterChannel(BucketAddresses.Parse(nodes, name), options));
     }
 
     public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);

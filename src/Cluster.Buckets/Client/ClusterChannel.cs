@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -7,6 +6,7 @@ using System.Text;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
+using Cluster.Sqlite.Client;
 using Cluster.Storage.Checksums;
 using MongoDB.Bson;
 
@@ -66,7 +66,7 @@ internal sealed class ClusterChannel : IBucketChannel
         string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)
     {
         (long Count, int Hash) yielded = default;
-        for (long? failedAt = null; ;)
+        for (var cuts = _nodes.RetryFor(_options.RetryFor, static _ => PauseMax * Random.Shared.NextDouble()); ;)
         {
             using var reply = await SendAsync(command, arguments, isWrite: false, cancellation).ConfigureAwait(false);
             (long Count, int Hash) read = default;
@@ -78,14 +78,13 @@ internal sealed class ClusterChannel : IBucketChannel
                 if (read.Count == yielded.Count && read != yielded) break;
                 if (read.Count <= yielded.Count) continue;
                 yielded = read;
-                failedAt = null;
+                cuts.ResetClock();
                 yield return bson;
             }
 
             if (cut is null && read == yielded) yield break;
             if (cut is null) throw new BucketException(BucketError.Unavailable, "the reply broke off, and has changed") { IsCutOff = true };
-            if (HasRetryEnded(failedAt ??= Stopwatch.GetTimestamp())) throw cut;
-            await Task.Delay(PauseMax * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
+            if (!await cuts.TryAgainAsync(cancellation).ConfigureAwait(false)) throw cut;
 
             // A node also breaks off when it refuses a query after its first documents. A command with one line gives the reason.
             var query = new BsonDocument(arguments.Where(own => own.Name != "versions"));
@@ -95,15 +94,15 @@ internal sealed class ClusterChannel : IBucketChannel
 
     public async Task<List<byte[]>> ReadAllAsync(string command, BsonDocument arguments, CancellationToken cancellation)
     {
-        for (long? failedAt = null; ;)
+        for (var cuts = _nodes.RetryFor(_options.RetryFor, static _ => TimeSpan.Zero); ;)
         {
             try
             {
                 return await ReadAsync(command, arguments, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
             }
-            catch (BucketException e) when (e.IsCutOff && !HasRetryEnded(failedAt ?? Stopwatch.GetTimestamp()))
+            catch (BucketException e) when (e.IsCutOff)
             {
-                failedAt ??= Stopwatch.GetTimestamp();
+                if (!await cuts.TryAgainAsync(cancellation).ConfigureAwait(false)) throw;
             }
         }
     }
@@ -170,41 +169,37 @@ internal sealed class ClusterChannel : IBucketChannel
         JsonText.Write(body, RawValue.Document(RawBson.Encode(arguments)), JsonForm.Exact);
         var (query, isInDoubt) = (isWrite ? NewWriteQuery() : "?exact=true", false);
         byte? mapping = Types.IsUsed ? Types.Mapping.Mark : null;
-        long? failedAt = null;
-        for (int attempt = 0; ; attempt++)
+        for (var failover = _nodes.RetryFor(_options.RetryFor, PauseAfter); ;)
         {
-            int node = _nodes.Current;
-            var (reply, failure) = await AttemptAsync(node, command, query, mapping, body.WrittenMemory, cancellation)
+            var (reply, failure) = await AttemptAsync(failover.Node, command, query, mapping, body.WrittenMemory, cancellation)
                 .ConfigureAwait(false);
             if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
             // An older node refuses an operator or an argument that it lacks before it looks for the receipt.
             if (failure.IsAnswer && !(isInDoubt && IsUnknownToNode(cause))) throw cause;
             isInDoubt |= isWrite && failure.IsInDoubt;
-            if (failure.IsTransient) _nodes.Failed(node);
+            if (failure.IsTransient) failover.LeaveNode();
             if (cause.BucketTime is { } time) Volatile.Write(ref _clockOffsetMillis, time - Now);
             bool needsNewId = cause.BucketTime is not null && !isInDoubt;
             if (needsNewId) query = NewWriteQuery(); // I1
-            if (needsNewId && attempt == 0) continue;
+            if (needsNewId && failover.Attempt == 0 && failover.TryAgainAtOnce()) continue;
             bool mayRepeat = failure.IsTransient || needsNewId;
-            if (!mayRepeat || HasRetryEnded(failedAt ??= Stopwatch.GetTimestamp()))
+            if (!mayRepeat || !await failover.TryAgainAsync(cancellation).ConfigureAwait(false))
             {
                 throw isInDoubt ? new(BucketError.UnknownOutcome, $"the write may have been committed: {cause.Message}", cause) // I2
                     : mayRepeat ? new(BucketError.Unavailable, cause.Message, cause) : cause;
             }
-
-            await Task.Delay(PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble(), cancellation).ConfigureAwait(false);
         }
     }
 
-    private bool HasRetryEnded(long failedAt) => Stopwatch.GetElapsedTime(failedAt) >= _options.RetryFor;
+    private static TimeSpan PauseAfter(int attempt) => PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble();
 
     private static bool IsUnknownToNode(Exception cause) =>
         cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);
 
     private async Task<(ReplyLines?, Failure?)> AttemptAsync(
-        int node, string command, string query, byte? mapping, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+        Uri node, string command, string query, byte? mapping, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, _nodes[node].AbsoluteUri + command + query);
+        using var request = new HttpRequestMessage(HttpMethod.Post, node.AbsoluteUri + command + query);
         request.Content = new ReadOnlyMemoryContent(body);
         if (mapping is not null) request.Headers.Add(ClusterMapping.Header, $"{mapping}");
         // A node that refuses a body while it is being sent closes the connection, and its reason is lost.
@@ -219,7 +214,7 @@ internal sealed class ClusterChannel : IBucketChannel
             if (!response.IsSuccessStatusCode)
             {
                 string text = await response.Content.ReadAsStringAsync(limit.Token).ConfigureAwait(false);
-                return (null, FailureOf(_nodes[node], (int)response.StatusCode, text));
+                return (null, FailureOf(node, (int)response.StatusCode, text));
             }
 
             if (response.Headers.Contains(ForwardedHeader)) _nodes.Forwarded(node);
@@ -233,7 +228,7 @@ internal sealed class ClusterChannel : IBucketChannel
         {
             cancellation.ThrowIfCancellationRequested();
             string why = limit.IsCancellationRequested ? "AttemptTimeout has passed" : e.GetBaseException().Message;
-            var cause = new BucketException(BucketError.Unavailable, $"no HTTP reply from {_nodes[node].Authority}: {why}", e);
+            var cause = new BucketException(BucketError.Unavailable, $"no HTTP reply from {node.Authority}: {why}", e);
             // Another handler may have timeouts and attempts of its own.
             bool isInDoubt = _options.Handler is not (null or SocketsHttpHandler) || !WasNotSent(e);
             return (null, new Failure(cause, IsTransient: true, isInDoubt));

@@ -44,7 +44,7 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// <param name="nodes">HTTP ports, such as "a:8379,b:8379" or "https://a:8379,https://b:8379".</param>
     /// <param name="name">The bucket that holds the store.</param>
     public static DocumentStore Connect(string nodes, string name, DocumentClientOptions? options = null) =>
-        new(new ClusterChannel(new NodeRing(nodes, name), (options ?? new()).ToBucketOptions()));
+        new(new ClusterChannel(BucketAddresses.Parse(nodes, name), (options ?? new()).ToBucketOptions()));
 
     /// <summary>A collection exists from its first write, and reads as empty before that.</summary>
     /// <param name="name">By default the name of the class. Give one if the class may be renamed.</param>

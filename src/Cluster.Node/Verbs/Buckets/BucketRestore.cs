@@ -3,6 +3,7 @@ using Cluster.Buckets.Client;
 using Cluster.Buckets.Legacy;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.PageLogs;
+using Cluster.Sqlite.Client;
 
 namespace Cluster.Node.Verbs.Buckets;
 
@@ -23,7 +24,7 @@ internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWrit
     public async Task<int> IntoClusterAsync(string address, string targetName, string? collection, bool onlyMissing)
     {
         if (!PageLogName.IsValid(targetName)) throw new NodeRefusedException($"expected a bucket name of {PageLogName.Rule}");
-        var nodes = new NodeRing(AdminClient.UrlOf(address).AbsoluteUri, targetName);
+        var nodes = BucketAddresses.Parse(AdminClient.UrlOf(address).AbsoluteUri, targetName);
         using var handler = AdminClient.NewHandler(followsRedirects: false);
         try
         {

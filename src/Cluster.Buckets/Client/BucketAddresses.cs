@@ -1,0 +1,21 @@
+using Cluster.Sqlite.Client;
+
+namespace Cluster.Buckets.Client;
+
+/// <summary>The URLs of one bucket on the nodes that a client was given.</summary>
+internal static class BucketAddresses
+{
+    public static NodeRing Parse(string nodes, string name)
+    {
+        ArgumentNullException.ThrowIfNull(nodes);
+        if (name is not { Length: > 0 and <= 64 } || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+            throw new ArgumentException("Expected 1 to 64 letters, digits, hyphens or underscores.", nameof(name));
+        string path = $"/api/buckets/{name}/";
+        return new(Array.ConvertAll(nodes.Split(',', StringSplitOptions.TrimEntries), node =>
+            Uri.TryCreate($"{(node.Contains("://") ? "" : "http://")}{node.TrimEnd('/')}{path}", UriKind.Absolute, out var url)
+            && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
+                ? url
+                : throw new ArgumentException(
+                    "Expected HOST:HTTP-PORT or https://HOST:HTTP-PORT, with commas between and without credentials.", nameof(nodes))));
+    }
+}

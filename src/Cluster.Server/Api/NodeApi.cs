@@ -17,6 +17,7 @@ using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
@@ -30,11 +31,11 @@ namespace Cluster.Server.Api;
 /// <summary>A node's route table. It serves the HTTP port and the requests that arrive over links.</summary>
 /// <param name="buckets">Building the table does not load their libraries.</param>
 internal sealed class NodeApi(
-    NodeHandle self, NodeHealth health, PeerClient peers, AuditLog audit, ClusterDatabases? sqlite, Lazy<ClusterBuckets>? buckets)
+    NodeHandle self, NodeHealth health, PeerClient peers, AuditLog audit, PageLogHost pageLogs, ClusterDatabases? sqlite,
+    Lazy<ClusterBuckets>? buckets)
 {
     private readonly TopologyGatherer _topology = new(self.NodeId, self.Topology, peers);
     private readonly ArchiveGatherer _archive = new(self, peers);
-    private readonly Func<bool> _isStopping = () => health.NotReadyBecause == "stopping";
 
     /// <summary>Null until the shards are known, or if archiving is off.</summary>
     public RestoreEndpoint? Restore { private get; set; }
@@ -94,6 +95,7 @@ internal sealed class NodeApi(
             new(Get, "/api/archive/points", context => Restore?.PointsAsync(context) ?? NotFoundAsync(context), Right.View),
             new(Get, "/api/archive/plan", context => Restore?.PlanAsync(context) ?? NotFoundAsync(context), Right.View),
             new(Get, "/api/archive/verify", context => Restore?.VerifyAsync(context) ?? NotFoundAsync(context), Right.Admin),
+            new(Get, RemoteCommits.Path, pageLogs.RemoteCommits.ServeAsync, Right.SignedIn),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
         .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes()]),
@@ -195,14 +197,14 @@ internal sealed class NodeApi(
 
     /// <summary>The writer checks the right to write for each statement.</summary>
     private HttpRoute Sql(string route) =>
-        new(Post, "/api/sqlite/{database}/" + route, context => new SqlEndpoint(self, peers, sqlite!, context, route).HandleAsync(),
+        new(Post, "/api/sqlite/{database}/" + route, context => new SqlEndpoint(pageLogs, sqlite!, context, route).HandleAsync(),
             Right.ReadDatabase)
         {
             Postpone = (context, cause) => SqlEndpoint.RefuseAsync(context, new(SqlCallException.NotCommitted, cause)),
         };
 
     private RequestDelegate Bucket(string? command) =>
-        context => new BucketEndpoint(self, _isStopping, buckets!, context).HandleAsync(command);
+        context => new BucketEndpoint(pageLogs, buckets!, context).HandleAsync(command);
 
     private IEnumerable<HttpRoute> BucketRoutes(string[] methods, string commands, Right right) =>
         commands.Split(' ').Select(command => new HttpRoute(methods, "/api/buckets/{bucket}/" + command, Bucket(command), right));

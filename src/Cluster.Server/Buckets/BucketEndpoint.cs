@@ -6,9 +6,9 @@ using Cluster.Buckets.Bson;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
-using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.Users;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
@@ -19,18 +19,18 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Buckets;
 
 /// <summary>Serves one request below /api/buckets (docs/buckets/cluster.md).</summary>
-internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Lazy<ClusterBuckets> buckets, HttpContext context)
+internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buckets, HttpContext context)
 {
     public const string Path = "/api/buckets";
 
     private const int SmallBodyBytes = 64 << 10, WriteAttemptsMax = 5;
 
-    private static readonly TimeSpan ChangePoll = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ChangeSpacing = TimeSpan.FromMilliseconds(20);
 
     private ClusterBuckets Buckets =>
-        self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
+        host.Self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
 
-    private bool KeepsState => self.Topology.Features.Allows(Feature.BucketState);
+    private bool KeepsState => host.Self.Topology.Features.Allows(Feature.BucketState);
 
     private CancellationToken Aborted => context.RequestAborted;
 
@@ -102,13 +102,13 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
 
     private void Count(BucketRequest? request, int status)
     {
-        if (self.Backend is not null && !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader))
+        if (host.Self.Backend is not null && !context.Request.Headers.ContainsKey(BucketForwarding.TargetHeader))
             Buckets.Metrics.Count(request?.Command ?? "unknown", status);
     }
 
     private async Task RunAsync(BucketRequest request)
     {
-        if (context.Request.Headers[BucketPeers.TargetHeader] is [var target] && target != self.NodeId.ToString())
+        if (context.Request.Headers[BucketForwarding.TargetHeader] is [var target] && target != host.Self.NodeId.ToString())
             throw new BadHttpRequestException($"this is not node {target}", Status421MisdirectedRequest);
         var body = await Buckets.Bodies.ReadAsync(context).ConfigureAwait(false);
         if (request.Command == BucketRequest.List)
@@ -136,7 +136,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         {
             try
             {
-                bool mayForward = attempt > 1 || !context.Request.Headers.ContainsKey(BucketPeers.TargetHeader);
+                bool mayForward = attempt > 1 || !context.Request.Headers.ContainsKey(BucketForwarding.TargetHeader);
                 await WriteOnceAsync(request, body, mayForward).ConfigureAwait(false);
                 return;
             }
@@ -155,8 +155,8 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         // This read also waits for an election, so the write is not forwarded to a leader that is gone.
         var head = await Buckets.ReadHeadAsync(name).ConfigureAwait(false);
         if (isDrop ? head.Position == 0 : request.Command == "vacuum" && !BucketLog.Exists(head)) throw NoBucket(name);
-        var shard = Buckets.ShardOf(name);
-        if (mayForward && await Buckets.Peers.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
+        var shard = host.ShardOf(name);
+        if (mayForward && await Buckets.Forwarding.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
         var write = isDrop || request.Command == "vacuum" ? null : await AdmitAsync(request, body, head).ConfigureAwait(false);
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
@@ -165,7 +165,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
                 await bucket.DeleteAsync(KeepsState ? time => Buckets.RegisterAsync(name, horizon: time) : null).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
             else reply = await bucket.WriteAsync(head, write).ConfigureAwait(false);
-            Buckets.Peers.WakeReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
+            Buckets.Forwarding.OpenOnReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
         }).ConfigureAwait(false);
         await SendAsync([reply], isAll: true, request.Form).ConfigureAwait(false);
     }
@@ -193,7 +193,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
 
     private void Require(Feature feature, string what)
     {
-        if (!self.Topology.Features.Allows(feature))
+        if (!host.Self.Topology.Features.Allows(feature))
             throw new BucketException(BucketError.Unavailable, $"{what} needs {Features.Lacking(feature, ';')}");
     }
 
@@ -202,9 +202,10 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         if (request.IsList) context.Response.ContentType = "application/x-ndjson";
         long start = Stopwatch.GetTimestamp();
         long? clearedIn = null;
+        PageLogHead head;
         do
         {
-            var head = await Buckets.ReadHeadAsync(request.Bucket, request.IsLocal).ConfigureAwait(false);
+            head = await Buckets.ReadHeadAsync(request.Bucket, request.IsLocal).ConfigureAwait(false);
             if (!BucketLog.Exists(head))
             {
                 if (!request.IsLocal) await Buckets.DiscardDeletedAsync(request.Bucket, head).ConfigureAwait(false);
@@ -217,12 +218,26 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
                 mayRepeat: () => !context.Response.HasStarted && request.Command != "verify");
             if (await reading.ConfigureAwait(false)) return;
             if (request.IsOneDocument) throw new BadHttpRequestException("no document has that _id", Status404NotFound);
-            while (MayWait() && (await Buckets.ReadHeadAsync(request.Bucket, local: true).ConfigureAwait(false)).Revision <= head.Revision)
-                await Task.Delay(ChangePoll, Aborted).ConfigureAwait(false);
         }
-        while (MayWait());
+        while (await HasChangedAsync(request.Bucket, head, request.Wait - Stopwatch.GetElapsedTime(start)).ConfigureAwait(false));
+    }
 
-        bool MayWait() => Stopwatch.GetElapsedTime(start) < request.Wait && !isStopping();
+    /// <summary>Waits until this node has a later head. False after the time, or when the node stops.</summary>
+    private async Task<bool> HasChangedAsync(string name, PageLogHead seen, TimeSpan time)
+    {
+        if (time <= TimeSpan.Zero) return false;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Aborted, host.Stopping);
+        limit.CancelAfter(time);
+        using var follower = Buckets.Follow(name, ChangeSpacing);
+        while (!limit.IsCancellationRequested)
+        {
+            var changed = follower.Changed;
+            if ((await Buckets.ReadHeadAsync(name, local: true).ConfigureAwait(false)).Revision > seen.Revision) return true;
+            await changed.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Aborted.ThrowIfCancellationRequested();
+        return false;
     }
 
     /// <summary>Returns whether there was any result.</summary>
@@ -230,7 +245,7 @@ internal sealed class BucketEndpoint(NodeHandle self, Func<bool> isStopping, Laz
         Buckets.Readers.StreamAsync(command, bucket, (some, isAll) =>
         {
             if (request.Command == "status")
-                some[0] = RawBson.Encode(RawBson.Decode(some[0]).Add("shard", Buckets.ShardOf(request.Bucket).Shard));
+                some[0] = RawBson.Encode(RawBson.Decode(some[0]).Add("shard", host.ShardOf(request.Bucket).Shard));
             return SendAsync(some, isAll, request.Form);
         }, Aborted);
 

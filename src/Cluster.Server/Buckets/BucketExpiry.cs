@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Writes;
+using Cluster.Server.PageLogHosting;
 using MongoDB.Bson;
 
 namespace Cluster.Server.Buckets;
@@ -10,7 +11,7 @@ namespace Cluster.Server.Buckets;
 /// Deletes the expired documents of the buckets whose shards this node leads, by ordinary writes. One round runs at a time.
 /// Invariant: a bucket is in <see cref="Names"/> before it has an expiry, so it is found although no node has a copy.
 /// </summary>
-internal sealed class BucketExpiry(ClusterBuckets buckets, Guid node, CancellationToken stop)
+internal sealed class BucketExpiry(ClusterBuckets buckets, PageLogHost host, CancellationToken stop)
 {
     /// <summary>A bucket with the name of each that ever had an expiry.</summary>
     public const string Names = ".expiring";
@@ -32,7 +33,8 @@ internal sealed class BucketExpiry(ClusterBuckets buckets, Guid node, Cancellati
         {
             try
             {
-                if (buckets.ShardOf(name).Leadership.Leader == node && await DeleteSomeAsync(name).ConfigureAwait(false)) due.Enqueue(name);
+                bool leads = host.ShardOf(name).Leadership.Leader == host.Self.NodeId;
+                if (leads && await DeleteSomeAsync(name).ConfigureAwait(false)) due.Enqueue(name);
                 _problems.TryRemove(name, out _);
             }
             catch (Exception e)

@@ -40,6 +40,9 @@ internal sealed class BucketLease : IDisposable
         }
     }
 
+    /// <summary>Called after each snapshot in the background, which may have found damage or ended the lease.</summary>
+    public required Action OnCompacted { get; init; }
+
     public PageLogHead Head => _writer.Head;
 
     public string? Problem => _compaction.Problem;
@@ -109,6 +112,7 @@ internal sealed class BucketLease : IDisposable
         await _snapshot.ConfigureAwait(false);
         var compacting = WorkerPool.Shared.RunAsync(() => _compaction.TryRun(() => Compact(bucket, keepsLast), _lifetime.Token));
         if (!await compacting.ConfigureAwait(false)) _retryAt = Environment.TickCount64 + SnapshotRetryMillis;
+        OnCompacted();
     }
 
     private void Compact(Bucket bucket, bool keepsLast)

@@ -23,7 +23,7 @@ internal sealed class BucketMetrics(OpenBuckets buckets)
 
         void Each(MetricWriter metric, Func<ClusterBucket, long> value)
         {
-            foreach (var (name, bucket, _) in open) metric.Sample("bucket", name, value(bucket));
+            foreach (var (name, bucket) in open) metric.Sample("bucket", name, value(bucket));
         }
     }
 }

@@ -108,7 +108,7 @@ internal sealed class BucketRequest
         : open;
 
     private RequestStamp StampOf(BsonValue id, ReadOnlySpan<byte> body) => Guid.TryParse($"{id}", out var uuid) && uuid.Version == 7
-        ? RequestStamp.Of(uuid, BucketPeers.UserOf(_context), $"{Command} {RawTarget(_context)}", body)
+        ? RequestStamp.Of(uuid, BucketForwarding.UserOf(_context), $"{Command} {RawTarget(_context)}", body)
         : throw new BadHttpRequestException($"\"{RequestStamp.Parameter}\" must be a UUID of version 7");
 
     private BsonDocument ReadArguments(ReadOnlyMemory<byte> body)

@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Shards.Threads;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Buckets;
@@ -7,9 +8,12 @@ namespace Cluster.Server.Buckets;
 internal sealed class BucketTurn(TimeSpan timeout, CancellationToken stop)
 {
     private readonly SemaphoreSlim _free = new(1);
-    private TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ChangeSignal _progress = new();
 
     public bool IsTaken => _free.CurrentCount == 0;
+
+    /// <summary>Completes when a turn ends, or its holder reports progress.</summary>
+    public Task Progress => _progress.Next;
 
     /// <summary>Blocks.</summary>
     public void Run(Action work)
@@ -41,7 +45,7 @@ internal sealed class BucketTurn(TimeSpan timeout, CancellationToken stop)
     {
         for (long start = Environment.TickCount64; ;)
         {
-            var progress = Volatile.Read(ref _progress).Task;
+            var progress = Progress;
             var found = find();
             if (found is null && TryStart(() => found = find() ?? make()) is { } making)
             {
@@ -57,8 +61,7 @@ internal sealed class BucketTurn(TimeSpan timeout, CancellationToken stop)
         }
     }
 
-    public void ReportProgress() =>
-        Interlocked.Exchange(ref _progress, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    public void ReportProgress() => _progress.Raise();
 
     private static PageLogException Busy() => new(PageLogProblem.Unavailable, "the bucket is busy with other writes or is catching up");
 

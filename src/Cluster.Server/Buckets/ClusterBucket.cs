@@ -25,7 +25,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     private readonly RepeatedStep _following;
     private volatile BucketLease? _lease;
     private bool _hasAppended;
-    private bool _isClosed;
+    private volatile bool _isClosed;
 
     /// <summary>The head with the highest generation that a write has brought.</summary>
     private volatile PageLogHead _newest = PageLogHead.Empty;
@@ -49,8 +49,13 @@ internal sealed class ClusterBucket : IAsyncDisposable
 
     public long CopySequence => _copy.Sequence;
 
-    /// <summary>When a write should wake the other replicas again, as a tick count.</summary>
-    public long NextWake { get; set; }
+    /// <summary>When a write should ask the other replicas again to open their copies, as a tick count.</summary>
+    public long NextOpening { get; set; }
+
+    public bool IsClosed => _isClosed;
+
+    /// <summary>Completes after the next work on the copy or the lease. <see cref="TendAsync"/> may then have something to do.</summary>
+    public Task Worked => _turn.Progress;
 
     /// <summary>The bucket has everything up to the head. It stays open during the read, unless it is deleted or damaged.</summary>
     /// <param name="mayRepeat">Whether the read can begin again after it has met damage. By default it can.</param>
@@ -210,7 +215,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     private void Acquire()
     {
         EndLease();
-        _lease = new BucketLease(_context);
+        _lease = new BucketLease(_context) { OnCompacted = _turn.ReportProgress };
     }
 
     private void EndLease() => Interlocked.Exchange(ref _lease, null)?.Dispose();

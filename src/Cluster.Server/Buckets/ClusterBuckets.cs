@@ -8,6 +8,7 @@ using Cluster.Buckets.Writes;
 using Cluster.Node.Configuration;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
 using Cluster.Storage;
@@ -31,12 +32,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private const int DescriptorsPerCopy = 32;
     private const long CloseAfterMillis = 300_000;
 
-    /// <summary>A writer would have woken this node by then. A quiet bucket is polled less often.</summary>
-    private const long QuietAfterMillis = 2 * BucketPeers.WakeIntervalMillis;
-    private const int TicksPerQuietPoll = 10;
-
-    /// <summary>It delays no reader, because a request brings the copy up to date itself.</summary>
-    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(500);
+    /// <summary>Commits of this time are applied together. That delays no reader, because a request updates the copy itself.</summary>
+    private static readonly TimeSpan FollowSpacing = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan UpkeepInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
 
     private readonly OpenBuckets _open;
@@ -50,31 +48,34 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly BucketSettings _settings;
     private readonly TimeProvider _time;
     private readonly ExpiryClock _expiryClock;
+    private readonly PageLogHost _host;
     private readonly NodeHandle _self;
     private readonly IFeatures _features;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
-    private readonly Task _following;
+    private readonly Task _upkeep;
     private readonly int _openMax;
     private volatile string? _sweepProblem;
 
     public ClusterBuckets(
-        ClusterSettings settings, NodeHandle self, IFeatures features, PeerClient peers, TimeProvider time, ILoggerFactory logs)
+        ClusterSettings settings, PageLogHost host, IFeatures features, TimeProvider time, ILoggerFactory logs)
     {
+        var self = host.Self;
+        _host = host;
         _features = features;
         (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
         _openMax = (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax);
         _open = new OpenBuckets(_openMax, Create, self.WriteTimeout);
-        Peers = new BucketPeers(self, peers, logs.CreateLogger("buckets"));
+        Forwarding = new BucketForwarding(host, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
-        Expiry = new BucketExpiry(this, self.NodeId, _stop.Token);
-        _following = Task.WhenAll(FollowAsync(), Task.Run(SweepAsync));
+        Expiry = new BucketExpiry(this, host, _stop.Token);
+        _upkeep = Task.WhenAll(KeepUpAsync(), Task.Run(SweepAsync));
     }
 
     public BucketMetrics Metrics { get; }
 
-    public BucketPeers Peers { get; }
+    public BucketForwarding Forwarding { get; }
 
     public BucketExpiry Expiry { get; }
 
@@ -107,7 +108,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public Task<T> ReadAsync<T>(string name, PageLogHead head, bool local, Func<Bucket, Task<T>> read, Func<bool>? mayRepeat = null) =>
         UseAsync(name, bucket => bucket.ReadAsync(head, local, read, mayRepeat));
 
-    public ShardCell ShardOf(string name) => _self.Backend!.Directory[Router.Map.ShardOf(0, PageLogName.SlotOf(name))];
+    public PageLogFollower Follow(string name, TimeSpan spacing) => _host.Watch.Follow(LogOf(name), () => _host.ShardOf(name), spacing);
 
     public async Task<PageLogHead> ReadHeadAsync(string name, bool local = false)
     {
@@ -175,9 +176,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _following.ConfigureAwait(false);
+        await _upkeep.ConfigureAwait(false);
         await _open.CloseAllAsync().ConfigureAwait(false);
-        Peers.Dispose();
     }
 
     private static PageLogException Unavailable(string message) => new(PageLogProblem.Unavailable, message);
@@ -186,36 +186,46 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 
     private string CopyFolder(string name) => Path.Combine(_folder, FileNames.Encode(name));
 
-    private ClusterBucket Create(string name) => new(new BucketContext(
-        LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+    private ClusterBucket Create(string name)
     {
-        Features = _features, ChangeBytes = _settings.ChangeBytes, Time = _time,
-        ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock,
-            Cache = _cache,
-        ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
-            Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
-    });
+        var bucket = new ClusterBucket(new BucketContext(
+            LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
+        {
+            Features = _features, ChangeBytes = _settings.ChangeBytes, Time = _time,
+            ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock, Cache = _cache,
+            ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
+                Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
+        });
 
-    private async Task FollowAsync()
+        // The request that happens to open a bucket must not live on in its loop.
+        ThreadPool.UnsafeQueueUserWorkItem(state => _ = FollowAsync(name, bucket), null);
+        return bucket;
+    }
+
+    /// <summary>Keeps an open copy current. It ends when the bucket is closed, which is work on it too.</summary>
+    private async Task FollowAsync(string name, ClusterBucket bucket)
     {
-        var running = new Dictionary<string, Task>();
-        using var timer = new PeriodicTimer(FollowInterval);
+        using var follower = Follow(name, FollowSpacing);
+        while (true)
+        {
+            var (committed, worked) = (follower.Changed, bucket.Worked);
+            if (bucket.IsClosed || _stop.IsCancellationRequested) return;
+            bool hasFailed = bucket.IsOpen && !await TryTendAsync(name, bucket).ConfigureAwait(false);
+            await Task.Delay(FollowSpacing, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!hasFailed) await Task.WhenAny(committed, worked).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Closes idle copies. It also reads the damaged heads again, because a repair is no commit.</summary>
+    private async Task KeepUpAsync()
+    {
+        using var timer = new PeriodicTimer(UpkeepInterval);
         using var stopping = _stop.Token.Register(timer.Dispose);
-        for (long tick = 0; await timer.WaitForNextTickAsync().ConfigureAwait(false); tick++)
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
             _open.CloseIdle(CloseAfterMillis);
-            foreach (var (name, task) in running)
-                if (task.IsCompleted) running.Remove(name);
-            foreach (var (name, _) in _lostHeads)
-                if (tick % TicksPerQuietPoll == 0 && !running.ContainsKey(name)) running[name] = TendAsync(name, bucket: null);
-            foreach (var (name, bucket, idle) in _open.All)
-            {
-                if (bucket.IsOpen && !running.ContainsKey(name) && (idle < QuietAfterMillis || tick % TicksPerQuietPoll == 0))
-                    running[name] = TendAsync(name, bucket);
-            }
+            await Task.WhenAll(_lostHeads.Keys.Select(name => TryTendAsync(name, bucket: null))).ConfigureAwait(false);
         }
-
-        await Task.WhenAll(running.Values).ConfigureAwait(false);
     }
 
     /// <summary>Without this, the documents of a deleted bucket would stay on every node that had closed its copy or was down.</summary>
@@ -248,7 +258,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             {
                 log.LogDebug("the search for copies of deleted buckets will be repeated: {Problem}", e.Message);
                 HasCaughtUp |= e is PageLogException { Problem: PageLogProblem.Unreadable }; // That is an alarm, and no wait ends it.
-                pause = HasCaughtUp ? _self.WriteTimeout : FollowInterval;
+                pause = HasCaughtUp ? _self.WriteTimeout : FollowSpacing;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or BucketException or StorageException)
             {
@@ -272,17 +282,20 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         }
     }
 
-    private async Task TendAsync(string name, ClusterBucket? bucket)
+    /// <summary>False if the head cannot be read.</summary>
+    private async Task<bool> TryTendAsync(string name, ClusterBucket? bucket)
     {
         try
         {
             var head = await ReadHeadAsync(name, local: true).ConfigureAwait(false);
             if (bucket is not null) await bucket.TendAsync(head).ConfigureAwait(false);
+            return true;
         }
         catch (Exception e) when (e is PageLogException or OperationCanceledException)
         {
             // The shard has its own alarms, and requests for the bucket return this error.
             _logs.CreateLogger($"bucket/{name}").LogDebug("The head cannot be read: {Problem}", e.Message);
+            return false;
         }
     }
 }

@@ -1,5 +1,5 @@
 using Cluster.Actors.PageLogs;
-using Cluster.Server.Backend;
+using Cluster.Server.PageLogHosting;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;
@@ -10,8 +10,8 @@ internal sealed class ExpirySchedule : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
-    public ExpirySchedule(NodeHandle self, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log) =>
-        _running = RunAsync(self, buckets, interval, log);
+    public ExpirySchedule(PageLogHost host, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log) =>
+        _running = RunAsync(host, buckets, interval, log);
 
     /// <summary>A round that is under way ends with the buckets.</summary>
     public async ValueTask DisposeAsync()
@@ -20,16 +20,29 @@ internal sealed class ExpirySchedule : IAsyncDisposable
         await _running.ConfigureAwait(false);
     }
 
-    private async Task RunAsync(NodeHandle self, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log)
+    private async Task RunAsync(PageLogHost host, Lazy<ClusterBuckets> buckets, TimeSpan interval, ILogger log)
     {
         using var timer = new PeriodicTimer(interval);
         using var stopping = _stop.Token.Register(timer.Dispose);
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        do
         {
-            if (self.Backend is not { } backend || !self.Topology.Features.Allows(Feature.BucketExpiry)) continue;
+            if (!await timer.WaitForNextTickAsync().ConfigureAwait(false)) return;
+        }
+        while (host.Self.Backend is null || !host.Self.Topology.Features.Allows(Feature.BucketExpiry));
+
+        var names = BucketLog.Of(host.Self.Backend.Router, BucketExpiry.Names);
+        using var follower = host.Watch.Follow(names, () => host.ShardOf(BucketExpiry.Names), interval / 4);
+        var (head, changed) = (default(PageLogHead), Task.CompletedTask);
+        while (!_stop.IsCancellationRequested)
+        {
             try
             {
-                var head = await BucketLog.Of(backend.Router, BucketExpiry.Names).Local.ReadHeadAsync(_stop.Token).ConfigureAwait(false);
+                if (head is null || changed.IsCompleted)
+                {
+                    changed = follower.Changed;
+                    head = await names.Local.ReadHeadAsync(_stop.Token).ConfigureAwait(false);
+                }
+
                 if (BucketLog.Exists(head)) await buckets.Value.Expiry.RunAsync(head).WaitAsync(_stop.Token).ConfigureAwait(false);
             }
             catch (Exception e)
@@ -37,7 +50,11 @@ internal sealed class ExpirySchedule : IAsyncDisposable
                 // An unavailable shard has its own alarms.
                 var level = e is PageLogException or OperationCanceledException ? LogLevel.Debug : LogLevel.Warning;
                 log.Log(level, "the buckets with an expiry cannot be listed: {Problem}", e.Message);
+                head = null;
             }
+
+            var next = head is null || BucketLog.Exists(head) ? timer.WaitForNextTickAsync().AsTask() : changed.WaitAsync(_stop.Token);
+            await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -14,11 +14,11 @@ internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> crea
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Entry> _entries = [];
 
-    public List<(string Name, ClusterBucket Bucket, long IdleMillis)> All
+    public List<(string Name, ClusterBucket Bucket)> All
     {
         get
         {
-            lock (_gate) return [.. _entries.Values.Select(entry => (entry.Name, entry.Bucket, entry.IdleMillis))];
+            lock (_gate) return [.. _entries.Values.Select(entry => (entry.Name, entry.Bucket))];
         }
     }
 

@@ -11,6 +11,7 @@ using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Settings.Table;
@@ -23,7 +24,7 @@ internal static class ApiWiring
 {
     public static NodeApi Create(
         RespServices resp, NodeHealth health, PeerClient peers, ClusterDatabases? sqlite = null, Lazy<ClusterBuckets>? buckets = null,
-        SharedConfigService? sharedConfig = null)
+        SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null)
     {
         var self = resp.Node;
         var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
@@ -31,7 +32,7 @@ internal static class ApiWiring
         var consumers = new ConsumerRules(
             () => resp.Guard.Limits.StallTimeout, () => resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true,
             resp.Metrics.ClientEvicted);
-        return new NodeApi(self, health, peers, resp.Audit, sqlite, buckets)
+        return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
             {

@@ -23,6 +23,7 @@ using Cluster.Server.Buckets;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
@@ -77,6 +78,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private NodeMemory? _memory;
     private NodeMeter? _meter;
     private ListenerFailureLog? _listenerFailures;
+    private PageLogHost? _pageLogs;
     private ClusterDatabases? _sqlite;
     private Lazy<ClusterBuckets>? _buckets;
     private TestRestore? _testRestore;
@@ -220,12 +222,13 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
         _health.SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue;
-        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _resp.Node, _features, _peers, _clocks.Hybrid.TimeOfDay, _logs)));
+        _pageLogs = new PageLogHost(_resp.Node, _peers);
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _pageLogs, _features, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         bool hasBuckets = Directory.Exists(ClusterBuckets.FolderOf(_settings));
         _health.Rebuilding = () =>
             _sqlite.Rebuilding ?? (hasBuckets && _buckets is not { IsValueCreated: true, Value.HasCaughtUp: true } ? "its buckets" : null);
-        _bucketExpiry = new ExpirySchedule(_resp.Node, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
+        _bucketExpiry = new ExpirySchedule(_pageLogs, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"))
         {
             MayGoOn = HasNewestSettings,
@@ -233,7 +236,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _health.Settings = new SettingsWatch(
             _resp.Node, _resp.Access, new LiveSettings(_resp, _configuration), _peers, () => _node?.Topology?.Content);
-        _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig);
+        _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig, _pageLogs);
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
@@ -439,6 +442,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         }
 
         shards.Adopt(topology.Map);
+        shards.Router.MapChanged += _pageLogs!.Watch.FollowMoves;
         shards.Router.VotersOf = shard => (_node.Topology?.Content ?? topology).Placements is var all && shard < all.Length
             ? all[shard].Length
             : 0;
@@ -494,12 +498,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.NotReadyBecause = "stopping";
         _node?.Replicas.IsStopping = true;
         _listeners?.StopAcceptingClients();
+        if (_pageLogs is not null) await _pageLogs.BeginStopAsync().ConfigureAwait(false);
         if (_sqlite is { } sqlite) await sqlite.DisposeAsync().ConfigureAwait(false);
         await TransferLeadershipsAsync().ConfigureAwait(false);
         if (_resp?.Roles is { } roles) await roles.HandOverAsync().ConfigureAwait(false);
         if (_listeners is not null) await _listeners.DisposeAsync().ConfigureAwait(false);
         if (_bucketExpiry is not null) await _bucketExpiry.DisposeAsync().ConfigureAwait(false);
         if (_buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
+        _pageLogs?.Dispose();
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
         await _becomingReady.ConfigureAwait(false);
         if (_sharedConfig is not null) await _sharedConfig.DisposeAsync().ConfigureAwait(false);
@@ -544,7 +550,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
-        _sqlite?.Start(_node!, _resp!.Node, _peers, _logs);
+        _sqlite?.Start(_node!, _pageLogs!, _peers, _logs);
         _sharedConfig!.Refresh();
         _resp!.Backend = new RespBackend(shards.Router, shards.Directory)
         {

@@ -1,18 +1,25 @@
 using System.Diagnostics;
 using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;
 
 /// <summary>What a database needs to know of its node.</summary>
-internal sealed record DatabaseNode(Guid Id, IFeatures Features, Func<Guid, bool> CanReach)
+internal sealed record DatabaseNode(Guid Id, IFeatures Features, Func<Guid, bool> CanReach, PageLogWatch Watch)
 {
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
 
-    public DatabaseWatch Watch { get; } = new();
+    public Func<int> DatabaseCount { get; init; } = static () => 1;
+
+    /// <summary>
+    /// No event tells of a file that was deleted or overwritten, so each database looks this often. That is one look a second at most.
+    /// </summary>
+    public long RoundMillis => Math.Max(60, DatabaseCount()) * 1000L;
 
     /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
@@ -34,7 +41,8 @@ internal sealed record DatabaseNode(Guid Id, IFeatures Features, Func<Guid, bool
 /// </summary>
 internal sealed class ClusterDatabase : IAsyncDisposable
 {
-    private static readonly TimeSpan PollInterval = DatabaseWatch.Interval;
+    /// <summary>The least time between two wake-ups by commits, and the pause of a step that waits for a timeout or a link.</summary>
+    private static readonly TimeSpan StepInterval = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestAfterFailures = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan KeepingTimeout = TimeSpan.FromSeconds(2);
@@ -46,7 +54,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly RepeatedStep _following;
     private readonly RepeatedStep _leasing;
     private readonly RepeatedStep _sealing;
-    private readonly WokenStep _followStep, _leaseStep, _sealStep;
+    private readonly WokenStep _followStep, _leaseStep, _sealStep, _lookStep;
+    private readonly PageLogFollower _commits;
+    private readonly ChangeSignal _replicaUpdated = new();
     private readonly Lock _adoption = new();
     private readonly LocalHead _head;
     private readonly FormerWriterFiles _former;
@@ -59,7 +69,6 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private PageChecksums? _checksums;
     private bool _hasAdopted;
     private long _nextRoundAt;
-    private long _nextLookAt;
     private long _standbyUpdatedAt;
     private (long Generation, long Revision, long At) _requested;
     private (long Generation, long At) _vacancy = (-1, 0);
@@ -73,16 +82,19 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _following = new RepeatedStep("updating the replica file", database.Logger);
         _leasing = new RepeatedStep("preparing the writer", database.Logger);
         _sealing = new RepeatedStep("sealing a file", database.Logger);
-        _followStep = new(() => _following.Run(FollowLog, PollInterval, _stop.Token));
-        _sealStep = new(() => _sealing.Run(SealFormerFiles, PollInterval, _stop.Token));
+        _followStep = new(() => _following.Run(FollowLog, StepInterval, _stop.Token));
+        _sealStep = new(() => _sealing.Run(SealFormerFiles, StepInterval, _stop.Token));
         _leaseStep = new(() =>
         {
-            var pause = _leasing.Run(Step, PollInterval, _stop.Token);
-            if (_former.HasUnsealed) _sealStep.Wake(PollInterval);
+            var pause = _leasing.Run(Step, StepInterval, _stop.Token);
+            if (_former.HasUnsealed) _sealStep.Wake(StepInterval);
             return pause;
         });
-        _nextRoundAt = Environment.TickCount64 + Random.Shared.NextInt64(node.Watch.RoundMillis / 2, node.Watch.RoundMillis);
-        node.Watch.Add(this);
+        var firstRound = TimeSpan.FromMilliseconds(Random.Shared.NextInt64(node.RoundMillis / 2, node.RoundMillis));
+        _nextRoundAt = Environment.TickCount64 + (long)firstRound.TotalMilliseconds;
+        _lookStep = new(LookAtFiles);
+        _lookStep.Wake(firstRound);
+        _commits = node.Watch.Follow(database.Log, database.FindShard, StepInterval, Wake);
     }
 
     public string Name => _database.Name;
@@ -91,11 +103,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public PageLog Log => _database.Log;
 
-    public ShardCell Cell => _database.Shard;
-
-    public int Shard => Cell.Shard;
-
-    public bool IsOnReader => _node.IsReader();
+    public int Shard => _database.Shard.Shard;
 
     /// <summary>The newest that this node has seen.</summary>
     public PageLogHead Head => _writer?.Head is { } own && own.Revision > _head.Current.Revision ? own : _head.Current;
@@ -133,6 +141,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     public bool IsRebuilding =>
         !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null && _node.Features.Allows(Feature.SystemKeys);
 
+    private TimeSpan LookInterval => _database.Settings.SyncInterval > StepInterval ? _database.Settings.SyncInterval : StepInterval;
+
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
@@ -140,12 +150,20 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public bool ReplicaHas(PageLogHead head) => _replica.Has(head);
 
-    /// <summary>The log, the shard's leader or a file may have changed.</summary>
+    /// <summary>The log, the shard's leader, the node's role or a file may have changed.</summary>
     public void Wake()
     {
         _head.Outdate();
-        _followStep.Wake();
-        _leaseStep.Wake();
+        WakeSteps();
+    }
+
+    /// <summary>Follows its log for a request, which may outlast this object.</summary>
+    public PageLogFollower Follow() => _node.Watch.Follow(Log, _database.FindShard, StepInterval);
+
+    public async Task AwaitReplicaAsync(long position, CancellationToken cancellation)
+    {
+        for (var updated = _replicaUpdated.Next; ReplicaPosition < position; updated = _replicaUpdated.Next)
+            await updated.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Call before an application learns the writer's path.</summary>
@@ -153,35 +171,15 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         if (writer.IsPathKnown) return;
         writer.IsPathKnown = true;
-        _node.Watch.LookAgain();
-    }
-
-    /// <summary>For the watch's thread. Returns when it is due next.</summary>
-    public long LookAtFiles(long now)
-    {
-        if (now >= _nextRoundAt)
-        {
-            _nextRoundAt = now + _node.Watch.RoundMillis;
-            _writer?.SyncIfChanged(inAnyCase: true);
-            Wake();
-        }
-
-        // Databases of the configuration are few, and their applications may take the path from the log.
-        if (Id.Length > 0 && _writer is not { IsPathKnown: true }) return _nextRoundAt;
-        if (now >= _nextLookAt)
-        {
-            _nextLookAt = now + (long)_database.Settings.SyncInterval.TotalMilliseconds;
-            _writer?.SyncIfChanged(inAnyCase: false);
-        }
-
-        return Math.Min(_nextLookAt, _nextRoundAt);
+        _lookStep.Wake(LookInterval);
     }
 
     public async ValueTask DisposeAsync()
     {
-        _node.Watch.Remove(this);
+        _commits.Dispose();
         await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_followStep.StopAsync(), _leaseStep.StopAsync(), _sealStep.StopAsync()).ConfigureAwait(false);
+        await Task.WhenAll(_followStep.StopAsync(), _leaseStep.StopAsync(), _sealStep.StopAsync(), _lookStep.StopAsync())
+            .ConfigureAwait(false);
         await RepeatedStep.OnOwnThread(() =>
         {
             var writer = _writer;
@@ -197,17 +195,42 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         _stop.Dispose();
     }
 
+    private void WakeSteps()
+    {
+        _followStep.Wake();
+        _leaseStep.Wake();
+    }
+
+    private TimeSpan? LookAtFiles()
+    {
+        long now = Environment.TickCount64;
+        bool isRound = now >= _nextRoundAt;
+        if (isRound)
+        {
+            _nextRoundAt = now + _node.RoundMillis;
+            WakeSteps();
+        }
+
+        // Databases of the configuration are few, and their applications may take the path from the log.
+        var writer = _writer;
+        bool mayBeOpened = writer is not null && (Id.Length == 0 || writer.IsPathKnown);
+        if (isRound || mayBeOpened) writer?.SyncIfChanged(inAnyCase: isRound);
+        var untilRound = TimeSpan.FromMilliseconds(_nextRoundAt - now);
+        return mayBeOpened && LookInterval < untilRound ? LookInterval : untilRound;
+    }
+
     private TimeSpan? FollowLog()
     {
         AdoptOnce();
         _replica.Follow(_head.Refresh(_stop.Token), _stop.Token);
+        _replicaUpdated.Raise();
         return null;
     }
 
     private TimeSpan? SealFormerFiles()
     {
-        _former.Seal(PollInterval);
-        return _former.HasUnsealed ? PollInterval : null;
+        _former.Seal(StepInterval);
+        return _former.HasUnsealed ? StepInterval : null;
     }
 
     /// <summary>Returns when to run again. Null while only a change of the log, the node's role or the writer gives it work.</summary>
@@ -219,14 +242,14 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         {
             if (!_node.IsReader() || Leads) return StandBy();
             FreeUnservedLease();
-            return _head.Current.Holder == _node.Id ? PollInterval : null;
+            return _head.Current.Holder == _node.Id ? StepInterval : null;
         }
 
         var head = _head.Refresh(_stop.Token);
         if (_head.ReleaseRequested == writer.Head.Generation) writer.BeginRelease(_node.TransactionTimeout);
         if (!writer.Ended.IsCompleted && head.Generation <= writer.Head.Generation) return null;
         EndWriter();
-        return PollInterval;
+        return StepInterval;
     }
 
     private TimeSpan? StandBy()
@@ -238,13 +261,13 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             var head = _head.Refresh(_stop.Token);
             bool goesFirst = Leads && !Rests;
             if (!goesFirst) FreeUnservedLease();
-            if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return PollInterval;
+            if (!goesFirst && Stopwatch.GetElapsedTime(_standbyUpdatedAt) < StandbyInterval) return StepInterval;
             _standby.Follow(head, _stop.Token);
             (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
             bool isCurrent = _standby.HasCaughtUp;
-            if (goesFirst || head.Holder == Guid.Empty) TakeOver();
+            if (goesFirst ? !IsReleasePending(head) : IsLeftFree(head)) TakeOver();
             _hasStoodBy |= isCurrent || _writer is not null;
-            return Leads || head.Holder == Guid.Empty || head.Holder == _node.Id ? PollInterval : null;
+            return Leads || head.Holder == Guid.Empty || head.Holder == _node.Id ? StepInterval : null;
         }
         catch (Exception e) when (e is not (PageLogException or OperationCanceledException))
         {
@@ -282,6 +305,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private void Keep(DatabaseWriter? former, CancellationToken limit)
     {
         if (former is null ? _standby is not { Position: > 0 } : !former.IsFullyReplicated) return;
+        _head.Outdate();
         var head = former?.Head ?? _head.Refresh(limit);
         _standby?.Follow(head, limit);
         _replica.Follow(head, limit);
@@ -335,6 +359,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             long position = lease.Head.Position;
             _writer = new DatabaseWriter(_database, _checksums!, lease, lifetime);
             _writer.Ended.ContinueWith(_ => _leaseStep.Wake(), TaskScheduler.Default);
+            _lookStep.Wake(LookInterval);
             _failedTakeovers = default;
             _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", position, _writer.Path);
         }
@@ -348,6 +373,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             }
         }
     }
+
+    /// <summary>The holder was asked at this head, and still has time. That needs no read of the log.</summary>
+    private bool IsReleasePending(PageLogHead head) =>
+        (_requested.Generation, _requested.Revision) == (head.Generation, head.Revision) && _node.CanReach(head.Holder)
+        && Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
 
     private bool AwaitsRelease(PageLogHead head)
     {

@@ -3,8 +3,8 @@ using Cluster.Actors.PageLogs;
 using Cluster.Commands.Placement;
 using Cluster.Node.Configuration;
 using Cluster.Node.SqliteCluster;
-using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
 using Cluster.Shards.PageLogs;
@@ -37,6 +37,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>A catalog was read since the folders were last compared with the catalogs.</summary>
     private bool _mayHaveDeletedFolders;
     private Task? _watching;
+    private Task _followingRole = Task.CompletedTask;
     private Task _closing = Task.CompletedTask;
 
     /// <param name="onFirst">Called when the node gets its first database.</param>
@@ -92,23 +93,26 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     public static string Missing(string name) =>
         $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
 
-    public void Start(NodeContext context, NodeHandle self, PeerClient peers, ILoggerFactory logs)
+    public void Start(NodeContext context, PageLogHost host, PeerClient peers, ILoggerFactory logs)
     {
         var (router, directory) = (context.Shards!.Router, context.Shards.Directory);
         var clock = new MonotonicClock(context.Time);
         double patience = 3 * context.Membership.LinkHeartbeat.TotalMicroseconds;
         var node = new DatabaseNode(
             context.Contact.Self.Id, context.Features,
-            other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience))
+            other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience),
+            host.Watch)
         {
             IsReader = () => context.Topology?.Content.IsReader(context.Contact.Self.Id) == true,
+            DatabaseCount = () => _all.Length,
         };
         lock (_gate)
         {
             if (_stop.IsCancellationRequested) return;
-            _node = new(node, router, directory, logs, new CatalogWatch(this, self, peers, logs.CreateLogger("sqlite")));
+            _node = new(node, router, directory, logs, new CatalogWatch(this, host.Self, peers, logs.CreateLogger("sqlite")));
             foreach (var (name, folder) in _configured) Open(name, id: "", folder);
             if (_root.WasUsed) Watch();
+            _followingRole = FollowRoleAsync(context, node);
         }
     }
 
@@ -185,12 +189,25 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         Task[] ending;
-        lock (_gate) ending = [_closing, _watching ?? Task.CompletedTask, .. _all.Select(CloseAsync)];
+        lock (_gate) ending = [_closing, _followingRole, _watching ?? Task.CompletedTask, .. _all.Select(CloseAsync)];
         await Task.WhenAll(ending).ConfigureAwait(false);
         _root.Dispose();
     }
 
     private static Task CloseAsync(ClusterDatabase database) => database.DisposeAsync().AsTask();
+
+    /// <summary>A reader keeps no standby copies, so the databases have work when the node becomes a voter.</summary>
+    private async Task FollowRoleAsync(NodeContext context, DatabaseNode node)
+    {
+        for (bool? wasReader = null; !_stop.IsCancellationRequested;)
+        {
+            var changed = context.TopologyNewerThanAsync(context.Topology!.Epoch);
+            bool isReader = node.IsReader();
+            foreach (var database in isReader == wasReader ? [] : _all) database.Wake();
+            wasReader = isReader;
+            await changed.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     private int ShardAt(int slot) => _node!.Router.Map.ShardOf(0, slot);
 

@@ -16,7 +16,6 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
 {
     public const string Path = "/api/sqlite";
 
-    private static readonly TimeSpan ReplicaPoll = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1);
 
     private readonly string _name = context.RouteValue("database");
@@ -73,7 +72,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
             : Number("txid", context.Query("txid") ?? "0");
         try
         {
-            while (database.ReplicaPosition < wanted) await Task.Delay(ReplicaPoll, _timeout).ConfigureAwait(false);
+            await database.AwaitReplicaAsync(wanted, _timeout).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (database.Head.Position >= wanted)
         {

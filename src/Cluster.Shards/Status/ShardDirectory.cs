@@ -3,6 +3,7 @@ using Cluster.Actors.Slots;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Status;
+using Cluster.Shards.Threads;
 using Cluster.Storage.Integrity;
 
 namespace Cluster.Actors.Shards;
@@ -51,6 +52,7 @@ public sealed record ShardLeadership(long Term, Guid? Leader)
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardCell(int shard)
 {
+    private readonly ChangeSignal _changed = new();
     private volatile ShardLeadership _leadership = ShardLeadership.Unknown;
     private volatile ReplicaStatus[] _replicas = [];
     private long _commitLsn;
@@ -82,7 +84,18 @@ public sealed class ShardCell(int shard)
 
     public int Shard { get; } = shard;
 
-    public ShardLeadership Leadership { get => _leadership; internal set => _leadership = value; }
+    /// <summary>Completes with the next commit, or change of the leader or of the local replica's state. Take it before reading.</summary>
+    internal Task Changed => _changed.Next;
+
+    public ShardLeadership Leadership
+    {
+        get => _leadership;
+        internal set
+        {
+            _leadership = value;
+            _changed.Raise();
+        }
+    }
 
     /// <summary>The registry of the shard's replicas; refreshed a few times per second unless it is parked.</summary>
     public ShardReport Report { get => _report; internal set => _report = value; }
@@ -137,7 +150,15 @@ public sealed class ShardCell(int shard)
     public IReadOnlyList<ReplicaStatus> Replicas => _replicas;
 
     /// <summary>True if this node has a replica of the shard.</summary>
-    public bool HasLocalReplica { get => _local; internal set => _local = value; }
+    public bool HasLocalReplica
+    {
+        get => _local;
+        internal set
+        {
+            _local = value;
+            _changed.Raise();
+        }
+    }
 
     /// <summary>The local replica is idle, and the heartbeats between the nodes vouch for it.</summary>
     public bool Parked { get => _parked; internal set => _parked = value; }
@@ -153,6 +174,7 @@ public sealed class ShardCell(int shard)
             if (value == ShardState.Leading) Volatile.Write(ref _ledUntil, long.MaxValue);
             else if (State == ShardState.Leading) Volatile.Write(ref _ledUntil, Environment.TickCount64);
             Volatile.Write(ref _state, (int)value);
+            _changed.Raise();
         }
     }
 
@@ -178,7 +200,16 @@ public sealed class ShardCell(int shard)
     internal ref (long Keys, long Expiring) KeysOf(int database) => ref _databases[database];
 
     /// <summary>Committed and visible on this node.</summary>
-    public long CommitLsn { get => Volatile.Read(ref _commitLsn); internal set => Volatile.Write(ref _commitLsn, value); }
+    public long CommitLsn
+    {
+        get => Volatile.Read(ref _commitLsn);
+        internal set
+        {
+            if (value == _commitLsn) return;
+            Volatile.Write(ref _commitLsn, value);
+            _changed.Raise();
+        }
+    }
 
     public long AppendedLsn { get => Volatile.Read(ref _appendedLsn); internal set => Volatile.Write(ref _appendedLsn, value); }
 

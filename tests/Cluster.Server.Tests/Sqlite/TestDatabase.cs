@@ -3,6 +3,7 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Node.SqliteCluster;
 using Cluster.Server.Sqlite;
+using Cluster.Server.Tests.PageLogHosting;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Levels;
 using Cluster.TestSupport;
@@ -32,7 +33,7 @@ internal sealed class TestDatabase : IAsyncDisposable
         folder.ResetWork();
         Database = new ClusterDatabase(
             new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance),
-            new DatabaseNode(Guid.NewGuid(), Features.At(level), other => reachesOthers && other != Guid.Empty)
+            new DatabaseNode(Guid.NewGuid(), Features.At(level), other => reachesOthers && other != Guid.Empty, TestHost.Watch())
             {
                 ReleaseTimeout = 2 * Patience,
                 TransactionTimeout = transactionTimeout ?? 2 * Patience,

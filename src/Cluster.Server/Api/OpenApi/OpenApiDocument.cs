@@ -40,9 +40,9 @@ internal sealed class OpenApiDocument
         };
     }
 
-    /// <summary>The other rows serve the console's files, or only refuse.</summary>
+    /// <summary>The other rows serve the console's files or other nodes, or only refuse.</summary>
     private static bool IsOperation(HttpRoute route) =>
-        route.Pattern.Split('/') is not ([_, "" or "console", ..] or [_, "health"] or [.., "{**unknown}"]);
+        route.Pattern.Split('/') is not ([_, "" or "console" or "link", ..] or [_, "health"] or [.., "{**unknown}"]);
 
     private JsonObject Write(HttpRoute route, ApiOperation operation)
     {

@@ -1,4 +1,5 @@
 using Cluster.Actors.PageLogs;
+using Cluster.Server.PageLogHosting;
 
 namespace Cluster.Server.Sqlite.Sql;
 
@@ -6,18 +7,21 @@ namespace Cluster.Server.Sqlite.Sql;
 internal static class LostReply
 {
     private const int NotesPerRead = 64;
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Null if the call has committed nothing, and never will.</summary>
     /// <param name="before">A head of the call's lease, from before it was sent.</param>
     /// <exception cref="SqlCallException">The outcome stays unknown.</exception>
-    public static async Task<SqlReply?> FindAsync(PageLog log, PageLogHead before, Guid call, TimeSpan patience, CancellationToken aborted)
+    public static async Task<SqlReply?> FindAsync(
+        PageLogFollower follower, PageLogHead before, Guid call, TimeSpan patience, CancellationToken aborted)
     {
+        var log = follower.Log;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         limit.CancelAfter(patience);
         var (searched, isNamed, cause) = (before.Position, false, "the writer has not answered, and no other has taken over");
         while (!limit.IsCancellationRequested)
         {
+            var changed = follower.Changed;
             try
             {
                 var head = await log.ReadHeadAsync(limit.Token).ConfigureAwait(false);
@@ -45,9 +49,10 @@ internal static class LostReply
             catch (Exception e) when (e is PageLogException or OperationCanceledException)
             {
                 if (e is PageLogException) cause = e.Message;
+                changed = Task.Delay(RetryPause, limit.Token);
             }
 
-            await Task.Delay(Poll, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await changed.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         throw Unknown(cause);

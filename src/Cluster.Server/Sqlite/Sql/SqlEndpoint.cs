@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.PageLogs;
-using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.PageLogHosting;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
@@ -19,7 +19,7 @@ namespace Cluster.Server.Sqlite.Sql;
 /// Takes one Hrana request to the writer (docs/sqlite/sql.md).
 /// Invariant: it makes another attempt only when the last one has committed nothing and never will.
 /// </summary>
-internal sealed class SqlEndpoint(NodeHandle self, PeerClient peers, ClusterDatabases databases, HttpContext context, string route)
+internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, HttpContext context, string route)
 {
     /// <summary>libSQL's clients read an error only if its type has no parameters.</summary>
     private const string JsonType = "application/json";
@@ -31,7 +31,7 @@ internal sealed class SqlEndpoint(NodeHandle self, PeerClient peers, ClusterData
     private readonly string _name = context.RouteValue("database");
     private readonly CancellationToken _aborted = context.RequestAborted;
 
-    private bool MayBeLarge => self.Topology.Features.Allows(Feature.LargeSqlMessages);
+    private bool MayBeLarge => host.Self.Topology.Features.Allows(Feature.LargeSqlMessages);
 
     public static Task RefuseAsync(HttpContext context, SqlCallException e) => context.ReplyAsync(
         e.Status, JsonSerializer.SerializeToUtf8Bytes(new { message = e.Message, code = e.Code, error = e.Message }), JsonType);
@@ -116,20 +116,20 @@ internal sealed class SqlEndpoint(NodeHandle self, PeerClient peers, ClusterData
         var head = database.Head;
         try
         {
-            if (head.Holder == self.NodeId) return await RunHereAsync(call, head.Generation, memory).ConfigureAwait(false);
-            var node = self.Topology.Current.Find(head.Holder) ?? throw NoWriter(database);
-            string url = peers.UrlOf(node, $"{SqliteEndpoint.Path}/{_name}/{call.Route}");
-            var buffer = SqlReply.NewBuffer(database.WorkFolder, memory);
-            return await SqlForwarding.SendAsync(peers.Lasting, url, call, head.Generation, IsOver, buffer, _aborted).ConfigureAwait(false);
+            return await SendToWriterAsync(database, head, call, memory).ConfigureAwait(false);
         }
         catch (SqlCallException e) when (e.Status == Unknown)
         {
-            return await LostReply.FindAsync(database.Log, head, call.Id, databases.Limits.Wait, _aborted).ConfigureAwait(false)
+            using var follower = database.Follow();
+            return await LostReply.FindAsync(follower, head, call.Id, databases.Limits.Wait, _aborted).ConfigureAwait(false)
                 ?? throw NoWriter(database);
         }
-
-        bool IsOver() => database.Head.Generation > head.Generation;
     }
+
+    private Task<SqlReply> SendToWriterAsync(ClusterDatabase database, PageLogHead head, SqlCall call, MemoryLease memory) =>
+        head.Holder == host.Self.NodeId
+            ? RunHereAsync(call, head.Generation, memory)
+            : SqlForwarding.SendAsync(host, database, head, call, memory, _aborted);
 
     private Task<SqlReply> RunHereAsync(SqlCall call, long generation, MemoryLease memory) =>
         databases.Find(_name) is var database && database?.Writer is { IsEnding: false } writer && writer.Head.Generation == generation

@@ -4,6 +4,7 @@ using Cluster.Actors.PageLogs;
 using Cluster.Server.Settings;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Server.Tests.PageLogHosting;
 using Cluster.Server.Tests.Support;
 using Cluster.TestSupport;
 using Xunit;
@@ -68,7 +69,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
 
         Assert.Equal(SqlCallException.Unknown, await StatusAsync(write));
         foreach (var other in others) Assert.Equal(SqlCallException.NotWriter, await StatusAsync(other));
-        var found = await LostReply.FindAsync(Log, before, id, Patience, default);
+        var found = await FindAsync(before, id, Patience);
         Assert.Equal(isCommitted ? "1" : null, found is null ? null : JsonElement.Parse(found.Json.Span).Summary());
         Assert.Equal(isCommitted ? "1" : "0", Run(path, Count));
     }
@@ -82,13 +83,13 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         await AssertUnknownAsync(absent, Short);
         using var next = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), before.Generation, default);
         await AssertUnknownAsync(large, Patience);
-        Assert.Null(await LostReply.FindAsync(Log, before, absent, Patience, default));
+        Assert.Null(await FindAsync(before, absent, Patience));
         await next!.TrimAsync(0, long.MaxValue);
         await AssertUnknownAsync(absent, Patience);
         Assert.Equal(1, await _keys.CountStoredAsync());
 
         async Task AssertUnknownAsync(Guid call, TimeSpan patience) =>
-            Assert.Equal(SqlCallException.Unknown, await StatusAsync(LostReply.FindAsync(Log, before, call, patience, default)));
+            Assert.Equal(SqlCallException.Unknown, await StatusAsync(FindAsync(before, call, patience)));
     }
 
     [Fact]
@@ -345,6 +346,12 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     private static async Task<int> StatusAsync(Task call) => (await Assert.ThrowsAsync<SqlCallException>(() => call)).Status;
+
+    private async Task<SqlReply?> FindAsync(PageLogHead before, Guid call, TimeSpan patience)
+    {
+        using var follower = TestHost.Watch().Follow(Log, () => _shards.Backend.Directory[0], TimeSpan.Zero);
+        return await LostReply.FindAsync(follower, before, call, patience, default);
+    }
 
     private async Task StartAsync(SqlLimits limits)
     {

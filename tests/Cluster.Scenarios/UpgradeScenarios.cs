@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using Cluster.Hosting;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Releases;
@@ -31,6 +34,52 @@ public class UpgradeScenarios(ITestOutputHelper output)
     [Trait("Needs", "releases")]
     public Task A_cluster_of_the_newest_release_without_the_set_of_defaults_loses_no_acknowledged_write_either() =>
         RunAsync(PastRelease.Compared[^1], Member.OlderDefaults);
+
+    /// <summary>A node of this build reads the feed of strings over its links, and learns of commits from whichever build leads.</summary>
+    [Fact]
+    [Trait("Needs", "releases")]
+    public async Task A_node_without_a_replica_follows_strings_and_SQL_while_the_others_are_upgraded()
+    {
+        using var cluster = new ThreeNodes(SqliteApi.Setting);
+        foreach (var node in cluster.All) node.Program = PastRelease.Compared[^1].Program;
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        await using var embedded = await ClusterNode.StartAsync(options =>
+        {
+            options.Defaults = "0.5";
+            options.NodeName = "embedded";
+            options.Settings["cluster.sqlite.databases"] = "[app]";
+            options.SeedNodes.Add($"akka.tcp://cluster@127.0.0.1:{cluster.All[0].RemotingPort}");
+        });
+        await embedded.Changes("audit").CreateAsync();
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(5));
+        await using var changes = embedded.Changes("audit").ReadAsync().SelectMany(batch => batch.Changes).GetAsyncEnumerator();
+        await FollowsAsync("none");
+        foreach (var node in cluster.All)
+        {
+            await StopAsync(node);
+            node.Program = null;
+            await node.StartAsync();
+            await Poll.UntilAsync("all replicas are up to date", async () => (await node.TopologyAsync()).NotCaughtUp());
+            await FollowsAsync(node.Name);
+        }
+
+        async Task FollowsAsync(string upgraded)
+        {
+            Assert.DoesNotContain("embedded", (await cluster.All[0].TopologyAsync()).Shards.Single(shard => shard.Shard == 0).Voters);
+            using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("SET", "upgraded", upgraded)).IsOk);
+            Assert.True(await changes.MoveNextAsync().AsTask().WaitAsync(deadline.Token));
+            Assert.Equal(upgraded, Encoding.UTF8.GetString(changes.Current.Value.Span));
+
+            // The list of databases shows what the node has seen by itself. A request for the status would wake the database.
+            var (_, txid) = await SqliteApi.WriteAsync(cluster.All, $"CREATE TABLE IF NOT EXISTS [{upgraded}](v)");
+            await Poll.UntilAsync($"the embedded node has transaction {txid}", async () =>
+            {
+                var list = JsonElement.Parse(await SqliteApi.Http.GetStringAsync(new Uri(embedded.HttpAddress, "api/sqlite")));
+                return list.GetProperty("databases")[0].GetProperty("replicaTxid").GetInt64() >= txid ? null : $"{list}";
+            });
+        }
+    }
 
     /// <summary>
     /// Three nodes pose as the previous build and are restarted as the current one. The feature level is then raised, and a previous build
@@ -103,11 +152,15 @@ public class UpgradeScenarios(ITestOutputHelper output)
 
     private async Task UpgradeAsync(ThreeNodes cluster, PastRelease release)
     {
-        await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema);
+        await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema + TransactionLoad.Schema);
         await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
+        await using var feeds = release.HasFeedOfElements ? new FeedLoad(cluster.All) : null;
+        if (feeds is not null) await feeds.StartAsync((await cluster.All[0].TopologyAsync()).Shards.Select(shard => shard.Shard));
         await using var strings = cluster.Load("upgrade");
         await using var collections = new CollectionLoad(cluster.All.Select(node => node.RespPort));
         var (rows, documents) = (new LedgerLoad(cluster.All), new DocumentLoad(cluster.All));
+        var transactions = release.HasSqlOverHttp ? new TransactionLoad(cluster.All.Select(node => node.HttpPort)) : null;
+        await using (transactions)
         await using (rows)
         await using (documents)
         {
@@ -151,14 +204,21 @@ public class UpgradeScenarios(ITestOutputHelper output)
             await documents.VerifyAsync(node);
             string replica = await SqliteApi.ReplicaAsync(node, txid);
             LedgerLoad.AssertHas(replica, rows.Acknowledged.Select(row => row.Id));
+            transactions?.Verify(replica);
             Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
         }
 
+        if (feeds is not null) await feeds.VerifyAsync(writes);
+        output.WriteLine($"transactions: {transactions}; keys in the feeds: {string.Join(" and ", feeds?.Counts ?? [])}");
         output.WriteLine($"strings: {writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, "
             + $"{writes.Count(write => write.Outcome == WriteOutcome.Unknown)} of unknown outcome; "
             + $"longest pause {strings.LongestPause.TotalMilliseconds:F0} ms");
 
-        int[] Counts() => [strings.Acknowledged, .. collections.Counts, rows.Acknowledged.Length, .. documents.Counts];
+        int[] Counts() =>
+        [
+            strings.Acknowledged, .. collections.Counts, rows.Acknowledged.Length, .. documents.Counts, .. feeds?.Counts ?? [],
+            .. transactions is null ? [] : new[] { transactions.Acknowledged },
+        ];
 
         async Task ServesAsync(string stage)
         {

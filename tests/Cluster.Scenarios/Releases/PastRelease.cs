@@ -18,6 +18,10 @@ internal sealed record PastRelease(string Version, int Level)
 
     public bool HasSetOfDefaults => Level >= 9;
 
+    public bool HasSqlOverHttp => Level >= 7;
+
+    public bool HasFeedOfElements => Level >= 9;
+
     public static PastRelease Of(string version) => All.Single(release => release.Version == version);
 
     public string PathOf(string file)

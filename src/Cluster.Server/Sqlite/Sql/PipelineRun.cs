@@ -6,7 +6,7 @@ namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>Runs the requests of one call on its stream. <see cref="HranaReply"/> lists the outcomes.</summary>
 internal sealed class PipelineRun(
-    Guid id, HranaSession session, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget,
+    RunningCall call, HranaSession session, SqlStream stream, DatabaseWriter writer, SqlLimits limits, ResultBudget budget,
     CancellationToken cancellation)
 {
     private static readonly TimeSpan LockPoll = TimeSpan.FromMilliseconds(2);
@@ -38,11 +38,12 @@ internal sealed class PipelineRun(
 
     public required WaitingSeat Seat { get; init; }
 
-    /// <summary>The client has cancelled its command, and still waits for the reply.</summary>
-    public required CancellationToken Interruption { get; init; }
+    public CallNames Names => call.Names;
 
     /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
     public uint? State { get; private set; }
+
+    private CancellationToken Interruption => call.Interruption.Token;
 
     private FileStates States => writer.Sql.States;
 
@@ -77,7 +78,7 @@ internal sealed class PipelineRun(
     public bool MayCommit()
     {
         if (stream.IsReadOnlyTransaction) return false;
-        if (!MayHaveCommitted) writer.Sql.BeginCommits(id, Baton);
+        if (!MayHaveCommitted) writer.Sql.BeginCommits(Names.Call, Baton);
         return MayHaveCommitted = _isCommitting = true;
     }
 

@@ -13,6 +13,9 @@ internal sealed record SqlCall(Guid Id, SqlUser User, ReadOnlyMemory<byte> Body,
 {
     public const string Pipeline2 = "v2/pipeline", Pipeline = "v3/pipeline", Cursor = "v3/cursor";
 
+    /// <summary>It has no body. It asks the writer to end the earlier call with this id, whose reply was lost.</summary>
+    public bool Settles { get; init; }
+
     public bool IsCursor => Route == Cursor;
 }
 

@@ -48,7 +48,8 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
             var body = await ReadBodyAsync().ConfigureAwait(false);
             if (SqlForwarding.CallOf(context) is var (id, generation, user))
             {
-                using var reply = await RunHereAsync(CallOf(id, user, body), generation, memory).ConfigureAwait(false);
+                var call = CallOf(id, user, body) with { Settles = SqlForwarding.Settles(context) };
+                using var reply = await RunHereAsync(call, generation, memory, _aborted).ConfigureAwait(false);
                 context.Response.Headers[SqlForwarding.TxidHeader] = reply.Txid?.ToString(CultureInfo.InvariantCulture);
                 await SendAsync("{", reply).ConfigureAwait(false);
             }
@@ -116,24 +117,26 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
         var head = database.Head;
         try
         {
-            return await SendToWriterAsync(database, head, call, memory).ConfigureAwait(false);
+            return await SendToWriterAsync(call, _aborted).ConfigureAwait(false);
         }
         catch (SqlCallException e) when (e.Status == Unknown)
         {
             using var follower = database.Follow();
-            return await LostReply.FindAsync(follower, head, call.Id, databases.Limits.Wait, _aborted).ConfigureAwait(false)
+            return await LostReply.FindAsync(follower, head, call.Id, SettleAsync, databases.Limits.Wait, _aborted).ConfigureAwait(false)
                 ?? throw NoWriter(database);
         }
+
+        Task<SqlReply> SendToWriterAsync(SqlCall sent, CancellationToken cancellation) => head.Holder == host.Self.NodeId
+            ? RunHereAsync(sent, head.Generation, memory, cancellation)
+            : SqlForwarding.SendAsync(host, database, head, sent, memory, cancellation);
+
+        async Task SettleAsync(CancellationToken cancellation) =>
+            (await SendToWriterAsync(call with { Body = default, Settles = true }, cancellation).ConfigureAwait(false)).Dispose();
     }
 
-    private Task<SqlReply> SendToWriterAsync(ClusterDatabase database, PageLogHead head, SqlCall call, MemoryLease memory) =>
-        head.Holder == host.Self.NodeId
-            ? RunHereAsync(call, head.Generation, memory)
-            : SqlForwarding.SendAsync(host, database, head, call, memory, _aborted);
-
-    private Task<SqlReply> RunHereAsync(SqlCall call, long generation, MemoryLease memory) =>
+    private Task<SqlReply> RunHereAsync(SqlCall call, long generation, MemoryLease memory, CancellationToken aborted) =>
         databases.Find(_name) is var database && database?.Writer is { IsEnding: false } writer && writer.Head.Generation == generation
-            ? writer.Sql.RunAsync(call, memory, _aborted)
+            ? writer.Sql.RunAsync(call, memory, aborted)
             : throw NoWriter(database);
 
     internal static SqlCallException NoWriter(ClusterDatabase? database) => database?.Loss is { } loss

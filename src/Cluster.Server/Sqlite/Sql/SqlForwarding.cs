@@ -15,7 +15,7 @@ internal static class SqlForwarding
 {
     public const string TxidHeader = "Cluster-Txid";
 
-    private const string CallHeader = "Cluster-Call";
+    private const string CallHeader = "Cluster-Call", SettlesHeader = "Cluster-Settles";
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Null if the request comes from a client.</summary>
@@ -23,6 +23,9 @@ internal static class SqlForwarding
         && context.Request.Headers[CallHeader].ToString().Split(',') is [var id, var generation, var name, var writes]
             ? (Guid.Parse(id), long.Parse(generation, CultureInfo.InvariantCulture), new(Uri.UnescapeDataString(name), bool.Parse(writes)))
             : null;
+
+    /// <summary>A writer of 0.5.0 or older ignores the header, and refuses the empty body.</summary>
+    public static bool Settles(HttpContext context) => context.Request.Headers.ContainsKey(SettlesHeader);
 
     /// <param name="head">Names the writer and its lease.</param>
     /// <exception cref="SqlCallException">The call has no reply.</exception>
@@ -39,6 +42,7 @@ internal static class SqlForwarding
             Patience = Patience,
             GivesUp = IsReplacedAndSilent,
         };
+        if (call.Settles) request.Headers[SettlesHeader] = "true";
         try
         {
             return await host.ForwardAsync(request, (reply, end) => ReceiveAsync(reply, body, end), aborted).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
     private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
     private readonly SemaphoreSlim _seats = new(Math.Max(1, database.Settings.Limits.Streams / 2));
-    private readonly Interruptions _interruptions = new();
+    private readonly RunningCalls _calls = new();
     private int _committing;
 
     public FileStates States => states;
@@ -30,30 +30,34 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     /// <exception cref="SqlCallException">The call has no reply.</exception>
     public async Task<SqlReply> RunAsync(SqlCall call, MemoryLease memory, CancellationToken aborted)
     {
+        if (call.Settles) return await SettleAsync(call, aborted).ConfigureAwait(false);
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
         var session = pipeline.Session ?? new();
-        if (session.Interrupts is { } other) _interruptions.Interrupt(call.User, other);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, aborted);
+        if (session.Interrupts is { } other) _calls.Interrupt(call.User.Name, other);
+        var running = _calls.Enter(new CallNames(call.User.Name, call.Id, session.Id));
+        using var unheard = CancellationTokenSource.CreateLinkedTokenSource(aborted, running.Abandonment.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, unheard.Token);
         using var seat = new WaitingSeat(_seats, mayRestart: pipeline.Baton is null || StreamState.IsResting(pipeline.Baton));
-        var (arrivedAt, interruption) = (Environment.TickCount64, _interruptions.Add(call.User, session.Id));
+        long arrivedAt = Environment.TickCount64;
         try
         {
-            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, aborted).ConfigureAwait(false);
+            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, unheard.Token).ConfigureAwait(false);
         }
         catch (NoSeatException)
         {
-            await seat.WaitAsync(PipelineRun.WaitOf(session, arrivedAt, _limits.Wait), ended.Token, interruption).ConfigureAwait(false);
-            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, aborted).ConfigureAwait(false);
+            var wait = PipelineRun.WaitOf(session, arrivedAt, _limits.Wait);
+            await seat.WaitAsync(wait, ended.Token, running.Interruption.Token).ConfigureAwait(false);
+            return await AttemptAsync(call, pipeline, Start, memory, ended.Token, unheard.Token).ConfigureAwait(false);
         }
         finally
         {
-            _interruptions.Remove(call.User, session.Id);
+            _calls.Leave(running);
         }
 
         PipelineRun Start(SqlStream stream, ResultBudget results, Guid? baton) =>
-            new(call.Id, session, stream, writer, _limits, results, ended.Token)
+            new(running, session, stream, writer, _limits, results, ended.Token)
             {
-                Baton = baton, Seat = seat, Interruption = interruption, Arrival = (arrivedAt, seat.Waited),
+                Baton = baton, Seat = seat, Arrival = (arrivedAt, seat.Waited),
             };
     }
 
@@ -75,6 +79,21 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     {
         _streams.Dispose();
         States.Dispose();
+    }
+
+    /// <summary>On return, the log names the call if it has committed anything, and it will commit nothing more.</summary>
+    private async Task<SqlReply> SettleAsync(SqlCall call, CancellationToken aborted)
+    {
+        await _calls.SettleAsync(call.User.Name, call.Id).ConfigureAwait(false);
+        _streams.EndLeftBy(call.User.Name, call.Id);
+        try
+        {
+            return new SqlReply("{}"u8.ToArray(), await SyncAsync(isForWrite: false, aborted).ConfigureAwait(false));
+        }
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException)
+        {
+            throw new SqlCallException(SqlCallException.NotWriter, e.Message);
+        }
     }
 
     private async Task<SqlReply> AttemptAsync(
@@ -115,7 +134,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
 
             // A client that has gone would never learn the baton, and its transaction would keep the write lock.
             if (aborted.IsCancellationRequested) stream.Dispose();
-            if (!stream.IsClosed) _streams.Park(baton!, stream);
+            if (!stream.IsClosed) _streams.Park(baton!, stream, run.Names);
             stream = null;
             return reply with { Txid = txid };
         }

@@ -10,7 +10,7 @@ internal sealed class SqlStreams : IDisposable
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(5);
 
     private readonly object _gate = new();
-    private readonly Dictionary<string, (SqlStream Stream, long Deadline)> _parked = [];
+    private readonly Dictionary<string, (SqlStream Stream, long Deadline, CallNames LeftBy)> _parked = [];
     private readonly List<(SqlConnection Connection, bool MayWrite, long Deadline)> _spare = [];
     private readonly HashSet<SqlConnection> _inUse = [];
     private readonly WriteTurn _turn = new();
@@ -76,13 +76,23 @@ internal sealed class SqlStreams : IDisposable
             + "the writer has changed, a time in cluster.sqlite.limits has passed, its place was needed, or the baton is not valid");
     }
 
-    public void Park(string baton, SqlStream stream)
+    public void Park(string baton, SqlStream stream, CallNames leftBy)
     {
         long idle = SqlLimits.After(stream.IsInTransaction ? _limits.IdleTransaction : _limits.IdleStream);
         lock (_gate)
         {
             if (_isClosed) stream.Dispose();
-            else _parked.Add(baton, (stream, Math.Min(idle, stream.TransactionDeadline)));
+            else _parked.Add(baton, (stream, Math.Min(idle, stream.TransactionDeadline), leftBy));
+        }
+    }
+
+    /// <summary>Ends the parked streams that calls of this name have left. Nobody has their batons.</summary>
+    public void EndLeftBy(string user, Guid name)
+    {
+        lock (_gate)
+        {
+            foreach (var (baton, (stream, _, leftBy)) in _parked)
+                if (leftBy.Has(user, name) && _parked.Remove(baton)) stream.Dispose();
         }
     }
 
@@ -112,7 +122,7 @@ internal sealed class SqlStreams : IDisposable
     private void EndLongestIdle()
     {
         var idle = _parked.Where(parked => !parked.Value.Stream.IsInTransaction).OrderBy(parked => parked.Value.Deadline);
-        if (idle.FirstOrDefault() is ({ } baton, var (stream, _)) && _parked.Remove(baton)) stream.Dispose();
+        if (idle.FirstOrDefault() is ({ } baton, var (stream, _, _)) && _parked.Remove(baton)) stream.Dispose();
     }
 
     private SqlConnection? TakeSpare(bool mayWrite, StreamState state)
@@ -165,7 +175,7 @@ internal sealed class SqlStreams : IDisposable
         lock (_gate)
         {
             foreach (var connection in _inUse) connection.Watch.Check();
-            foreach (var (baton, (stream, deadline)) in _parked)
+            foreach (var (baton, (stream, deadline, _)) in _parked)
                 if (IsDue(deadline) && _parked.Remove(baton)) stream.Dispose();
             for (; _spare is [var oldest, ..] && IsDue(oldest.Deadline); _spare.RemoveAt(0)) oldest.Connection.Dispose();
             SetSweeping(_inUse.Count > 0);

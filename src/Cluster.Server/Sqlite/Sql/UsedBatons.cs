@@ -14,7 +14,7 @@ internal sealed class UsedBatons(PageLog log, PageLogHead start, CancellationTok
     private const int InheritedSyncsMax = 1 << 14, NotesPerRead = 64;
 
     private readonly Lock _gate = new();
-    private HashSet<Guid> _newer = [], _older = [];
+    private readonly RecentSet<Guid> _used = new();
     private Task? _inheriting;
 
     /// <summary>Its name among the receipts. No call has such an id.</summary>
@@ -32,16 +32,12 @@ internal sealed class UsedBatons(PageLog log, PageLogHead start, CancellationTok
     /// <summary>For a call that has changed nothing, and is made again.</summary>
     public void Remove(Guid baton)
     {
-        lock (_gate) _ = _newer.Remove(baton) || _older.Remove(baton);
+        lock (_gate) _used.Remove(baton);
     }
 
     private bool TryAdd(Guid baton)
     {
-        lock (_gate)
-        {
-            if (_newer.Count >= MemoryBudget.Scale(1 << 16)) (_older, _newer) = (_newer, []);
-            return !_older.Contains(baton) && _newer.Add(baton);
-        }
+        lock (_gate) return _used.Add(baton);
     }
 
     private async Task InheritAsync()

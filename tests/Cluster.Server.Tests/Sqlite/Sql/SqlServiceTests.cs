@@ -18,6 +18,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     private const string Insert = "INSERT INTO t VALUES(1) RETURNING v", Count = "SELECT count(*) FROM t";
 
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);
+    private static readonly SqlUser User = new("user", MayWrite: true);
     private static readonly SqlLimits Patient = SqlLimits.Default with { Wait = Patience, IdleTransaction = Patience };
 
     private readonly LiveShards _shards = new(1);
@@ -90,6 +91,33 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
 
         async Task AssertUnknownAsync(Guid call, TimeSpan patience) =>
             Assert.Equal(SqlCallException.Unknown, await StatusAsync(FindAsync(before, call, patience)));
+    }
+
+    [Fact]
+    public async Task A_writer_that_stays_settles_a_call_that_holds_the_lock_waits_for_it_or_has_not_arrived()
+    {
+        await StartAsync(Patient with { IdleTransaction = 2 * Patience });
+        var (before, holding, waiting, late) = (_writer.Head, Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid());
+        await CallAsync(Body(null, "BEGIN IMMEDIATE", Insert), holding);
+        var waiter = CallAsync(Body(null, Insert), waiting);
+        foreach (var call in new[] { waiting, holding, late }) Assert.Null(await FindAsync(before, call, Patience, reachesWriter: true));
+        Assert.Equal(SqlCallException.NotWriter, await StatusAsync(waiter));
+        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(CallAsync(Body(null, Insert), late)));
+        Assert.Equal("1 1", await RunAsync(Insert, Count));
+    }
+
+    [Fact]
+    public async Task A_call_that_is_settled_between_its_commit_and_its_sync_gets_its_reply_from_the_log()
+    {
+        await StartAsync(Patient);
+        var (before, id, held) = (_writer.Head, Guid.NewGuid(), HoldWritesAsync(areCommitted: false));
+        var write = CallAsync(Body(null, Insert, Close), id);
+        await held;
+        var finding = FindAsync(before, id, Patience, reachesWriter: true);
+        Assert.Equal(SqlCallException.Unknown, await StatusAsync(write));
+        Assert.False(finding.IsCompleted);
+        _resume.SetResult();
+        Assert.Equal("1", JsonElement.Parse((await finding)!.Json.Span).Summary());
     }
 
     [Fact]
@@ -347,10 +375,17 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
 
     private static async Task<int> StatusAsync(Task call) => (await Assert.ThrowsAsync<SqlCallException>(() => call)).Status;
 
-    private async Task<SqlReply?> FindAsync(PageLogHead before, Guid call, TimeSpan patience)
+    private async Task<SqlReply?> FindAsync(PageLogHead before, Guid call, TimeSpan patience, bool reachesWriter = false)
     {
         using var follower = TestHost.Watch().Follow(Log, () => _shards.Backend.Directory[0], TimeSpan.Zero);
-        return await LostReply.FindAsync(follower, before, call, patience, default);
+        return await LostReply.FindAsync(follower, before, call, SettleAsync, patience, default);
+
+        async Task SettleAsync(CancellationToken cancellation)
+        {
+            if (!reachesWriter) throw new SqlCallException(SqlCallException.NotWriter, "there is no link");
+            using var memory = new MemoryLease(MemoryBudget.OfProcess);
+            await _writer.Sql.RunAsync(new SqlCall(call, User, Body: default) { Settles = true }, memory, cancellation);
+        }
     }
 
     private async Task StartAsync(SqlLimits limits)
@@ -381,7 +416,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     private async Task<JsonElement> CallAsync(string body, Guid? id = null, CancellationToken aborted = default)
     {
         using var memory = new MemoryLease(MemoryBudget.OfProcess);
-        var call = new SqlCall(id ?? Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body));
+        var call = new SqlCall(id ?? Guid.NewGuid(), User, Encoding.UTF8.GetBytes(body));
         return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, aborted)).Json.Span);
     }
 }

@@ -1,0 +1,79 @@
+namespace Cluster.Server.Sqlite.Sql;
+
+/// <summary>The names of a call, which also stand for the stream that it leaves. They count only for their user.</summary>
+/// <param name="Call">From the node that has sent it.</param>
+/// <param name="Request">From the client.</param>
+internal readonly record struct CallNames(string User, Guid Call, Guid? Request)
+{
+    public bool Has(string user, Guid name) => user == User && (name == Call || name == Request);
+}
+
+/// <summary>A call from its arrival until it has parked or ended its stream.</summary>
+internal sealed class RunningCall(CallNames names)
+{
+    public CallNames Names => names;
+
+    /// <summary>The client has cancelled its command, and still waits for the reply.</summary>
+    public CancellationTokenSource Interruption { get; } = new();
+
+    /// <summary>Nobody will get the reply.</summary>
+    public CancellationTokenSource Abandonment { get; } = new();
+
+    public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+/// <summary>
+/// The calls that run under one lease, so that a later call can stop them. Thread-safe.
+/// Invariant: once the task of <see cref="SettleAsync"/> has completed, that call does not run, even if it arrives only then.
+/// </summary>
+internal sealed class RunningCalls
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<RunningCall> _running = [];
+    private readonly RecentSet<Guid> _settled = new();
+
+    /// <exception cref="SqlCallException">It was given up before it arrived.</exception>
+    public RunningCall Enter(CallNames names)
+    {
+        var call = new RunningCall(names);
+        lock (_gate)
+        {
+            if (_settled.Contains(names.Call))
+                throw new SqlCallException(SqlCallException.NotCommitted, "the request was given up before it reached the writer");
+            _running.Add(call);
+        }
+
+        return call;
+    }
+
+    public void Leave(RunningCall call)
+    {
+        lock (_gate) _running.Remove(call);
+        call.Ended.SetResult();
+    }
+
+    /// <summary>Has no effect on a call that has ended or has not arrived yet.</summary>
+    public void Interrupt(string user, Guid request)
+    {
+        foreach (var call in Named(user, request)) _ = call.Interruption.CancelAsync();
+    }
+
+    /// <summary>For a node that has lost the reply to its call.</summary>
+    public Task SettleAsync(string user, Guid call)
+    {
+        lock (_gate) _settled.Add(call);
+        return EndAsync(user, call);
+    }
+
+    private Task EndAsync(string user, Guid name)
+    {
+        var calls = Named(user, name);
+        foreach (var call in calls) _ = call.Abandonment.CancelAsync();
+        return Task.WhenAll(calls.Select(static call => call.Ended.Task));
+    }
+
+    private List<RunningCall> Named(string user, Guid name)
+    {
+        lock (_gate) return [.. _running.Where(call => call.Names.Has(user, name))];
+    }
+}

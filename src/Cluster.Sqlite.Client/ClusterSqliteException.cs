@@ -25,6 +25,9 @@ public sealed class ClusterSqliteException : SqliteException
     /// <summary>No node has taken the request.</summary>
     internal bool IsUnreachable { get; private init; }
 
+    /// <summary>The request may have reached the writer, and have left a stream there whose baton nobody has.</summary>
+    internal bool IsUnanswered { get; private init; }
+
     /// <summary>The transaction that should begin with the command has not begun.</summary>
     internal bool IsOfBegin { get; set; }
 
@@ -45,7 +48,10 @@ public sealed class ClusterSqliteException : SqliteException
         new($"Not committed: no node can be reached. {causes}", SQLITE_IOERR, isTransient: true) { IsUnreachable = true };
 
     internal static ClusterSqliteException Unknown(string cause) =>
-        new($"The outcome is unknown: {cause}", SQLITE_IOERR) { IsOutcomeUnknown = true };
+        new($"The outcome is unknown: {cause}", SQLITE_IOERR) { IsOutcomeUnknown = true, IsUnanswered = true };
+
+    internal static ClusterSqliteException Unanswered(string cause, bool mayCommit) =>
+        mayCommit ? Unknown(cause) : new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsUnanswered = true };
 
     internal static ClusterSqliteException Missing(string name) =>
         new($"The cluster has no database {name}. Create it, or add Create=true to the connection string.", SQLITE_CANTOPEN)

@@ -28,7 +28,8 @@ internal sealed record PipelineReply(
     string? Snapshot);
 
 /// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
-internal readonly record struct SessionFields(bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts);
+internal readonly record struct SessionFields(
+    bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts, Guid? Abandons);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
@@ -51,6 +52,7 @@ internal static class Hrana
         if (fields.Releases) json.WriteBoolean("releases", true);
         if (fields.Id is { } id) json.WriteString("id", id);
         if (fields.Interrupts is { } interrupted) json.WriteString("interrupts", interrupted);
+        if (fields.Abandons is { } abandoned) json.WriteString("abandons", abandoned);
         if (call.Limits is var (wait, run))
         {
             json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));

@@ -6,7 +6,7 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal sealed class Interruption : IDisposable
 {
-    /// <summary>After this the request is given up. What it leaves ends at the writer's idle limit.</summary>
+    /// <summary>After this the request is given up, and <see cref="StreamRelease"/> ends what it leaves.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _abort = new();

@@ -89,7 +89,8 @@ internal sealed class NodeClient(ConnectionSettings settings)
                 abort.ThrowIfCancellationRequested();
                 failover.LeaveNode();
                 var cause = limit.IsCancellationRequested ? new TimeoutException("no reply in time") : error;
-                if (!body.TryWithdraw()) throw Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
+                if (!body.TryWithdraw())
+                    throw ClusterSqliteException.Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
                 unreached.Add((node, cause));
             }
         }
@@ -126,9 +127,6 @@ internal sealed class NodeClient(ConnectionSettings settings)
             throw;
         }
     }
-
-    private static ClusterSqliteException Unanswered(string cause, bool mayCommit) =>
-        mayCommit ? ClusterSqliteException.Unknown(cause) : ClusterSqliteException.NotCommitted(cause);
 
     private static SslClientAuthenticationOptions Tls(ConnectionSettings settings, X509ChainPolicy? trust)
     {
@@ -205,7 +203,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
             (_, "DATABASE_DAMAGED") => new(cause, SQLITE_CORRUPT),
             (404, _) when response.RequestMessage!.Method == HttpMethod.Delete => ClusterSqliteException.Missing(settings.Database),
             // Even 503 proves nothing: proxies send it when a node dies under a request.
-            ( >= 500, _) => Unanswered(cause, mayCommit),
+            ( >= 500, _) => ClusterSqliteException.Unanswered(cause, mayCommit),
             (401 or 403, _) => new(cause, SQLITE_AUTH),
             (413, _) => new(cause, SQLITE_TOOBIG),
             _ => new(cause, SQLITE_ERROR),

@@ -48,12 +48,14 @@ internal sealed class RemoteDatabase
         if (Settings is { Pooling: true, ActsAs030: false }) _pool.Push(session);
     }
 
-    public async Task<PipelineReply> SendAsync(ReadOnlyMemory<byte> pipeline, bool mayCommit, Call call, CancellationToken abort)
+    /// <param name="begins">It may begin a transaction, and has no baton that works only once.</param>
+    public async Task<PipelineReply> SendAsync(
+        ReadOnlyMemory<byte> pipeline, bool mayCommit, Call call, CancellationToken abort, bool begins = false)
     {
         try
         {
             var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
-            var reply = mayCommit ? null : await _shortcut.TrySendAsync(request, call, abort).ConfigureAwait(false);
+            var reply = mayCommit ? null : await _shortcut.TrySendAsync(request, begins, call, abort).ConfigureAwait(false);
             if (reply is null)
             {
                 reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);

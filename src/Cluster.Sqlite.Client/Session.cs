@@ -12,6 +12,7 @@ namespace Cluster.Sqlite.Client;
 ///     or fails.
 /// I5. The queries of a shared snapshot see one state, or fail.
 /// I6. While a transaction has a lane, its requests and the code between them need no thread of the runtime's pool.
+/// I7. A request that fails leaves no transaction behind: the writer is told to end it, with or without its baton.
 /// </summary>
 internal sealed class Session(RemoteDatabase database) : IDisposable
 {
@@ -315,7 +316,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         try
         {
             var abort = interruption?.Abort ?? call.Cancellation;
-            var reply = await database.SendAsync(pipeline, _state.MayCommit(statements), call, abort).ConfigureAwait(false);
+            bool begins = hasTransaction && (_baton is null || _isResting);
+            var reply = await database.SendAsync(pipeline, _state.MayCommit(statements), call, abort, begins).ConfigureAwait(false);
 
             // A cancellation that comes after the commit has no effect.
             bool isUnfinished = hasTransaction && (reply.IsInTransaction || reply.Error is not null);
@@ -325,8 +327,12 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         catch (Exception failure)
         {
-            // A resting baton still holds the state from before a request that has changed nothing.
+            // I7. A baton has also expired if an earlier copy of this request has used it.
             var refusal = failure as ClusterSqliteException;
+            if (interruption is not null && refusal is null or { IsUnanswered: true } or { IsStreamExpired: true })
+                StreamRelease.OfRequest(database, interruption.Id);
+
+            // A resting baton still holds the state from before a request that has changed nothing.
             if (_isResting && refusal is not { IsStreamExpired: true } && (onlyReads || refusal is { IsTransient: true })) throw;
 
             // A commit may have ended the transaction, so no later error may say that it was rolled back (I1).
@@ -340,23 +346,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private void Abandon()
     {
         _state.LoseStream();
-        if (_baton is not null && !_isResting) _ = ReleaseAsync(_baton, Interlocked.Exchange(ref _lane, null));
+        if (_baton is not null && !_isResting) StreamRelease.OfBaton(database, _baton, Interlocked.Exchange(ref _lane, null));
         (_baton, _isResting) = (null, false);
         _snapshot.Follow(held: null);
-    }
-
-    /// <summary>If this fails, the writer ends the stream at its idle limit.</summary>
-    private async Task ReleaseAsync(string baton, WriteLanes.Lane? lane)
-    {
-        var call = Call.InBackground();
-        if (lane is not null)
-        {
-            await OwnThreads.Enter();
-            call = call.Blocking(lane.Connection);
-        }
-
-        Task closing = database.SendAsync(Hrana.Write(baton, [], closes: true, call), false, call, CancellationToken.None);
-        await closing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lane?.Dispose();
     }
 }

@@ -22,7 +22,8 @@ internal sealed class WriterShortcut(NodeClient client, Uri[] nodes)
     public Route? Current => _route;
 
     /// <summary>Null if the request has to take the usual way.</summary>
-    public async Task<PipelineReply?> TrySendAsync(Request<PipelineReply> request, Call call, CancellationToken abort)
+    /// <param name="begins">It may begin a transaction. A second copy would wait for the lock of the first, so it needs a new id.</param>
+    public async Task<PipelineReply?> TrySendAsync(Request<PipelineReply> request, bool begins, Call call, CancellationToken abort)
     {
         if (nodes.Length > 1) Count();
         var route = call.Lane is { } lane ? lane.Shortcut : _route;
@@ -37,8 +38,9 @@ internal sealed class WriterShortcut(NodeClient client, Uri[] nodes)
             && error is OperationCanceledException or ClusterSqliteException { IsTransient: true, IsStreamExpired: false })
         {
             Interlocked.CompareExchange(ref _route, null, route);
-            if (call.HasTime) return null;
-            throw error as ClusterSqliteException ?? ClusterSqliteException.NotCommitted("the writer has changed");
+            var failure = error as ClusterSqliteException ?? ClusterSqliteException.Unanswered("the writer has changed", mayCommit: false);
+            if (call.HasTime && !(begins && failure.IsUnanswered)) return null;
+            throw failure;
         }
         finally
         {

@@ -50,6 +50,37 @@ public sealed class BrokenConnectionTests : IDisposable
         Assert.Equal(1, Rows);
     }
 
+    // In these three, the writer's idle limit would take 10 s.
+    [Fact]
+    public void A_repeated_BEGIN_does_not_wait_for_the_lock_of_its_first_copy()
+    {
+        _relay.DropReply("BEGIN IMMEDIATE");
+        _db.Execute("BEGIN IMMEDIATE", commandTimeout: 8);
+        _db.Execute($"{Insert}; COMMIT");
+        Assert.Equal((true, 1), (_relay.HasCut, Rows));
+    }
+
+    [Fact]
+    public void A_transaction_whose_next_baton_is_lost_gives_up_the_lock()
+    {
+        _db.Execute("BEGIN IMMEDIATE");
+        _relay.DropReply(Insert);
+        Assert.True(Assert.Throws<ClusterSqliteException>(() => _db.Execute(Insert)).IsTransient);
+        using var other = TestNode.Open(_direct);
+        Assert.Equal(1, other.ExecuteScalar<int>($"{Insert}; SELECT count(*) FROM t", commandTimeout: 8));
+    }
+
+    [Fact]
+    public void The_end_of_a_disposed_transaction_is_sent_again_if_it_is_lost()
+    {
+        _db.Execute($"BEGIN IMMEDIATE; {Insert}");
+        _relay.DropRequest("\"close\"");
+        _db.Dispose();
+        using var other = TestNode.Open(_direct);
+        Assert.Equal(1, other.ExecuteScalar<int>($"{Insert}; SELECT count(*) FROM t", commandTimeout: 8));
+        Assert.True(_relay.HasCut);
+    }
+
     [Fact]
     public void A_query_is_repeated_with_its_pragmas_and_other_lost_state_is_an_error()
     {

@@ -28,7 +28,8 @@ public sealed class TestNode : IAsyncLifetime
     /// <summary>The connection string of a database that does not exist yet. A key that is appended overrides its own.</summary>
     public string NewDatabase() => $"Nodes={Address};Database=test{Interlocked.Increment(ref _databases)};Default Timeout=90";
 
-    public async Task InitializeAsync() => _node = await ClusterNode.StartAsync();
+    public async Task InitializeAsync() =>
+        _node = await ClusterNode.StartAsync(options => options.Settings["cluster.sqlite.limits.databases"] = "200");
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 }

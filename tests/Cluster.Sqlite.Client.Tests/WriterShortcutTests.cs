@@ -46,6 +46,19 @@ public sealed class WriterShortcutTests : IDisposable
     }
 
     [Fact]
+    public async Task A_BEGIN_whose_reply_the_shortcut_loses_does_not_wait_for_its_own_lock()
+    {
+        _writer.DropReply("BEGIN IMMEDIATE");
+        int rows = 0;
+        await UntilShortcutAsync(() =>
+        {
+            _db.Execute("BEGIN IMMEDIATE", commandTimeout: 8); // The writer's idle limit would take 10 s.
+            rows += _db.Execute("INSERT INTO t VALUES(1); COMMIT");
+        }, until: () => _writer.HasCut);
+        Assert.Equal(rows, _db.ExecuteScalar<int>("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
     [Trait("Tier", "2")]
     public async Task A_query_leaves_a_silent_writer_when_the_usual_node_knows_a_later_lease()
     {

@@ -32,13 +32,16 @@ internal sealed class RunningCalls
     private readonly HashSet<RunningCall> _running = [];
     private readonly RecentSet<Guid> _settled = new();
 
+    /// <summary>Clients choose these, so they must not push the settled calls out.</summary>
+    private readonly RecentSet<(string User, Guid? Name)> _abandoned = new();
+
     /// <exception cref="SqlCallException">It was given up before it arrived.</exception>
     public RunningCall Enter(CallNames names)
     {
         var call = new RunningCall(names);
         lock (_gate)
         {
-            if (_settled.Contains(names.Call))
+            if (_settled.Contains(names.Call) || _abandoned.Contains((names.User, names.Request)))
                 throw new SqlCallException(SqlCallException.NotCommitted, "the request was given up before it reached the writer");
             _running.Add(call);
         }
@@ -63,6 +66,13 @@ internal sealed class RunningCalls
     {
         lock (_gate) _settled.Add(call);
         return EndAsync(user, call);
+    }
+
+    /// <summary>For a client that will not get the reply to its request.</summary>
+    public Task AbandonAsync(string user, Guid name)
+    {
+        lock (_gate) _abandoned.Add((user, name));
+        return EndAsync(user, name);
     }
 
     private Task EndAsync(string user, Guid name)

@@ -34,6 +34,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
         var session = pipeline.Session ?? new();
         if (session.Interrupts is { } other) _calls.Interrupt(call.User.Name, other);
+        if (session.Abandons is { } name) await AbandonAsync(call.User.Name, name).ConfigureAwait(false);
         var running = _calls.Enter(new CallNames(call.User.Name, call.Id, session.Id));
         using var unheard = CancellationTokenSource.CreateLinkedTokenSource(aborted, running.Abandonment.Token);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, unheard.Token);
@@ -79,6 +80,13 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     {
         _streams.Dispose();
         States.Dispose();
+    }
+
+    /// <summary>In this order, because a running call may still park its stream.</summary>
+    private async Task AbandonAsync(string user, Guid name)
+    {
+        await _calls.AbandonAsync(user, name).ConfigureAwait(false);
+        _streams.EndLeftBy(user, name);
     }
 
     /// <summary>On return, the log names the call if it has committed anything, and it will commit nothing more.</summary>

@@ -29,7 +29,7 @@ internal sealed record PipelineReply(
 
 /// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
 internal readonly record struct SessionFields(
-    bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts, Guid? Abandons);
+    bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts, Guid? Abandons, Guid? Client);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
@@ -53,6 +53,7 @@ internal static class Hrana
         if (fields.Id is { } id) json.WriteString("id", id);
         if (fields.Interrupts is { } interrupted) json.WriteString("interrupts", interrupted);
         if (fields.Abandons is { } abandoned) json.WriteString("abandons", abandoned);
+        if (fields.Client is { } client) json.WriteString("client", client);
         if (call.Limits is var (wait, run))
         {
             json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));

@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// The writer ends a transaction after 10 s without a request, which is how it learns that this process has died. So one thread visits the
-/// sessions that have had a stream. It holds them weakly, so that a connection that the application has dropped gives up the write lock.
+/// The writer ends a transaction after 10 s without a request, which is how it learns that this process is silent. So one thread visits
+/// the sessions that have had a stream. It holds them weakly, so that a dropped connection gives up the write lock.
 /// </summary>
 internal static class KeepAlive
 {

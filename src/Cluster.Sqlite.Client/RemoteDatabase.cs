@@ -28,11 +28,14 @@ internal sealed class RemoteDatabase
         _probe = new(ConfirmAsync, settings.TimeoutSeconds);
         _shortcut = new(_nodes, settings.Nodes);
         Lanes = new(_nodes.NewHandler, _shortcut);
+        Presence = new(_nodes);
     }
 
     public ConnectionSettings Settings { get; }
 
     public WriteLanes Lanes { get; }
+
+    public Presence Presence { get; }
 
     public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
 

@@ -5,7 +5,8 @@ internal static class Program
 {
     private static void Main(string[] args)
     {
-        if (args is not [nameof(WriteLockTests.Starve), var database]) throw new ArgumentException($"unknown: {string.Join(' ', args)}");
-        WriteLockTests.Starve(database);
+        if (args is [nameof(WriteLockTests.Starve), var starved]) WriteLockTests.Starve(starved);
+        else if (args is [nameof(PresenceTests.Hold), var held]) PresenceTests.Hold(held);
+        else throw new ArgumentException($"unknown: {string.Join(' ', args)}");
     }
 }

@@ -8,12 +8,15 @@ namespace Cluster.Sqlite.Client.Tests;
 internal sealed class Relay : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TaskCompletionSource _disposed = new();
     private readonly int _target;
     private volatile Cut? _cut;
     private volatile bool _isDead;
     private volatile bool _isSilent;
+    private volatile bool _isFrozen;
     private int _pipelines;
     private int _checks;
+    private volatile TcpClient? _presence;
 
     public Relay(Uri node)
     {
@@ -35,18 +38,30 @@ internal sealed class Relay : IDisposable
     /// <summary>Changes each reply, and must keep its length.</summary>
     public Func<string, string> Rewrite { get; set; } = reply => reply;
 
+    /// <summary>The node holds a request of presence.</summary>
+    public bool HasPresence => _presence is not null;
+
     public bool HasCut => _cut is null;
 
     public void DropRequest(string text) => _cut = new(text, IsDelivered: false);
 
     public void DropReply(string requestText) => _cut = new(requestText, IsDelivered: true);
 
+    public void DropPresence() => _presence!.Dispose();
+
     public void DropEverything() => _isDead = true;
 
     /// <summary>Requests vanish, and connections stay open.</summary>
     public void Silence() => _isSilent = true;
 
-    public void Dispose() => _listener.Dispose();
+    /// <summary>The same, and the node also keeps the connections that the client closes.</summary>
+    public void Freeze() => _isFrozen = _isSilent = true;
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        _disposed.TrySetResult();
+    }
 
     private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> passes, Func<string, string> change)
     {
@@ -66,7 +81,7 @@ internal sealed class Relay : IDisposable
         using var node = new TcpClient { NoDelay = client.NoDelay = true };
         await node.ConnectAsync(IPAddress.Loopback, _target);
         bool dropsReply = false;
-        await Task.WhenAny(CopyAsync(node, client, _ => !dropsReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
+        await Task.WhenAny(CopyAsync(node, client, PassesReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
         {
             if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
             if (request.Contains("/replica HTTP/", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);
@@ -74,6 +89,13 @@ internal sealed class Relay : IDisposable
             _cut = null;
             return dropsReply = cut.IsDelivered;
         }, request => _isSilent ? "" : request));
+        if (_isFrozen) await _disposed.Task;
+
+        bool PassesReply(string reply)
+        {
+            if (reply.Contains("present\n", StringComparison.Ordinal)) _presence = client;
+            return !dropsReply;
+        }
     }
 
     private sealed record Cut(string Text, bool IsDelivered);

@@ -116,6 +116,8 @@ internal sealed class NodeApi(
             new(Get, "/api/sqlite/{database}/v3", context => context.ReplyAsync(Status200OK, "Hrana 3\n"), Right.ReadDatabase),
             Sql("v1/execute"), Sql("v1/batch"), Sql(SqlCall.Pipeline2), Sql(SqlCall.Pipeline), Sql(SqlCall.Cursor),
             new(["GET"], "/api/sqlite/{database}/replica", Sqlite(request => request.CheckReplicaAsync()), Right.ReadDatabase),
+            new(["GET"], "/api/sqlite/{database}/presence", context => new PresenceEndpoint(pageLogs, sqlite!, context).HandleAsync(),
+                Right.ReadDatabase),
             new(Post, "/api/sqlite/{database}/sync", Sqlite(request => request.SyncAsync()), Right.WriteDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}", Sqlite(request => request.ListFilesAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}/{txid}/{part}", Sqlite(request => request.SendPartAsync()),

@@ -139,6 +139,9 @@ internal static class ApiOperations
         "POST /api/sqlite/{database}/v3/pipeline" => new("runSql", "Run a pipeline of Hrana 3", Json) { Request = Json },
         "POST /api/sqlite/{database}/v3/cursor" => new("runSqlCursor", "Run a batch of Hrana 3", Lines) { Request = Json },
         "GET /api/sqlite/{database}/replica" => new("checkReplica", "Whether the replica file has every acknowledged commit", PlainText),
+        "GET /api/sqlite/{database}/presence" => new(
+            "holdPresence", "Wait 5 s, and end the client's transactions if it disconnects", PlainText,
+            Text("client", "The UUID in the client's sessions.").Required()),
         "POST /api/sqlite/{database}/sync" => new(
             "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
             Text("lease", "The lease that came with the writer's path.").Required()),

@@ -3,9 +3,10 @@ namespace Cluster.Server.Sqlite.Sql;
 /// <summary>The names of a call, which also stand for the stream that it leaves. They count only for their user.</summary>
 /// <param name="Call">From the node that has sent it.</param>
 /// <param name="Request">From the client.</param>
-internal readonly record struct CallNames(string User, Guid Call, Guid? Request)
+/// <param name="Client">The client's process, if the call is part of a transaction.</param>
+internal readonly record struct CallNames(string User, Guid Call, Guid? Request, Guid? Client)
 {
-    public bool Has(string user, Guid name) => user == User && (name == Call || name == Request);
+    public bool Has(string user, Guid name) => user == User && (name == Call || name == Request || name == Client);
 }
 
 /// <summary>A call from its arrival until it has parked or ended its stream.</summary>
@@ -18,6 +19,9 @@ internal sealed class RunningCall(CallNames names)
 
     /// <summary>Nobody will get the reply.</summary>
     public CancellationTokenSource Abandonment { get; } = new();
+
+    /// <summary>Its client has let a transaction reach the idle limit since the call arrived.</summary>
+    public bool IsOfSilentClient { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
@@ -41,6 +45,7 @@ internal sealed class RunningCalls
         var call = new RunningCall(names);
         lock (_gate)
         {
+            // An abandoned client is admitted again. It may be alive, and not know that a proxy has cut its presence.
             if (_settled.Contains(names.Call) || _abandoned.Contains((names.User, names.Request)))
                 throw new SqlCallException(SqlCallException.NotCommitted, "the request was given up before it reached the writer");
             _running.Add(call);
@@ -61,6 +66,14 @@ internal sealed class RunningCalls
         foreach (var call in Named(user, request)) _ = call.Interruption.CancelAsync();
     }
 
+    /// <summary>The client's waiting calls would each take the turn, and keep it for another idle limit.</summary>
+    /// <param name="idle">Has left the transaction that has reached that limit.</param>
+    public void NoteSilence(CallNames idle)
+    {
+        if (idle.Client is not { } client) return;
+        foreach (var call in Named(idle.User, client)) call.IsOfSilentClient = true;
+    }
+
     /// <summary>For a node that has lost the reply to its call.</summary>
     public Task SettleAsync(string user, Guid call)
     {
@@ -68,7 +81,7 @@ internal sealed class RunningCalls
         return EndAsync(user, call);
     }
 
-    /// <summary>For a client that will not get the reply to its request.</summary>
+    /// <summary>For a request whose reply its client will not get, or for all requests of a client that is gone.</summary>
     public Task AbandonAsync(string user, Guid name)
     {
         lock (_gate) _abandoned.Add((user, name));

@@ -29,7 +29,9 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
     private static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(20);
 
     private readonly string _name = context.RouteValue("database");
-    private readonly CancellationToken _aborted = context.RequestAborted;
+
+    /// <summary>Ends the attempts.</summary>
+    public CancellationToken Aborted { private get; init; } = context.RequestAborted;
 
     private bool MayBeLarge => host.Self.Topology.Features.Allows(Feature.LargeSqlMessages);
 
@@ -49,7 +51,7 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
             if (SqlForwarding.CallOf(context) is var (id, generation, user))
             {
                 var call = CallOf(id, user, body) with { Settles = SqlForwarding.Settles(context) };
-                using var reply = await RunHereAsync(call, generation, memory, _aborted).ConfigureAwait(false);
+                using var reply = await RunHereAsync(call, generation, memory, Aborted).ConfigureAwait(false);
                 context.Response.Headers[SqlForwarding.TxidHeader] = reply.Txid?.ToString(CultureInfo.InvariantCulture);
                 await SendAsync("{", reply).ConfigureAwait(false);
             }
@@ -88,7 +90,9 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
         }
     }
 
-    private async Task<SqlReply> RouteAsync(ReadOnlyMemory<byte> body, MemoryLease memory)
+    /// <summary>Takes a pipeline to the writer, as the caller.</summary>
+    /// <exception cref="SqlCallException">It has no reply.</exception>
+    public async Task<SqlReply> RouteAsync(ReadOnlyMemory<byte> body, MemoryLease memory)
     {
         var caller = Caller.Of(context);
         var user = new SqlUser(caller.Name, caller.Has(Right.WriteDatabase, _name));
@@ -98,7 +102,7 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
             if (databases.Unavailability is { } cause) throw new SqlCallException(NotCommitted, cause);
             try
             {
-                var database = await databases.FindAsync(_name, confirm: attempt > 0, _aborted).ConfigureAwait(false)
+                var database = await databases.FindAsync(_name, confirm: attempt > 0, Aborted).ConfigureAwait(false)
                     ?? throw new SqlCallException(Status404NotFound, ClusterDatabases.Missing(_name));
                 return await AttemptAsync(database, CallOf(Guid.NewGuid(), user, body), memory).ConfigureAwait(false);
             }
@@ -108,7 +112,7 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
                     throw new SqlCallException(NotCommitted, $"no writer in cluster.sqlite.limits.wait: {e.Message}");
             }
 
-            await Task.Delay(RetryStep * Math.Min(attempt + 1, 10), _aborted).ConfigureAwait(false);
+            await Task.Delay(RetryStep * Math.Min(attempt + 1, 10), Aborted).ConfigureAwait(false);
         }
     }
 
@@ -117,12 +121,12 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
         var head = database.Head;
         try
         {
-            return await SendToWriterAsync(call, _aborted).ConfigureAwait(false);
+            return await SendToWriterAsync(call, Aborted).ConfigureAwait(false);
         }
         catch (SqlCallException e) when (e.Status == Unknown)
         {
             using var follower = database.Follow();
-            return await LostReply.FindAsync(follower, head, call.Id, SettleAsync, databases.Limits.Wait, _aborted).ConfigureAwait(false)
+            return await LostReply.FindAsync(follower, head, call.Id, SettleAsync, databases.Limits.Wait, Aborted).ConfigureAwait(false)
                 ?? throw NoWriter(database);
         }
 
@@ -150,8 +154,8 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
         bool isPacked = context.Request.Headers.Accept.ToString().StartsWith(PackedType, StringComparison.Ordinal);
         response.ContentType = route == SqlCall.Cursor ? "application/x-ndjson" : isPacked ? PackedType : JsonType;
         response.ContentLength = start.Length + reply.Length - 1;
-        await response.StartAsync(_aborted).ConfigureAwait(false);
+        await response.StartAsync(Aborted).ConfigureAwait(false);
         response.BodyWriter.Write(Encoding.ASCII.GetBytes(start));
-        foreach (var piece in reply.Pieces()) await response.BodyWriter.WriteAsync(piece, _aborted).ConfigureAwait(false);
+        foreach (var piece in reply.Pieces()) await response.BodyWriter.WriteAsync(piece, Aborted).ConfigureAwait(false);
     }
 }

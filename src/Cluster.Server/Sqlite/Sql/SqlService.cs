@@ -16,7 +16,6 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
     private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
     private readonly SemaphoreSlim _seats = new(Math.Max(1, database.Settings.Limits.Streams / 2));
-    private readonly RunningCalls _calls = new();
     private int _committing;
 
     public FileStates States => states;
@@ -33,9 +32,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         if (call.Settles) return await SettleAsync(call, aborted).ConfigureAwait(false);
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
         var session = pipeline.Session ?? new();
-        if (session.Interrupts is { } other) _calls.Interrupt(call.User.Name, other);
+        if (session.Interrupts is { } other) _streams.Calls.Interrupt(call.User.Name, other);
         if (session.Abandons is { } name) await AbandonAsync(call.User.Name, name).ConfigureAwait(false);
-        var running = _calls.Enter(new CallNames(call.User.Name, call.Id, session.Id));
+        var running = _streams.Calls.Enter(new CallNames(call.User.Name, call.Id, session.Id, session.Client));
         using var unheard = CancellationTokenSource.CreateLinkedTokenSource(aborted, running.Abandonment.Token);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, unheard.Token);
         using var seat = new WaitingSeat(_seats, mayRestart: pipeline.Baton is null || StreamState.IsResting(pipeline.Baton));
@@ -52,7 +51,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         }
         finally
         {
-            _calls.Leave(running);
+            _streams.Calls.Leave(running);
         }
 
         PipelineRun Start(SqlStream stream, ResultBudget results, Guid? baton) =>
@@ -85,14 +84,14 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     /// <summary>In this order, because a running call may still park its stream.</summary>
     private async Task AbandonAsync(string user, Guid name)
     {
-        await _calls.AbandonAsync(user, name).ConfigureAwait(false);
+        await _streams.Calls.AbandonAsync(user, name).ConfigureAwait(false);
         _streams.EndLeftBy(user, name);
     }
 
     /// <summary>On return, the log names the call if it has committed anything, and it will commit nothing more.</summary>
     private async Task<SqlReply> SettleAsync(SqlCall call, CancellationToken aborted)
     {
-        await _calls.SettleAsync(call.User.Name, call.Id).ConfigureAwait(false);
+        await _streams.Calls.SettleAsync(call.User.Name, call.Id).ConfigureAwait(false);
         _streams.EndLeftBy(call.User.Name, call.Id);
         try
         {

@@ -27,6 +27,9 @@ internal sealed class SqlStreams : IDisposable
         _sweeping = new Timer(_ => Sweep(), null, Timeout.Infinite, Timeout.Infinite);
     }
 
+    /// <summary>Those that have a stream, or wait for one.</summary>
+    public RunningCalls Calls { get; } = new();
+
     public bool HasWriter => _turn.IsTaken;
 
     public int Count => _limits.Streams - _places.CurrentCount;
@@ -79,6 +82,9 @@ internal sealed class SqlStreams : IDisposable
     public void Park(string baton, SqlStream stream, CallNames leftBy)
     {
         long idle = SqlLimits.After(stream.IsInTransaction ? _limits.IdleTransaction : _limits.IdleStream);
+
+        // Temporary objects block nobody, so they outlast the presence of their client.
+        if (!stream.IsInTransaction) leftBy = leftBy with { Client = null };
         lock (_gate)
         {
             if (_isClosed) stream.Dispose();
@@ -175,8 +181,14 @@ internal sealed class SqlStreams : IDisposable
         lock (_gate)
         {
             foreach (var connection in _inUse) connection.Watch.Check();
-            foreach (var (baton, (stream, deadline, _)) in _parked)
-                if (IsDue(deadline) && _parked.Remove(baton)) stream.Dispose();
+            foreach (var (baton, (stream, deadline, leftBy)) in _parked)
+            {
+                if (!IsDue(deadline)) continue;
+                if (stream.HasTurn && deadline < stream.TransactionDeadline) Calls.NoteSilence(leftBy);
+                _parked.Remove(baton);
+                stream.Dispose();
+            }
+
             for (; _spare is [var oldest, ..] && IsDue(oldest.Deadline); _spare.RemoveAt(0)) oldest.Connection.Dispose();
             SetSweeping(_inUse.Count > 0);
         }

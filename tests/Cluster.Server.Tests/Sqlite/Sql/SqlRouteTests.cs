@@ -163,6 +163,26 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
     }
 
     [Fact]
+    public async Task Abandoning_a_client_ends_only_its_own_transactions_and_only_for_its_user()
+    {
+        foreach (string user in (string[])["a", "b"])
+            Assert.Equal("+OK", await node.Admin.CallAsync($"ACL SETUSER {user} sqlite:* on >p:q"));
+        var client = Guid.NewGuid();
+        string? plain = (await PostAsync(Body(null, "BEGIN", "SELECT * FROM t"), "a")).Baton();
+        string? named = (await PostAsync(With("client", Body(null, "BEGIN IMMEDIATE")), "a")).Baton();
+        await PostAsync(With("abandons", Body(null, Close)), "b");
+        named = (await PostAsync(With("client", Body(named, "INSERT INTO t VALUES(1)")), "a")).Baton();
+
+        await PostAsync(With("abandons", Body(null, Close)), "a");
+        Assert.Equal("STREAM_EXPIRED", (await PostAsync(Body(named, "COMMIT"), "a")).Summary());
+        Assert.Equal("", (await PostAsync(With("client", Body(null, "BEGIN IMMEDIATE", Close)), "a")).Summary());
+        Assert.Equal("0", (await PostAsync(Body(plain, "COMMIT", "SELECT count(*) FROM t"), "a")).Summary());
+        Assert.Equal(HttpStatusCode.BadRequest, (await node.Http.GetAsync($"{_name}/presence?client=none")).StatusCode);
+
+        string With(string field, string body) => $$"""{"session": {"{{field}}": "{{client}}"}, {{body[1..]}}""";
+    }
+
+    [Fact]
     public async Task A_name_that_is_created_again_has_an_empty_database_and_new_files()
     {
         string? baton = (await PostAsync(Body(null, "BEGIN", "SELECT * FROM t"))).Baton();

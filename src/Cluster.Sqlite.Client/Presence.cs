@@ -1,0 +1,76 @@
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// Keeps one request open at a node while this process has transactions. When the process dies, its operating system closes that
+/// connection, and the node has the writer end them. Like a lane, it needs the runtime's pool only to connect. Any thread.
+/// The process takes a new name when that request breaks, so that a node which notices this late ends no later transaction.
+/// </summary>
+internal sealed class Presence(NodeClient nodes)
+{
+    /// <summary>An open transaction sends a request far more often.</summary>
+    private const int LingerMillis = 15_000;
+
+    /// <summary>The node ends its reply after that time, and the call adds its grace.</summary>
+    private const int HoldSeconds = 5;
+
+    /// <summary>The pauses after a failure that may pass, and after any other. A node of 0.5.0 or older lacks the route.</summary>
+    private const int RetryMillis = 250, RefusedMillis = 10_000;
+
+    private readonly Lock _gate = new();
+    private LaneConnection? _connection;
+    private Guid _name = Guid.NewGuid();
+    private long _neededUntil;
+    private bool _isRunning;
+
+    /// <summary>Call for each request of a transaction. Returns the name of this process for it.</summary>
+    public Guid Use()
+    {
+        lock (_gate)
+        {
+            _neededUntil = Environment.TickCount64 + LingerMillis;
+            if (!_isRunning) OwnThreads.Post(Run);
+            _isRunning = true;
+            return _name;
+        }
+    }
+
+    private void Run()
+    {
+        while (NameIfNeeded() is { } name)
+        {
+            var request = new Request<bool>(HttpMethod.Get, $"/presence?client={name}", _ => true);
+            try
+            {
+                var call = new Call(isAsync: false, HoldSeconds).Blocking(_connection ??= Connect());
+                nodes.SendAsync(request, call, CancellationToken.None).GetAwaiter().GetResult();
+            }
+            catch (ClusterSqliteException error)
+            {
+                // The application's own requests meet the cause, and report it.
+                if (error.IsUnanswered) Rename();
+                Thread.Sleep(error.IsTransient ? RetryMillis : RefusedMillis);
+            }
+        }
+    }
+
+    private Guid? NameIfNeeded()
+    {
+        lock (_gate)
+        {
+            _isRunning = Environment.TickCount64 < _neededUntil;
+            return _isRunning ? _name : null;
+        }
+    }
+
+    private void Rename()
+    {
+        lock (_gate) _name = Guid.NewGuid();
+    }
+
+    private LaneConnection Connect()
+    {
+        var connection = new LaneConnection(nodes.NewHandler);
+        connection.Lend(shortcut: null);
+        return connection;
+    }
+}

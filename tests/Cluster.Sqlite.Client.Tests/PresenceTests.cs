@@ -1,0 +1,93 @@
+using System.Diagnostics;
+
+namespace Cluster.Sqlite.Client.Tests;
+
+/// <summary>The writer's idle limit is 10 s, so each timeout here tells how many of those have passed.</summary>
+[Collection(nameof(TestNode))]
+public sealed class PresenceTests : IDisposable
+{
+    private const int Transactions = 8;
+    private const string Insert = "INSERT INTO t VALUES(1)", InsertAndCount = $"{Insert}; SELECT count(*) FROM t";
+
+    private readonly Relay _relay;
+    private readonly string _relayed;
+    private readonly ClusterSqliteConnection _survivor;
+
+    public PresenceTests(TestNode node)
+    {
+        string direct = node.NewDatabase() + ";Local Reads=false";
+        _relay = new(node.Address);
+        _relayed = direct + _relay.Setting;
+        _survivor = TestNode.Open(direct);
+        _survivor.Execute("CREATE TABLE t(v)");
+    }
+
+    [Fact]
+    public async Task A_killed_process_frees_the_lock_before_the_idle_limit_and_commits_nothing()
+    {
+        using var child = await StartHolderAsync();
+        child.Kill();
+        Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
+    }
+
+    [Fact]
+    [Trait("Tier", "2")] // It waits for the writer's idle limit.
+    public async Task A_silent_process_with_many_transactions_costs_one_idle_limit_and_commits_nothing()
+    {
+        using var child = await StartHolderAsync();
+        try
+        {
+            _relay.Freeze();
+            Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 18));
+        }
+        finally
+        {
+            child.Kill();
+        }
+    }
+
+    [Fact]
+    public async Task A_process_that_loses_only_its_presence_gets_a_transient_error_and_goes_on()
+    {
+        using var db = TestNode.Open(_relayed);
+        db.Execute($"BEGIN IMMEDIATE; {Insert}");
+        await TestNode.UntilAsync(() => _relay.HasPresence);
+        _relay.DropPresence();
+        Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
+        Assert.True(Assert.Throws<ClusterSqliteException>(() => db.Execute("COMMIT")).IsTransient);
+        db.Execute("BEGIN IMMEDIATE");
+        Assert.Equal(2, db.ExecuteScalar<int>($"{InsertAndCount}; COMMIT"));
+    }
+
+    public void Dispose()
+    {
+        _survivor.Dispose();
+        _relay.Dispose();
+    }
+
+    /// <summary>In a process of its own. One transaction keeps the lock, and the others wait for it on the writer.</summary>
+    internal static void Hold(string database)
+    {
+        for (int i = 0; i < Transactions; i++) new Thread(Run) { IsBackground = true }.Start();
+        Console.ReadLine();
+
+        void Run()
+        {
+            using var db = TestNode.Open(database);
+            db.Execute($"BEGIN IMMEDIATE; {Insert}");
+            Console.WriteLine("locked");
+            Console.ReadLine();
+        }
+    }
+
+    private async Task<Process> StartHolderAsync()
+    {
+        var child = Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, nameof(Hold), _relayed])
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true,
+        })!;
+        Assert.Equal("locked", await child.StandardOutput.ReadLineAsync());
+        await TestNode.UntilAsync(() => _relay.HasPresence && _relay.Pipelines >= Transactions);
+        return child;
+    }
+}

@@ -15,6 +15,10 @@ public sealed class SteeringScenarios
     private const string Settings = "cluster { balance-leaders-after = 0s, resp.notify-keyspace-events = KEA }";
     private const string Id = "0123456789abcdef";
 
+    /// <summary>That of the library on its connection for commands.</summary>
+    private static readonly string[][] Handshake =
+        [["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["INFO", "replication"], ["ECHO", Id]];
+
     [Theory]
     [InlineData("resp2")]
     [InlineData("resp3")]
@@ -73,8 +77,8 @@ public sealed class SteeringScenarios
         await EventsComeOnceAsync(direct, events, "returned");
     }
 
-    [Fact]
-    public async Task A_subscription_that_the_library_has_left_at_a_replica_is_muted_until_the_primary_is_gone()
+    [Theory, InlineData("2"), InlineData("3")]
+    public async Task A_subscription_that_the_library_has_left_at_a_replica_is_muted_until_the_primary_is_gone(string protocol)
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);
         var leader = await cluster.LeaderAsync();
@@ -82,8 +86,9 @@ public sealed class SteeringScenarios
         using RespClient atLeader = Connect(leader), atFollower = Connect(follower), admin = Connect(leader);
         using RespClient left = Connect(follower), current = Connect(leader);
         foreach (var listener in new[] { left, current }) await ListenAsync(listener, "__keyevent@0__:set");
-        await ShakeHandsAsync(atLeader);
-        await ShakeHandsAsync(atFollower);
+
+        // The test's client reads no RESP3, and the replies do not matter.
+        foreach (var client in new[] { atLeader, atFollower }) await client.SendAsync([["HELLO", protocol], .. Handshake]);
 
         await Poll.UntilAsync("the follower delivers nothing", async () => await ReachesFollowerAsync() ? "it does" : null);
         current.Dispose();
@@ -92,7 +97,7 @@ public sealed class SteeringScenarios
         // Messages of one node keep their order, so the second shows that the first is not on its way.
         async Task<bool> ReachesFollowerAsync()
         {
-            await atLeader.CallAsync("PING");
+            await atLeader.SendAsync([["PING"]]);
             await admin.CallAsync("PUBLISH", "__keyevent@0__:set", "probe");
             await admin.CallAsync("PUBLISH", "__Booksleeve_MasterChanged", "end");
             List<string> messages = [];
@@ -181,11 +186,10 @@ public sealed class SteeringScenarios
             (await Record.ExceptionAsync(() => command.ExecuteNonQueryAsync().WaitAsync(Poll.Patience)))?.Message);
     }
 
-    /// <summary>As the library does on its connection for commands.</summary>
     private static async Task ShakeHandsAsync(RespClient client)
     {
-        await client.SendAsync([["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["INFO", "replication"], ["ECHO", Id]]);
-        await client.ReceiveAsync(4);
+        await client.SendAsync(Handshake);
+        await client.ReceiveAsync(Handshake.Length);
     }
 
     /// <summary>As the library does on its connection for subscriptions.</summary>

@@ -11,7 +11,7 @@ internal sealed class SteeredClient
     private readonly ClientTopics _topics;
     private readonly KeyEventFilter _keyEvents;
 
-    /// <summary>With RESP2 the library has a second connection for subscriptions.</summary>
+    /// <summary>The library has a second connection for subscriptions. With RESP3, some of its versions do without.</summary>
     private ClientSession? _subscriptions;
 
     public SteeredClient(Broker broker, Guid id)
@@ -29,7 +29,7 @@ internal sealed class SteeredClient
 
     private static ReadOnlySpan<byte> ConfigurationChannel => "__Booksleeve_MasterChanged"u8;
 
-    private ClientSession? Listener => Commands is { Protocol: 3 } ? Commands : _subscriptions;
+    private ClientSession? Listener => _subscriptions ?? (Commands is { Protocol: 3 } ? Commands : null);
 
     public void TakeCommands(ClientSession session, ClientRole role) => (Commands, Role) = (session, role);
 

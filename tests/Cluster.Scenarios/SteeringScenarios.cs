@@ -54,7 +54,7 @@ public sealed class SteeringScenarios
     [Theory]
     [InlineData("resp2")]
     [InlineData("resp3")]
-    public async Task A_client_without_the_address_of_the_leader_has_one_primary_also_after_a_node_has_returned(string protocol)
+    public async Task A_client_without_the_address_of_the_leader_has_one_primary_and_its_events_through_a_rolling_restart(string protocol)
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);
         var leader = await cluster.LeaderAsync();
@@ -69,12 +69,16 @@ public sealed class SteeringScenarios
         var other = followers.Single(node => node != primary);
         await EventsComeOnceAsync(direct, events, "first");
 
-        await other.KillAsync();
-        other.Start();
-
-        await Poll.UntilAsync("it has both connections", () => client.GetServers().All(server => server.IsConnected));
-        await HasPrimaryAsync(client, primary);
-        await EventsComeOnceAsync(direct, events, "returned");
+        foreach (var (stopped, staying) in new[] { (primary, other), (other, primary) })
+        {
+            await stopped.StopAsync();
+            await HasPrimaryAsync(client, staying);
+            stopped.Start();
+            await cluster.WaitUntilHealthyAsync();
+            await Poll.UntilAsync("it has both connections", () => client.GetServers().All(server => server.IsConnected));
+            await HasPrimaryAsync(client, staying);
+            await EventsComeOnceAsync(direct, events, stopped.Name);
+        }
     }
 
     [Theory, InlineData("2"), InlineData("3")]
@@ -127,7 +131,9 @@ public sealed class SteeringScenarios
         var next = cluster.Nodes.First(node => node != old);
         using RespClient atOld = Connect(old), atNext = Connect(next), listener = Connect(old), admin = Connect(old);
         await ListenAsync(listener);
-        await ShakeHandsAsync(atOld);
+
+        // This handshake comes in parts.
+        foreach (string[] command in Handshake) await atOld.CallAsync(command);
         await admin.AnswerAsync("CLUSTER", "TRANSFER", "0", next.Name);
         await ShakeHandsAsync(atNext);
 

@@ -98,6 +98,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>What all connections of one client of StackExchange.Redis share. Null unless this one is steered.</summary>
     internal Guid? MultiplexerId { get; set; }
 
+    /// <summary>It has sent INFO REPLICATION, which that library does only on its connection for commands.</summary>
+    internal bool HasAskedForRole { get; set; }
+
     /// <summary>It sent CLUSTER NODES before any command on keys, as StackExchange.Redis and `redis-cli --cluster` do.</summary>
     public bool BeganWithNodes { get; set; }
 

@@ -86,6 +86,6 @@ internal static class ClientCommands
         else if (!ClientControl.TryAnswer(ref output, router, arguments)) Subcommands.HelpOrRefuse(ref output, "client", arguments);
         output.Flush();
         router.Round.Plan.EndLocal(from);
-        if (arguments.Is(1, "ID"u8)) router.Services.Roles?.Meet(router);
+        if (arguments.Is(1, "ID"u8)) router.Services.Roles?.LookAhead(router);
     }
 }

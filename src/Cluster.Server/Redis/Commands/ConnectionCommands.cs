@@ -19,6 +19,7 @@ internal static class ConnectionCommands
     public static void Echo(CommandRouter router, CommandArguments arguments)
     {
         if (TurnsAway(router)) return;
+        router.Services.Roles?.Meet(router, arguments[1]);
         int from = router.Round.Plan.LocalLength;
         var output = router.Round.Plan.BeginLocal();
         output.Bulk(arguments[1]);

@@ -10,8 +10,8 @@ internal enum Prompt
 
 /// <summary>
 /// The role of this node for one connection of a client (docs/design/client-steering.md). Pure; times are in milliseconds.
-/// Invariant: the node says replica only while a node of better rank is the client's primary, and has word from it that is about as
-/// recent as the last word here. The node of best rank among those that the client reaches is therefore always a primary.
+/// Invariant: the node says replica only while another is the client's primary, and has word from it that is about as recent as the last
+/// word here. A primary yields only to a better rank, and the leader to none. So a client that reaches a node has a primary.
 /// </summary>
 internal sealed class ClientRole(Guid self, long openedAt)
 {
@@ -41,7 +41,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private (Guid Node, long At)? _proof;
     private int _ticksOutdated;
 
-    /// <summary>A node of worse rank that has waited for proof, until it says replica.</summary>
+    /// <summary>A node that has waited for proof, until it says replica.</summary>
     private (Guid Node, int Ticks)? _rival;
 
     /// <summary>What this node last answered. Null until the first question, which the client's user may have no right to.</summary>
@@ -50,8 +50,8 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>The node that should be the client's primary in place of this one. Null if this one should be.</summary>
     public Guid? OtherPrimary { get; private set; }
 
-    /// <summary>The client takes this node for its primary, and has a connection to one of better rank.</summary>
-    public bool CanHandOver => ToldReplica == false && _others.HasBetter;
+    /// <summary>The client takes this node for its primary, and has a connection to the leader.</summary>
+    public bool CanHandOver => ToldReplica == false && _others.HasLeader;
 
     public Claims Claims => Claims.Connected | (_isWaiting ? Claims.Waiting : Claims.None) | ClaimsOfPrimary;
 
@@ -70,11 +70,11 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private Claims ClaimsOfPrimary => ToldReplica != false ? Claims.None
         : Claims.Primary | (_now - _lastWord < ClaimLasts ? Claims.Heard : Claims.None) | (WasJustAsked ? Claims.Asked : Claims.None);
 
-    /// <summary>Commands wait behind the answer of a primary. So a primary waits only for a node that is yet to answer.</summary>
+    /// <summary>Commands wait behind the answer of a primary. So a primary waits only for a leader that is yet to answer.</summary>
     private long Hold => ToldReplica switch
     {
-        false => _others is { HasBetter: true, HasBetterPrimary: false } ? ShortHold : 0,
-        _ when _others.HasBetter => LongHold,
+        false => _others is { HasLeader: true, HasPrimary: false } ? ShortHold : 0,
+        _ when _others.HasBetter || _others.HasPrimary => LongHold,
         null when !_others.Leads => ShortHold,
         _ => 0,
     };
@@ -86,18 +86,18 @@ internal sealed class ClientRole(Guid self, long openedAt)
         (_now, _lastWord) = (now, lastWord);
         var seen = new Others { Leads = leader == self };
         bool provenStays = false, rivalStays = false;
+
+        // A library that finds a returning node to be its primary again believes that its subscriptions are still there.
+        bool yieldsToAny = ToldReplica != false && !seen.Leads;
         foreach (var (node, claims) in others)
         {
-            if (!Outranks(node, leader))
-            {
-                if (claims.HasFlag(Claims.Waiting) && _rival?.Node != node) _rival = (node, 0);
-                rivalStays |= _rival?.Node == node && (claims & (Claims.Waiting | Claims.Primary)) != 0;
-                continue;
-            }
-
-            seen.HasBetter = true;
-            if (!claims.HasFlag(Claims.Primary)) continue;
-            seen.HasBetterPrimary = true;
+            bool isBetter = Outranks(node, leader), isPrimary = claims.HasFlag(Claims.Primary), waits = claims.HasFlag(Claims.Waiting);
+            if (waits && _rival?.Node != node) _rival = (node, 0);
+            rivalStays |= _rival?.Node == node && (waits || (isPrimary && !isBetter));
+            seen.HasBetter |= isBetter;
+            seen.HasLeader |= node == leader;
+            if (!isPrimary || !(isBetter || yieldsToAny)) continue;
+            seen.HasPrimary = true;
             if (claims.HasFlag(Claims.Asked) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
             provenStays |= _proof?.Node == node;
         }
@@ -139,7 +139,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
 
     /// <summary>The client may have no primary.</summary>
     private Prompt PromptUrgently(int ticks) =>
-        ticks >= (_others.HasBetterPrimary ? CloseTicksInDoubt : CloseTicks) ? Prompt.Close : ticks % 2 == 0 ? Prompt.Notice : Prompt.None;
+        ticks >= (_others.HasPrimary ? CloseTicksInDoubt : CloseTicks) ? Prompt.Close : ticks % 2 == 0 ? Prompt.Notice : Prompt.None;
 
     /// <summary>The leader ranks first, and the others by their ids.</summary>
     private bool Outranks(Guid node, Guid? leader) => node == leader || (self != leader && node.CompareTo(self) < 0);
@@ -148,6 +148,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
     {
         public bool Leads;
         public bool HasBetter;
-        public bool HasBetterPrimary;
+        public bool HasLeader;
+
+        /// <summary>One that this node would yield to.</summary>
+        public bool HasPrimary;
     }
 }

@@ -25,30 +25,29 @@ internal sealed class ClientRoles(RespServices services)
     private bool Applies => services.Identity == Identity.Standalone && services.Topology.Features.Allows(Feature.ClientTopics)
         && RoleReplies.OwnReader(services) is null;
 
-    /// <summary>Called for CLIENT ID, which precedes the handshake's INFO.</summary>
-    public void Meet(CommandRouter router)
+    /// <summary>Called for CLIENT ID, which precedes the handshake's INFO. Usually the whole handshake has arrived by then.</summary>
+    public void LookAhead(CommandRouter router)
     {
-        var session = router.Session;
-        if (router.IsCollecting || router.Backend is null || !ClientLibraries.IsStackExchange(session) || !Applies) return;
-        var rest = session.Connection!.UnreadInput;
+        if (!IsStranger(router)) return;
+        var rest = router.Session.Connection!.UnreadInput;
         int at = rest.IndexOf(EchoOfId);
-        if (at < 0 || rest.Length < at + EchoOfId.Length + IdBytes || session.MultiplexerId is not null) return;
-        var id = new Guid(rest.Slice(at + EchoOfId.Length, IdBytes));
-        bool isForCommands = rest[..at].IndexOf("\r\n$4\r\nINFO\r\n"u8) >= 0;
-        session.MultiplexerId = id;
-        lock (_lock)
-        {
-            if (!_clients.TryGetValue(id, out var client)) _clients[id] = client = new SteeredClient(router.Backend.Router.Broker, id);
-            if (isForCommands) client.TakeCommands(session, new ClientRole(services.NodeId, Environment.TickCount64));
-            else client.TakeSubscriptions(session);
-        }
+        if (at < 0 || rest.Length < at + EchoOfId.Length + IdBytes || rest[..at].IndexOf("\r\n$4\r\nINFO\r\n"u8) < 0) return;
+        Add(router, rest.Slice(at + EchoOfId.Length, IdBytes), NewRole());
+    }
 
-        if (isForCommands) session.ProbeWhenSilent?.Invoke(ProbeAfter);
+    /// <summary>Called for ECHO: on a connection for subscriptions, or after a handshake that has come in parts.</summary>
+    public void Meet(CommandRouter router, ReadOnlySpan<byte> id)
+    {
+        if (id.Length != IdBytes || !IsStranger(router)) return;
+        var role = router.Session.HasAskedForRole ? NewRole() : null;
+        role?.Answer(); // A stranger was told primary.
+        Add(router, id, role);
     }
 
     /// <summary>The library asks for this node's role. Null if <see cref="TellsReplica"/> has the answer already.</summary>
     public Task? Ask(ClientSession session)
     {
+        session.HasAskedForRole = true;
         lock (_lock) ClientOf(session)?.Role!.Ask(Environment.TickCount64);
         return TryAnswer(session) ? null : AnswerLaterAsync(session);
     }
@@ -84,6 +83,26 @@ internal sealed class ClientRoles(RespServices services)
     {
         long since = TimeProvider.System.GetTimestamp();
         while (HasClientsToHandOver() && TimeProvider.System.GetElapsedTime(since) < StopWait) await Task.Delay(Poll).ConfigureAwait(false);
+    }
+
+    private bool IsStranger(CommandRouter router) => router is { IsCollecting: false, Backend: not null, Session.MultiplexerId: null }
+        && ClientLibraries.IsStackExchange(router.Session) && Applies;
+
+    private ClientRole NewRole() => new(services.NodeId, Environment.TickCount64);
+
+    /// <param name="role">Null for a connection for subscriptions.</param>
+    private void Add(CommandRouter router, ReadOnlySpan<byte> idBytes, ClientRole? role)
+    {
+        var (session, id) = (router.Session, new Guid(idBytes));
+        session.MultiplexerId = id;
+        lock (_lock)
+        {
+            if (!_clients.TryGetValue(id, out var client)) _clients[id] = client = new SteeredClient(router.Backend!.Router.Broker, id);
+            if (role is null) client.TakeSubscriptions(session);
+            else client.TakeCommands(session, role);
+        }
+
+        if (role is not null) session.ProbeWhenSilent?.Invoke(ProbeAfter);
     }
 
     private bool HasClientsToHandOver()

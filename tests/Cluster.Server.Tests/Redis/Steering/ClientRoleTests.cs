@@ -10,7 +10,7 @@ public sealed class ClientRoleTests
     private static readonly ClientHabits IdleWithDefaults = Recommended with { IsBusy = false, KeepAlive = 60_000, Timeout = 5000 };
 
     [Fact]
-    public void A_client_with_the_recommended_options_never_lacks_a_primary_for_10_s_and_ends_with_the_best_node()
+    public void A_client_with_the_recommended_options_never_lacks_a_primary_for_10_s_and_ends_with_one()
     {
         for (int seed = 0; seed < Loops.Of(2000); seed++)
         {
@@ -25,7 +25,7 @@ public sealed class ClientRoleTests
     }
 
     [Fact]
-    public void Any_client_ends_with_the_best_node_as_its_one_primary_and_is_then_left_alone()
+    public void Any_client_ends_with_one_primary_which_is_the_leader_if_possible_and_is_then_left_alone()
     {
         for (int seed = 0; seed < Loops.Of(500); seed++)
         {
@@ -40,7 +40,7 @@ public sealed class ClientRoleTests
             Run(model, seconds: 120);
 
             // Nothing proves what a client reaches that ignores prompts and seldom sends a PING, so it may keep more primaries.
-            if (habits is { IsDeaf: true, KeepAlive: > 2000 }) Assert.Subset(model.Primaries.ToHashSet(), BestOf(model));
+            if (habits is { IsDeaf: true, KeepAlive: > 2000 }) AssertSomePrimary(model, seed);
             else AssertOnePrimary(model, seed);
             if (habits.IsDeaf) continue;
             Assert.True(model.Prompts - prompts <= 2 * model.Reached.Count(), $"seed {seed}: {model.Prompts - prompts} prompts, {habits}");
@@ -79,13 +79,14 @@ public sealed class ClientRoleTests
         Assert.InRange(model.Prompts, 0, 2);
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public void A_node_that_returns_never_becomes_a_second_primary(bool isBusy)
+    [Theory, InlineData(true, true), InlineData(false, true), InlineData(true, false), InlineData(false, false)]
+    public void A_node_that_returns_is_a_replica_from_its_first_answer_on_although_it_has_the_lowest_id(bool isBusy, bool hasLeader)
     {
         var random = new Random(1);
-        var nodes = Nodes(3, random);
+        Guid[] nodes = [.. Nodes(3, random).Order()];
         var habits = IdleWithDefaults with { IsBusy = isBusy };
-        var model = new ClientModel([.. nodes.Select(node => new[] { node })], habits, random) { Leader = nodes[1] };
+        var model = new ClientModel([.. nodes.Select(node => new[] { node })], habits, random);
+        model.Leader = hasLeader ? nodes[1] : Guid.Empty;
         Run(model, seconds: 10);
         model.Unreachable.Add(nodes[0]);
         model.Kill(nodes[0]);
@@ -131,12 +132,18 @@ public sealed class ClientRoleTests
         Guid AnyNode() => nodes[random.Next(nodes.Length)];
     }
 
-    /// <summary>Empty if the client reaches no node.</summary>
-    private static HashSet<Guid> BestOf(ClientModel model) =>
-        [.. model.Reached.OrderBy(node => node != model.Leader).ThenBy(node => node).Take(1)];
+    private static void AssertSomePrimary(ClientModel model, int seed)
+    {
+        Assert.True(model.Primaries.Any() == model.Reached.Any(), $"seed {seed}: no primary");
+        if (model.Leader is { } leader && model.Reached.Contains(leader))
+            Assert.True(model.Primaries.Contains(leader), $"seed {seed}: the leader is no primary");
+    }
 
-    private static void AssertOnePrimary(ClientModel model, int seed) => Assert.True(
-        BestOf(model).SetEquals(model.Primaries), $"seed {seed}: {model.Primaries.Count()} primaries, or not the best node");
+    private static void AssertOnePrimary(ClientModel model, int seed)
+    {
+        AssertSomePrimary(model, seed);
+        Assert.True(model.Primaries.Count() <= 1, $"seed {seed}: {model.Primaries.Count()} primaries");
+    }
 
     private static void Run(ClientModel model, double seconds)
     {

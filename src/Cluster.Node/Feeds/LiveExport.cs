@@ -188,6 +188,12 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
             case "copyfrom":
                 target.Queue((int)NumberOf(words[1]), "COPY", words[0], key, "DB", database, "REPLACE");
                 break;
+            case "lpop": // A pop would send the elements back.
+                target.Queue(database, "LTRIM", key, words[0], -1);
+                break;
+            case "rpop":
+                target.Queue(database, "LTRIM", key, 0, -1 - NumberOf(words[0]));
+                break;
             case "linsertat":
                 target.Queue(database, ["EVAL", InsertAt, 1, key, _placeholder], words);
                 break;

@@ -28,8 +28,9 @@ public sealed class ExportCostTests(RunningNode node, ITestOutputHelper output) 
         int marks = 0;
         var withFeed = await MeasureAsync(Port, async () =>
         {
-            await RunAsync($"SET mark {++marks}");
-            await Poll.UntilAsync("the target has it", async () => (await target.RunAsync("GET mark"))[0].Text == $"{marks}" ? null : "no");
+            await RunAsync($"SET {{large}}mark {++marks}");
+            await Poll.UntilAsync("the target has the later write of that shard", async () =>
+                (await target.RunAsync("GET {large}mark"))[0].Text == $"{marks}" ? null : "not yet");
             return await MicrosAsync(target);
         });
         await ExpectAsync(0, "clients can switch now", LiveExportTests.Export("--finish", Port, target));

@@ -45,6 +45,20 @@ public sealed class EditNoteTests : WorkerTestKit
         }
     }
 
+    [Theory]
+    [InlineData("redis.call('flushdb')")]
+    [InlineData("redis.call('swapdb', 0, 1)")]
+    public void A_move_of_a_large_string_keeps_its_source_when_the_same_write_flushes_or_swaps_that_database(string then)
+    {
+        Run("set", "a", new string('x', 1000));
+        Changes();
+
+        Assert.DoesNotContain("ERR", Run("eval", $"redis.call('move', KEYS[1], 1) {then} return 1", "1", "a"));
+
+        var copy = Assert.Single(Changes(), change => change[0] == "copyfrom");
+        Assert.InRange((int)copy[2][0], 0, 1);
+    }
+
     [Fact]
     public void A_change_of_a_large_string_gives_its_page_and_a_rename_gives_no_value()
     {

@@ -68,6 +68,27 @@ public sealed class FeedClientTests(RunningNode node) : MoveFixture(node)
         Assert.Equal((true, false), (changes[0].Flushes("{b}q"u8), changes[0].Flushes("{a}other"u8)));
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task A_reading_until_now_finishes_the_copy_that_a_later_write_has_begun()
+    {
+        using var feed = await CreateAsync(new() { TakesEdits = true });
+        string value = new('x', 1 << 20);
+        await RunAsync([.. Enumerable.Range(0, 65).Select(i => $"RPUSH {{b}}list {i}{value}")]);
+        await ReadAsync(feed, FeedRange.FromNow);
+
+        // Shard 0 reaches its end at once, while this backlog of another shard keeps the reading open.
+        await RunAsync([.. Enumerable.Repeat($"RPUSH {{a}}backlog {value}", 40)]);
+        await using var reading = feed.ReadAsync(_cursor, FeedRange.UntilNow).GetAsyncEnumerator();
+        for (int i = 0; i < 10; i++) await reading.MoveNextAsync();
+        Assert.Equal("65", await RunAsync("SORT {b}list BY nosort STORE {b}list"));
+        await feed.ReadAsync(_cursor).FirstAsync(batch => batch.Changes is [{ Operation: "flush" }, ..]);
+
+        List<bool> copying = [];
+        while (await reading.MoveNextAsync()) copying.Add(reading.Current.IsCopying);
+        Assert.Equal((true, false), (copying.Contains(true), copying[^1]));
+        await feed.DropAsync();
+    }
+
     [Fact]
     public async Task A_cursor_that_the_feed_cannot_continue_is_refused_by_name()
     {

@@ -23,7 +23,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
         ? null
         : _sources.Values.Sum(static source => source.Behind);
 
-    /// <param name="ends">If given, the reading ends when each of these shards has reached its record.</param>
+    /// <param name="ends">If given, the reading ends when each of these shards has reached its record, and no copy is open.</param>
     public async IAsyncEnumerable<byte[]> ReadAsync(Dictionary<int, long>? ends, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -33,7 +33,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
         {
             BeginDue(end.Token);
             yield return [];
-            while (ends is not { Count: 0 })
+            while (ends is not { Count: 0 } || cursor.IsCopying)
             {
                 await Task.WhenAny(_sources.Values.Select(static source => source.Next).Append(tick)).ConfigureAwait(false);
                 if (tick.IsCompleted && await tick.ConfigureAwait(false))

@@ -18,20 +18,26 @@ internal sealed class ExportTarget : IDisposable
 
     private const int SlotHostCharsMax = 32;
 
-    /// <summary>X3. The server's count of errors includes those of other clients, so a mark is only a suspicion.</summary>
-    private const string MarkIfFailed = """
-        local errors = string.match(redis.call('INFO', 'stats'), 'total_error_replies:(%d+)')
-        if ARGV[1] and errors ~= ARGV[1] then redis.call('HSET', KEYS[1], 'failure', ARGV[2]) end
-        return errors
+    /// <summary>The errors that the server has sent to all its clients.</summary>
+    private const string Errors = "string.match(redis.call('INFO', 'stats'), 'total_error_replies:(%d+)')";
+
+    /// <summary>X3: begins a transaction, within which no other client adds to the count.</summary>
+    private const string NoteErrors = $"redis.call('HSET', KEYS[1], 'errors', {Errors})";
+
+    /// <summary>X3: ends it. After a flush or swap only an older count is left, so the mark is then only a suspicion.</summary>
+    private const string MarkIfFailed = $$"""
+        local errors, before = {{Errors}}, redis.call('HGET', KEYS[1], 'errors') or ARGV[1]
+        redis.call('HDEL', KEYS[1], 'errors')
+        return {errors, errors ~= before and redis.call('HSET', KEYS[1], 'failure', ARGV[2]) or 0}
         """;
 
     private const string Suspicion = "a command failed in the last transaction of a run that was killed";
 
     private readonly SourceAddress _address;
     private readonly RespChannel _channel;
-    private readonly string _name, _run = Guid.NewGuid().ToString("N");
+    private readonly string _name, _run;
 
-    /// <summary>Counts the runs that have claimed the hash.</summary>
+    /// <summary>Counts the connections that have claimed the hash.</summary>
     private readonly long _claim;
 
     private readonly ByteBuffer _queued = new();
@@ -43,25 +49,29 @@ internal sealed class ExportTarget : IDisposable
 
     /// <exception cref="ImportException">It cannot hold the data, or has other data.</exception>
     public ExportTarget(SourceAddress address, bool mustExist)
-        : this(address, mustExist, earlierClaim: long.MaxValue)
+        : this(address, mustExist, lost: null)
     {
     }
 
-    private ExportTarget(SourceAddress address, bool mustExist, long earlierClaim)
+    /// <param name="lost">The earlier connection of the same run.</param>
+    private ExportTarget(SourceAddress address, bool mustExist, ExportTarget? lost)
     {
+        _run = lost?._run ?? Guid.NewGuid().ToString("N");
         (_address, _name, _channel) = (address, address.Seed, address.Connect(address.Seed));
         try
         {
             CheckServer();
             if (Call("EXISTS", StateKey).Number == 0) Begin(mustExist);
-            if (Call("HINCRBY", StateKey, "claims", 0).Number > earlierClaim) throw Superseded();
-            _claim = Call("HINCRBY", StateKey, "claims", 1).Number;
-            Call("HSET", StateKey, "run", _run);
+            long claims = Call("HINCRBY", StateKey, "claims", 0).Number;
+            // A later claim can be this run's own, from an attempt that has lost its connection too.
+            if (claims > lost?._claim && Call("HGET", StateKey, "run").Text != _run) throw Superseded();
+            _claim = claims + 1;
+            Call("HSET", StateKey, "run", _run, "claims", _claim);
             Call("WATCH", StateKey);
             State = Call("HGETALL", StateKey).Items!.Chunk(2).ToDictionary(static pair => pair[0].Text, static pair => pair[1].Text);
             _isOwner = State["run"] == _run;
             if (State.TryGetValue("failure", out string? failure)) throw Diverged(failure);
-            _errors = _channel.Ask("EVAL", MarkIfFailed, 1, StateKey) is { IsError: false, Text: [_, ..] errors } ? errors : null;
+            _errors = _channel.Ask("EVAL", $"return {Errors}", 0) is { IsError: false, Text: [_, ..] errors } ? errors : null;
         }
         catch
         {
@@ -85,7 +95,7 @@ internal sealed class ExportTarget : IDisposable
     {
         try
         {
-            return new ExportTarget(_address, mustExist: false, earlierClaim: _claim);
+            return new ExportTarget(_address, mustExist: false, lost: this);
         }
         catch (IOException)
         {
@@ -108,6 +118,13 @@ internal sealed class ExportTarget : IDisposable
         _commands++;
     }
 
+    /// <summary>The count of errors must not move into another database.</summary>
+    public void QueueSwap(int database, object other)
+    {
+        Queue(0, "DEL", StateKey);
+        Queue(0, "SWAPDB", database, other);
+    }
+
     /// <summary>The state leaves the database while the commands run, because they may flush or swap that.</summary>
     /// <param name="isLast">The state does not return.</param>
     public void Commit(bool isLast = false)
@@ -116,9 +133,10 @@ internal sealed class ExportTarget : IDisposable
         bool checks = _errors is not null && _commands > 0 && !isLast;
         if (!isLast) Queue(0, ["HSET", StateKey, .. State.SelectMany(static field => new[] { field.Key, field.Value })]);
         if (checks) Queue(0, "EVAL", MarkIfFailed, 1, StateKey, _errors!, Suspicion);
-        int queued = _commands + 2;
+        int queued = _commands + (checks ? 3 : 2);
+        byte[] noting = checks ? Encode("EVAL", NoteErrors, 1, StateKey) : [];
         _queued.Append([.. Encode("EXEC"), .. Encode("SELECT", 0), .. Encode("WATCH", StateKey), .. Encode("HGET", StateKey, "run")]);
-        _channel.Write([.. Encode("MULTI"), .. Encode("SELECT", 0), .. Encode("DEL", StateKey)], _queued.Span);
+        _channel.Write([.. Encode("MULTI"), .. Encode("SELECT", 0), .. Encode("DEL", StateKey), .. noting], _queued.Span);
         _queued.Reset(keptBytesMax: 1 << 20);
         (_commands, _database) = (0, 0);
         var replies = Enumerable.Range(0, queued + 5).Select(_ => _channel.Input.Reply()).ToList();
@@ -131,9 +149,11 @@ internal sealed class ExportTarget : IDisposable
             throw Diverged(failure.Text);
         }
 
-        if (!checks || results[^1].Text == _errors) return;
-        _errors = results[^1].Text;
-        Commit(); // The errors were those of another client, so the state is stored again without the mark.
+        if (!checks) return;
+        _errors = results[^1][0].Text;
+
+        // The errors were those of another client, so the state is stored again without the mark.
+        if (results[^1][1].Number == 1) Commit();
     }
 
     /// <summary>Sends commands that only read, and returns their replies.</summary>

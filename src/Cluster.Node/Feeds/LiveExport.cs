@@ -205,7 +205,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
                 target.Queue(database, ["XGROUP", words[0], key], [.. words.Skip(1)]);
                 break;
             case "swapdb":
-                target.Queue(database, "SWAPDB", database, words[0]);
+                target.QueueSwap(database, words[0]);
                 break;
             case "flush":
                 Flush(database, NumberOf(words[0]), NumberOf(words[1]), withLibraries: words.Count > 2);

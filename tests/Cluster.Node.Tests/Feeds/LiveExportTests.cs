@@ -1,5 +1,8 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Cluster.Node.Feeds;
+using Cluster.Node.Import;
+using Cluster.Node.Import.Source;
 using Cluster.Node.Tests.Import;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Import;
@@ -13,7 +16,7 @@ namespace Cluster.Node.Tests.Feeds;
 [Trait("Needs", "valkey")]
 public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
 {
-    private const int SigStop = 19;
+    private const int SigCont = 18, SigStop = 19;
 
     private static readonly string[] Flushes = ["FLUSHALL", "FLUSHDB"];
 
@@ -115,25 +118,48 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact, Trait("Tier", "2")]
+    public async Task A_run_that_loses_its_connection_while_it_reconnects_is_superseded_only_by_another_run()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        var address = new SourceAddress(valkey.Url, isTarget: true);
+        using var lost = new ExportTarget(address, mustExist: false);
+
+        // An attempt that has claimed the target, and has then lost its connection.
+        lost.TryReconnect()!.Dispose();
+        using var again = lost.TryReconnect()!;
+        again.Commit();
+
+        using var other = new ExportTarget(address, mustExist: true);
+        Assert.Contains("has taken over", Assert.Throws<ImportException>(() => again.TryReconnect()).Message);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_run_that_is_killed_after_another_client_s_error_can_be_resumed()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        await RunAsync([.. SampleData.AllTypes()]);
+        using var exporter = await FollowAsync(Port, valkey);
+        await valkey.RunAsync("NOSUCHCOMMAND");
+
+        await StopDuringAsync("SET harmless 1", exporter, valkey);
+
+        await FinishAsync(Port, valkey);
+    }
+
+    [Fact, Trait("Tier", "2")]
     public async Task The_transaction_of_a_failed_change_marks_the_target_but_the_errors_of_other_clients_do_not()
     {
         using var valkey = await RedisServer.StartAsync("valkey-9");
         using var exporter = await FollowAsync(Port, valkey);
-        await valkey.RunAsync("NOSUCHCOMMAND", "SET taken text");
-        await RunAsync("SET harmless 1");
+        await valkey.RunAsync("NOSUCHCOMMAND");
+        await RunAsync("SWAPDB 0 1", "FLUSHALL", "SET harmless 1");
         await Poll.UntilAsync("the change has arrived, and no mark stays", async () =>
             await valkey.RunAsync("EXISTS harmless", "HEXISTS cluster:export failure") is [{ Text: "1" }, { Text: "0" }] ? null : "no");
 
-        // The export reads no further reply, as if it were killed while the transaction runs.
-        await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
-        await RunAsync("RPUSH taken element");
-        await Poll.UntilAsync("the transaction waits", async () =>
-            (await valkey.RunAsync("INFO clients"))[0].Text.Contains("blocked_clients:1") ? null : "not yet");
-        Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigStop));
-        await valkey.RunAsync("CLIENT UNPAUSE");
+        await valkey.RunAsync("SET taken text");
+        await StopDuringAsync("RPUSH taken element", exporter, valkey);
 
-        await Poll.UntilAsync("the target is marked", async () =>
-            (await valkey.RunAsync("HEXISTS cluster:export failure"))[0].Text == "1" ? null : "not yet");
+        Assert.Equal("1", (await valkey.RunAsync("HEXISTS cluster:export failure"))[0].Text);
         await ExpectAsync(1, "differs from the cluster", Export("--follow", Port, valkey));
     }
 
@@ -190,6 +216,26 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         Assert.StartsWith("copying", await exporter.LineAsync());
         while (await exporter.LineAsync() is var line && !line.StartsWith("the target has caught up")) Assert.Contains("journals", line);
         return exporter;
+    }
+
+    /// <summary>The export reads no further reply, as if it were killed while the transaction with that change runs.</summary>
+    private async Task StopDuringAsync(string command, NodeProcess exporter, RedisServer valkey)
+    {
+        await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
+        string witness = $"{{{command.Split(' ')[1]}}}witness";
+        await RunAsync("MULTI", command, $"SET {witness} 1", "EXEC");
+        while (true)
+        {
+            await Poll.UntilAsync("a transaction waits", async () =>
+                (await valkey.RunAsync("INFO clients"))[0].Text.Contains("blocked_clients:1") ? null : "not yet");
+            Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigStop));
+            await valkey.RunAsync("CLIENT UNPAUSE");
+            if ((await valkey.RunAsync($"EXISTS {witness}"))[0].Text == "1") return;
+
+            // That was the transaction of an earlier batch.
+            await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
+            Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigCont));
+        }
     }
 
     private static async Task FinishAsync(int port, RedisServer valkey)

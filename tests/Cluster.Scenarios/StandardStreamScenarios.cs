@@ -61,6 +61,24 @@ public sealed class StandardStreamScenarios : IDisposable
         Assert.Equal(1, await verb.ExitCodeAsync());
         Assert.Equal(["cluster: standard output cannot be written: Broken pipe"], verb.Errors);
         Assert.Contains("first", await node.RunAsync(line));
+
+        program = ProgramAfter("exec 3<>unread 1>unread 3<&-");
+        using var endless = NodeProcess.Start(node.Log, null, program, ["changes", "jobs", "--at", $"127.0.0.1:{node.RespPort}"]);
+        Assert.Equal(1, await endless.ExitCodeAsync());
+    }
+
+    [Theory, Trait("Tier", "2"), InlineData("export", 1), InlineData("find", 0)]
+    public async Task A_pipe_without_a_reader_fails_the_export_of_a_bucket_but_no_listing(string verb, int code)
+    {
+        File.WriteAllText(Path.Combine(_folder.Path, "in.json"), """{"_id": 1}""");
+        Shell.Run(ProgramAfter(""), "bucket", "import", "shop.bucket", "in.json");
+        string program = ProgramAfter("mkfifo unread; exec 3<>unread 1>unread 3<&-");
+
+        using var process = Process.Start(new ProcessStartInfo(program, ["bucket", verb, "shop.bucket"]) { RedirectStandardError = true })!;
+        string errors = await process.StandardError.ReadToEndAsync();
+        await process.WaitForExitAsync();
+
+        Assert.Equal((code, code == 1), (process.ExitCode, errors.Contains("standard output cannot be written: Broken pipe")));
     }
 
     public void Dispose() => _folder.Dispose();

@@ -37,8 +37,7 @@ internal static class ChangesVerb
             using var access = FeedAccess.OpenAsync(parsed.GetValue(at)!, signals.Token).GetAwaiter().GetResult();
             using var feed = access.ClientOf(parsed.GetValue(slot)!);
             var range = (parsed.GetValue(fromNow) ? FeedRange.FromNow : 0) | (parsed.GetValue(untilNow) ? FeedRange.UntilNow : 0);
-            var output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(file) is not null) output = StandardStreams.FailingWithoutReader(output);
+            var output = StandardStreams.FailingWithoutReader(parsed.InvocationConfiguration.Output);
             PrintAsync(feed, range, parsed.GetValue(file), output, signals.Token).GetAwaiter().GetResult();
             return true;
         }, () => ""));

@@ -70,10 +70,11 @@ internal static class BucketVerb
             foreach (var option in numbers) arguments[option.Name[2..]] = BsonValue.Create(parsed.GetValue(option));
             var console = parsed.InvocationConfiguration;
             using var progress = new ProgressLine(name == "export" && Console.IsOutputRedirected ? console.Error : TextWriter.Null);
+            var output = name == "export" ? StandardStreams.FailingWithoutReader(console.Output) : console.Output;
             long lines = 0;
             await target.RunAsync(command, arguments, text =>
             {
-                console.Output.Write(text);
+                output.Write(text);
                 progress.Show($"{lines += text.AsSpan().Count('\n')} documents");
             }).ConfigureAwait(false);
         });

@@ -33,7 +33,7 @@ internal static class StandardStreams
     }
 
     /// <summary>
-    /// For a verb that records what it has printed. The console's stream ignores a pipe whose reader has ended, which suits `| head`.
+    /// For a verb that exports data. The console's stream ignores a pipe whose reader has ended, which suits `| head` on a listing.
     /// The returned writer fails instead. Any other writer than the console's is returned as it is.
     /// </summary>
     public static TextWriter FailingWithoutReader(TextWriter output)

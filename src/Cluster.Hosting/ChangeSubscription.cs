@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Api.Feeds;
+using Cluster.Shards.Slots.Changes;
 using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
 
@@ -17,10 +18,12 @@ public sealed class ChangeSubscription
     private readonly ChangeFeed _feed;
     private readonly SlotClient _slots;
     private readonly ShardPieces _pieces;
+    private readonly StringPositions _positions;
     private int? _database = 0;
+    private string[] _stored = [];
 
     internal ChangeSubscription(string slot, ChangeFeed feed, SlotClient slots, ShardPieces pieces) =>
-        (_slot, _feed, _slots, _pieces) = (slot, feed, slots, pieces);
+        (_slot, _feed, _slots, _pieces, _positions) = (slot, feed, slots, pieces, new StringPositions(feed, slots, slot));
 
     /// <summary>The numbers of the shards that have a feed. A move's parents come before their children.</summary>
     public IReadOnlyList<int> Shards => SlotClient.WithFeeds(_slots.Map);
@@ -28,11 +31,22 @@ public sealed class ChangeSubscription
     /// <summary>The same feed for another database than 0. A SWAPDB of that database ends it.</summary>
     /// <param name="database">From 0 to 15.</param>
     public ChangeSubscription OfDatabase(int database) => database is >= 0 and < DatabaseTable.Count
-        ? new(_slot, _feed, _slots, _pieces) { _database = database }
+        ? new(_slot, _feed, _slots, _pieces) { _database = database, _stored = _stored }
         : throw new ArgumentOutOfRangeException(nameof(database), database, "Expected a database from 0 to 15.");
 
     /// <summary>The same feed for all databases, with their swaps.</summary>
-    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots, _pieces) { _database = null };
+    public ChangeSubscription OfAllDatabases() => new(_slot, _feed, _slots, _pieces) { _database = null, _stored = _stored };
+
+    /// <summary>
+    /// The same feed, which reads each shard after its stored position. The reading fails if one is from before a restore or an unsafe
+    /// recovery, or if later changes are gone. A text that is no position of this slot is a <see cref="FormatException"/> there.
+    /// </summary>
+    /// <param name="positions">The last <see cref="ChangeBatch.Position"/> of each shard. A shard without one begins at the slot.</param>
+    public ChangeSubscription After(IEnumerable<string> positions)
+    {
+        ArgumentNullException.ThrowIfNull(positions);
+        return new(_slot, _feed, _slots, _pieces) { _database = _database, _stored = [.. positions] };
+    }
 
     /// <summary>Creates the slot on each shard that lacks it. It then keeps all later changes, within the default limits.</summary>
     public Task CreateAsync(CancellationToken cancellationToken = default) =>
@@ -63,6 +77,7 @@ public sealed class ChangeSubscription
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var (readings, ended) = (new List<Reading>(), new Dictionary<int, EndedFeed>());
+        var stored = ParseStored();
         try
         {
             for (BeginDue(); ;)
@@ -98,6 +113,12 @@ public sealed class ChangeSubscription
         void BeginDue()
         {
             var map = _slots.Map;
+            foreach (var (shard, position) in stored)
+            {
+                bool isDue = position.Stage != FeedStage.Ended && !ended.ContainsKey(shard) && !IsRead(shard);
+                if (isDue && !map.Runs(shard)) throw StringPositions.Dropped(shard);
+            }
+
             foreach (int shard in SlotClient.WithFeeds(map).Where(shard => !ended.ContainsKey(shard) && !IsRead(shard)))
             {
                 var parents = map.ParentsOf(shard);
@@ -121,10 +142,29 @@ public sealed class ChangeSubscription
         int shard, long after = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         Checked(shard);
-        var pieces = _pieces.ReadAsync(new StringSource(_feed, _slot, shard, _database), StringSource.After(after), cancellationToken);
+        FeedPosition? stored = after == 0 && ParseStored().TryGetValue(shard, out var found) ? found : null;
+        var position = stored ?? StringSource.After(after);
+        var pieces = position.Stage == FeedStage.Ended
+            ? AsyncEnumerable.Empty<FeedPiece>()
+            : _pieces.ReadAsync(new StringSource(_feed, _slot, shard, _database), position, cancellationToken);
+        bool hasPosition = stored is not null;
         await foreach (var piece in pieces.ConfigureAwait(false))
-            if (piece.Items is not []) yield return new ChangeBatch(shard, piece.Position.Lsn, ChangeItems.Read(shard, piece.Items));
+        {
+            position = piece.Position;
+            if (stored is not null && position is { Stage: FeedStage.Ended, Lsn: 0 }) throw StringPositions.Dropped(shard);
+
+            // The end may become known only after the last records. The consumer's position must still learn of it.
+            if (piece.Items is [] && !(hasPosition && position is { Stage: FeedStage.Ended, Lsn: > 0 })) continue;
+            hasPosition = true;
+            List<Change> changes = piece.Items is [] ? [] : ChangeItems.Read(shard, piece.Items);
+            yield return new ChangeBatch(shard, position.Lsn, changes) { Position = _positions.TextOf(shard, position) };
+        }
+
+        // This node's own topology must have the children, before anybody is sent to them.
+        throw await _feed.EndOfAsync(shard, new Lsn(position.Lsn), cancellationToken).ConfigureAwait(false);
     }
+
+    private Dictionary<int, FeedPosition> ParseStored() => _stored.Select(_positions.Parse).ToDictionary();
 
     private int Checked(int shard) => shard >= 0 && shard < _slots.Shards
         ? shard

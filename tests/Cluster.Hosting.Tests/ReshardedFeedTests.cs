@@ -86,6 +86,58 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_position_in_a_dropped_shard_is_refused_unless_it_is_that_shard_s_end()
+    {
+        await _node.CallAsync("SET b 1");
+        var early = await Feed.ReadAsync(shard: 0).FirstAsync(batch => batch.Changes.Count > 0, _deadline.Token);
+        await _node.CallAsync("SET b 2");
+        await _node.ReshardAsync("1");
+        await _node.CallAsync("SET end 1");
+        var batches = await ReadToEndAsync();
+        string[] last = [.. batches.GroupBy(batch => batch.Shard).Select(shard => shard.Last().Position)];
+        string ended = batches.Last(batch => batch.Shard == 0).Position;
+        string stream = await _http.GetStringAsync($"api/changes/audit?shard=0&after={early.Position}");
+        var lines = stream.TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToArray();
+        Assert.Equal(["2"], lines.Select(line => (string?)line["value"]).OfType<string>());
+        Assert.Equal((string)lines[^2]["position"]!, (string?)lines[^1]["position"]);
+
+        await Feed.ConfirmAsync(batches[^1]);
+        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([2], Feed.Shards)));
+        await _node.CallAsync("SET end 2");
+
+        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync(Feed.After(last))));
+        var behind = Feed.After([early.Position]);
+        Assert.Contains("are gone", (await Assert.ThrowsAsync<ChangeFeedException>(() => ReadToEndAsync(behind))).Message);
+        Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={ended}"));
+        Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={lines[^1]["position"]}"));
+        await Client.EventuallyAsync(async () =>
+            Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={early.Through}")));
+        Assert.Equal(HttpStatusCode.Conflict, await StatusAsync($"shard=0&after={early.Position}"));
+        var lost = await Assert.ThrowsAsync<ChangeFeedException>(async () => await behind.ReadAsync(shard: 0).ToListAsync(_deadline.Token));
+        Assert.Equal((false, 0), (lost.IsTransient, lost.Children.Count));
+    }
+
+    [Fact]
+    public async Task A_position_of_another_history_or_shard_is_refused_where_its_LSN_would_skip_changes()
+    {
+        await using var earlier = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        await earlier.Changes("audit").CreateAsync();
+        for (int i = 0; i < 20; i++) await earlier.CallAsync("INCR b");
+        await earlier.CallAsync("SET end 1");
+        var old = (await ReadToEndAsync(node: earlier))[^1];
+        for (int i = 0; i < 50; i++) await _node.CallAsync("INCR b");
+
+        var bare = await Feed.ReadAsync(shard: 0, old.Through).FirstAsync(_deadline.Token);
+        Assert.NotEqual("b=1", TextOf([bare]).First());
+        var refusal = await Assert.ThrowsAsync<ChangeFeedException>(() => ReadToEndAsync(Feed.After([old.Position]).OfAllDatabases()));
+        Assert.Contains("before a restore", refusal.Message);
+        Assert.Equal(HttpStatusCode.Conflict, await StatusAsync($"shard=0&after={old.Position}"));
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync($"shard=0&after={bare.Position}"));
+        Assert.Equal(HttpStatusCode.BadRequest, await StatusAsync($"shard=1&after={bare.Position}"));
+        Assert.Equal(HttpStatusCode.BadRequest, await StatusAsync("shard=0&after=-1"));
+    }
+
+    [Fact]
     public async Task A_parent_s_stream_ends_with_an_error_that_names_its_children()
     {
         await _node.CallAsync("SET b 1");
@@ -231,11 +283,20 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray().Single(row => (int)row!["shard"]! == shard)!["slots"]!
             .AsArray().Single(slot => (string?)slot!["name"] == name)!;
 
+    private async Task<HttpStatusCode> StatusAsync(string query)
+    {
+        using var reply = await _http.GetAsync($"api/changes/audit?{query}", HttpCompletionOption.ResponseHeadersRead);
+        return reply.StatusCode;
+    }
+
+    private Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null) =>
+        ReadToEndAsync((node ?? _node).Changes(slot));
+
     /// <summary>Until the key "end" changes.</summary>
-    private async Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null)
+    private async Task<List<ChangeBatch>> ReadToEndAsync(ChangeSubscription feed)
     {
         var batches = new List<ChangeBatch>();
-        await foreach (var batch in (node ?? _node).Changes(slot).ReadAsync(cancellationToken: _deadline.Token))
+        await foreach (var batch in feed.ReadAsync(cancellationToken: _deadline.Token))
         {
             batches.Add(batch);
             if (batch.Changes.Any(change => change.Key.Span.SequenceEqual("end"u8))) break;

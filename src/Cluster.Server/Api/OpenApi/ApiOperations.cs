@@ -31,6 +31,7 @@ internal static class ApiOperations
     private static readonly ApiField[] Change =
     [
         Number("shard", "The shard."), Number("lsn", "The record."), Number("term", "Its term."), Number("time", "µs since 1970."),
+        Text("position", "Like upTo, but it also names the history and the end of the shard."),
         Text("op", "What happened, such as put, delete, flush or swap."), Text("type", "The type of a key that is not a string."),
         Number("db", "The database."), Number("otherDb", "The one that it was swapped with."),
         Text("key", "A key in UTF-8."), Text("keyBase64", "Any other key."),
@@ -97,7 +98,7 @@ internal static class ApiOperations
 
         "GET /api/changes/{slot}" => new(
             "streamChanges", "Stream a shard's changes; a node without a replica redirects with 307", Lines with { Fields = Change },
-            Number("shard", "The default is 0."), Number("after", "An LSN. The default is the slot's position."),
+            Number("shard", "The default is 0."), Text("after", "A position or an LSN. The default is the slot's position."),
             Number("maxValue", "Values of more bytes are omitted. The default is 1 MiB."),
             Text("db", "A database, or all. The default is 0.")),
         "GET /api/feeds/{slot}" => new(

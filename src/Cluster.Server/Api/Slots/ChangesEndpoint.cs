@@ -6,6 +6,7 @@ using Cluster.Server.Api.Feeds;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Slots.Changes;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 
@@ -37,7 +38,7 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
             return;
         }
 
-        if (!context.TryNumber("shard", out long shard) || shard >= backend.Router.Shards || !context.TryNumber("after", out long after)
+        if (!context.TryNumber("shard", out long shard) || shard >= backend.Router.Shards
             || !context.TryNumber("maxValue", out long valueMax, ValueBytesMax))
         {
             await Fail(context, StatusCodes.Status400BadRequest,
@@ -65,13 +66,19 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
             return;
         }
 
+        string? position = context.TryNumber("after", out long after) ? null : context.Query("after");
+        var start = new Start(new StringPositions(feed, new SlotClient(backend.Router), slot), (int)shard, new Lsn(after), position);
         if (!context.Request.Query.ContainsKey("db") && rules.GetsAllDatabases()) database = null;
         try
         {
             var serving = PieceFrames.AreAskedFor(context)
                 ? ServeNodeAsync(context, new StringSource(feed, slot, (int)shard, database), after)
-                : StreamAsync(context, feed, (int)shard, slot, new Lsn(after), valueMax, database);
+                : StreamAsync(context, feed, slot, start, valueMax, database);
             await serving.ConfigureAwait(false);
+        }
+        catch (FormatException e) when (!context.Response.HasStarted)
+        {
+            await Fail(context, StatusCodes.Status400BadRequest, $"after must be an LSN or a position: {e.Message}").ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
@@ -80,16 +87,26 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
     }
 
     private static Task ServeNodeAsync(HttpContext context, StringSource source, long after) =>
-        PieceFrames.WriteAsync(context, source.ServeAsync(StringSource.After(after), context.RequestAborted));
+        PieceFrames.WriteAsync(context, source.ReadAsync(StringSource.After(after), context.RequestAborted));
 
-    private async Task StreamAsync(HttpContext context, ChangeFeed feed, int shard, string slot, Lsn after, long valueMax, int? database)
+    /// <exception cref="ChangeFeedException">The position is of another history, or at the shard's end.</exception>
+    private static async Task<Lsn> ResumeAsync(ChangeFeed feed, Start start, CancellationToken cancellation)
     {
+        var (shard, (stage, lsn, _)) = start.Positions.Parse(start.Position!);
+        if (shard != start.Shard) throw new FormatException($"this one is of shard {shard}");
+        return stage == FeedStage.Ended ? throw await feed.EndOfAsync(shard, new Lsn(lsn), cancellation).ConfigureAwait(false) : new(lsn);
+    }
+
+    private async Task StreamAsync(HttpContext context, ChangeFeed feed, string slot, Start start, long valueMax, int? database)
+    {
+        var (positions, shard, after, position) = start;
         var (response, caller) = (context.Response, Caller.Of(context));
         var lines = new ArrayBufferWriter<byte>(FlushBytes);
         CommittedRecords? piece = null;
         Func<Task> send = () => SendAsync(context, lines, feed, piece!);
         try
         {
+            if (position is not null) after = await ResumeAsync(feed, start, context.RequestAborted).ConfigureAwait(false);
             await foreach (var records in feed.ReadPiecesAsync(shard, slot, after, context.RequestAborted).ConfigureAwait(false))
             {
                 if (!response.HasStarted) response.ContentType = "application/x-ndjson; charset=utf-8";
@@ -102,16 +119,22 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
                 }
 
                 // Lets the consumer of an idle shard see that it is caught up, and acknowledge records that changed no key.
-                lines.Write(ChangeJson.LineOf(new { shard, upTo = records.Last.Value }));
+                string reached = positions.TextOf(shard, StringSource.After(records));
+                lines.Write(ChangeJson.LineOf(new { shard, upTo = records.Last.Value, position = reached }));
                 await send().ConfigureAwait(false);
             }
         }
-        catch (ChangeFeedException e)
+        catch (ChangeFeedException failure)
         {
+            var e = position is not null && failure is { Children.Count: > 0, Through.IsNone: true }
+                ? StringPositions.Dropped(shard)
+                : failure;
+            string? last = e.Through.IsNone ? null : positions.TextOf(shard, StringSource.EndAt(e.Through));
+
             // The end is an error too, so that a consumer that knows nothing of moves does not wait for ever.
             bool hasEnded = e.Children.Count > 0;
             byte[] line = ChangeJson.LineOf(hasEnded
-                ? new { error = e.Message, e.Children, e.Parents }
+                ? new EndLine(e.Message, e.Children, e.Parents, last)
                 : new { error = e.Message, transient = e.IsTransient });
             if (!response.HasStarted)
             {
@@ -170,4 +193,9 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
 
     private static Task Fail(HttpContext context, int status, string text) =>
         context.ReplyAsync(status, ChangeJson.LineOf(new ApiError(text)), HttpExchange.JsonType);
+
+    /// <param name="Position">Takes the place of the LSN, if the consumer has given one.</param>
+    private sealed record Start(StringPositions Positions, int Shard, Lsn After, string? Position);
+
+    private sealed record EndLine(string Error, IReadOnlyList<int> Children, IReadOnlyList<int> Parents, string? Position);
 }

@@ -92,8 +92,8 @@ public sealed partial class Bucket
         ArgumentOutOfRangeException.ThrowIfNegative(after?.Sequence ?? 0, nameof(after));
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         using var snapshot = _pager.OpenSnapshot();
-        var counters = CatalogOf(snapshot).Select(snapshot, collection).Counters;
-        return ChangeLog.Read(snapshot, counters, after ?? counters.TrimmedChange, limit);
+        var catalog = CatalogOf(snapshot).Select(snapshot, collection);
+        return ChangeLog.Read(snapshot, catalog, after ?? catalog.Trimmed, limit);
     }
 
     /// <summary>Streams the changes after a cursor, by default those after this call. Ends when the bucket is disposed.</summary>

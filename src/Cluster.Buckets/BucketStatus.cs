@@ -24,10 +24,11 @@ public sealed record BucketStatus(
     /// <param name="collection">The one whose documents, indexes and changes are meant; null for the bucket's own.</param>
     internal static BucketStatus Of(PageSnapshot pages, Catalog catalog, string? collection, long walBytes)
     {
-        var (_, counters, indexes) = collection is null ? catalog : catalog.Select(pages, collection);
+        var selected = collection is null ? catalog : catalog.Select(pages, collection);
+        var (_, counters, indexes) = selected;
         return new BucketStatus(
             counters.Documents, [.. indexes.Select(index => index.Describe())], catalog.Sequence, counters.TrimmedChange + 1,
-            counters.LastChange, ChangeLog.CursorOf(pages, counters, counters.LastChange), pages.PageCount,
+            counters.LastChange, ChangeLog.CursorOf(pages, selected, counters.LastChange), pages.PageCount,
             pages.PageCount == 0 ? 0 : new MetaPage(pages.Read(0)).FreeCount, walBytes, pages.State.IsReplica)
         {
             Collections = catalog.Collections.IsPublished

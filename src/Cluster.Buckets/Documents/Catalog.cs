@@ -27,7 +27,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     public static readonly Catalog Empty =
         new(0, default, [new StoredIndex(OrderedField.ParseList(RawBson.IdName), IndexTraits.Unique, 0, KeyVersion.Second)]);
 
-    private const int DefinitionHeaderSize = 7;
+    private const int DefinitionHeaderSize = 7, TrimmedSize = sizeof(long) + sizeof(uint);
 
     /// <summary>An empty BSON document.</summary>
     private static readonly byte[] NoRules = [5, 0, 0, 0, 0];
@@ -57,6 +57,13 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     public long LastId { get; init; }
 
     public CollectionList Collections { get; init; }
+
+    /// <summary>The last trimmed change. It has no checksum if an earlier release has written the catalog, or page 0 has no room.</summary>
+    public ChangeCursor Trimmed
+    {
+        get => field.Sequence == Counters.TrimmedChange ? field : Counters.TrimmedChange;
+        init;
+    }
 
     /// <summary>0 until the first write has created the trees.</summary>
     public int DocumentRoot => Counters.DocumentRoot;
@@ -115,15 +122,20 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             rest = rest[end..];
         }
 
-        if (name is not null && rest.Length > sizeof(int)) ReadLoadRules(rest[sizeof(int)..], indexes);
-        return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes]) { Name = name, Collections = collections };
+        rest = rest[Math.Min(sizeof(int), rest.Length)..];
+        if (name is not null && !rest.IsEmpty) rest = ReadLoadRules(rest, indexes);
+        return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes])
+        {
+            Name = name, Collections = collections, Trimmed = ReadTrimmed(rest),
+        };
     }
 
     public void Write(MetaPage meta)
     {
         meta.Mapping = Recorded;
         meta.Catalog.Clear();
-        Write(meta.Catalog);
+        int end = Write(meta.Catalog) + sizeof(int);
+        if (end + TrimmedSize <= meta.Catalog.Length) EncodeTrimmed().CopyTo(meta.Catalog[end..]);
     }
 
     /// <summary>Returns the number of bytes.</summary>
@@ -143,13 +155,28 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     }
 
     /// <summary>What follows a collection's definitions. It begins with the root 0, at which earlier releases stop reading.</summary>
-    public byte[] EncodeLoadRules()
+    public byte[] EncodeTail()
     {
-        if (Array.TrueForAll(Indexes, index => index.LoadRules is null)) return [];
-        return [.. new byte[sizeof(int)], .. Indexes.SelectMany(index => index.LoadRules ?? NoRules)];
+        if (Trimmed.Checksum is null && Array.TrueForAll(Indexes, index => index.LoadRules is null)) return [];
+        return [.. new byte[sizeof(int)], .. Indexes.SelectMany(index => index.LoadRules ?? NoRules), .. EncodeTrimmed()];
     }
 
-    private static void ReadLoadRules(ReadOnlySpan<byte> documents, List<StoredIndex> indexes)
+    private byte[] EncodeTrimmed()
+    {
+        if (Trimmed is not (var sequence, { } checksum)) return [];
+        byte[] bytes = new byte[TrimmedSize];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, sequence);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(sizeof(long)), checksum);
+        return bytes;
+    }
+
+    private static ChangeCursor ReadTrimmed(ReadOnlySpan<byte> bytes) =>
+        bytes.Length >= TrimmedSize && BinaryPrimitives.ReadInt64LittleEndian(bytes) is > 0 and var sequence
+            ? new ChangeCursor(sequence, BinaryPrimitives.ReadUInt32LittleEndian(bytes[sizeof(long)..]))
+            : default;
+
+    /// <summary>Returns what follows them.</summary>
+    private static ReadOnlySpan<byte> ReadLoadRules(ReadOnlySpan<byte> documents, List<StoredIndex> indexes)
     {
         for (int i = 0; i < indexes.Count; i++)
         {
@@ -157,6 +184,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             if (length > NoRules.Length) indexes[i] = indexes[i] with { LoadRules = documents[..length].ToArray() };
             documents = documents[length..];
         }
+
+        return documents;
     }
 
     private static StoredIndex ReadIndex(string name, IndexTraits traits, int root)

@@ -5,24 +5,23 @@ namespace Cluster.Buckets.Documents;
 
 /// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
 /// <param name="tally">Set for a collection, which keeps all changes of a transaction, however many they are.</param>
-internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now, ChangeTally? tally)
+internal sealed class ChangeLog(
+    IPageReader pages, TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now, ChangeTally? tally)
 {
     private const int HeaderSize = 10;
 
     private byte[] _entry = [];
 
-    /// <summary>The cursor has no checksum if the change is not retained.</summary>
-    public static ChangeCursor CursorOf(IPageReader pages, CatalogCounters counters, long sequence)
-    {
-        if (sequence <= counters.TrimmedChange) return sequence;
-        using var cursor = new TreeCursor(pages, counters.ChangeRoot);
-        NumberKey.GoTo(cursor, sequence);
-        return new ChangeCursor(sequence, Crc32C.Compute(cursor.Value));
-    }
+    /// <inheritdoc cref="Catalog.Trimmed"/>
+    public ChangeCursor Trimmed { get; set; }
 
-    public static List<BucketChange> Read(IPageReader pages, CatalogCounters counters, ChangeCursor from, int limit)
+    /// <param name="sequence">A retained change, or the last trimmed one.</param>
+    public static ChangeCursor CursorOf(IPageReader pages, Catalog catalog, long sequence) =>
+        sequence == catalog.Counters.TrimmedChange ? catalog.Trimmed : CursorOfRetained(pages, catalog.Counters.ChangeRoot, sequence);
+
+    public static List<BucketChange> Read(IPageReader pages, Catalog catalog, ChangeCursor from, int limit)
     {
-        long after = from.Sequence;
+        var (counters, after) = (catalog.Counters, from.Sequence);
         if (after < counters.TrimmedChange)
         {
             throw new BucketException(
@@ -36,7 +35,7 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int docume
                 $"change {after} is ahead of the last change, {counters.LastChange}: this copy is behind, recreated or restored");
         }
 
-        if (from.Checksum is { } seen && CursorOf(pages, counters, after).Checksum is { } stored && seen != stored)
+        if (from.Checksum is { } seen && CursorOf(pages, catalog, after).Checksum is { } stored && seen != stored)
         {
             throw new BucketException(
                 BucketError.ChangeGap, $"change {from} is from a deleted bucket or another history; read the documents again");
@@ -81,9 +80,20 @@ internal sealed class ChangeLog(TreeWriter trees, long retainedBytes, int docume
         while (counters.ChangeBytes > retainedBytes && tally?.MayRemove != false)
         {
             var oldest = new NumberKey(++counters.TrimmedChange);
+            Trimmed = CursorOfRetained(pages, counters.ChangeRoot, counters.TrimmedChange);
             int removed = trees.Remove(counters.ChangeRoot, oldest);
             counters.ChangeBytes -= removed >= 0 ? removed : throw BucketException.Corrupt($"change {counters.TrimmedChange} is missing");
             tally?.Removed += removed;
         }
+    }
+
+    /// <summary>A drop uses up a sequence, which has no entry. Its time tells it from those of other histories.</summary>
+    public void NoteDrop(long sequence) => Trimmed = new ChangeCursor(sequence, (uint)now.ToUnixTimeMilliseconds());
+
+    private static ChangeCursor CursorOfRetained(IPageReader pages, int root, long sequence)
+    {
+        using var cursor = new TreeCursor(pages, root);
+        NumberKey.GoTo(cursor, sequence);
+        return new ChangeCursor(sequence, Crc32C.Compute(cursor.Value));
     }
 }

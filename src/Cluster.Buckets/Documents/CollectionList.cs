@@ -32,10 +32,9 @@ internal readonly record struct CollectionList(int Root, bool IsPublished)
     {
         Span<byte> entry = stackalloc byte[sizeof(long) + MetaPage.CatalogSize];
         BinaryPrimitives.WriteInt64LittleEndian(entry, collection.LastId);
-        int length = collection.DocumentRoot == 0
-            ? (collection with { Indexes = [] }).Write(entry[sizeof(long)..])
-            : collection.Write(entry[sizeof(long)..]);
-        return [.. entry[..(sizeof(long) + length)], .. collection.EncodeLoadRules()];
+        if (collection.DocumentRoot == 0) collection = collection with { Indexes = [] };
+        int length = collection.Write(entry[sizeof(long)..]);
+        return [.. entry[..(sizeof(long) + length)], .. collection.EncodeTail()];
     }
 
     /// <summary>A collection that was never written is empty.</summary>

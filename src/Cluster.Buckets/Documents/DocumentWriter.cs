@@ -37,7 +37,7 @@ internal sealed class DocumentWriter
         _trees = new TreeWriter(pages, cancellation);
         bool isWatched = _collection is not null && !CollectionList.IsStaged(_collection) && options.ChangeBytes > 0;
         var tally = isWatched ? ChangeTally.Of(pages, _collection!, _counters.ChangeBytes - options.ChangeBytes) : null;
-        _changes = new ChangeLog(_trees, options.ChangeBytes, options.ChangeDocumentBytes, Now, tally);
+        _changes = new ChangeLog(pages, _trees, options.ChangeBytes, options.ChangeDocumentBytes, Now, tally) { Trimmed = catalog.Trimmed };
     }
 
     public DateTimeOffset Now { get; }
@@ -49,7 +49,7 @@ internal sealed class DocumentWriter
 
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
     {
-        Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections,
+        Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections, Trimmed = _changes.Trimmed,
         // Without a new index, a file that records nothing would be taken for one of release 0.2.0.
         Recorded = _recorded == 0 && _indexes.TrueForAll(index => index.Version == KeyVersion.First) ? Mapping : _recorded,
     };
@@ -191,6 +191,7 @@ internal sealed class DocumentWriter
         _trees.Drop(_counters.ChangeRoot);
         DropDocuments();
         _counters = new CatalogCounters { LastChange = _counters.LastChange + 1, TrimmedChange = _counters.LastChange + 1 };
+        _changes.NoteDrop(_counters.LastChange);
         return true;
     }
 

@@ -32,6 +32,8 @@ public sealed class LargeCallTests : StoreTest
         for (int i = 0; i < 600; i++) await rows.ReplaceAsync(new(1, i));
         await FailsAsync(BucketError.ChangeGap, async () => await rows.WatchAsync(first).FirstAsync());
         Assert.InRange(bucket.ReadChanges(nameof(Row), after: null).Count, 100, 130);
+        var foreign = new ChangeCursor(bucket.ReadChanges(nameof(Row), after: null)[0].Sequence - 1, Checksum: 1);
+        await FailsAsync(BucketError.ChangeGap, async () => await rows.WatchAsync(foreign).FirstAsync());
         bucket.Verify();
     }
 

@@ -292,6 +292,26 @@ public class DocumentTests : BucketTest
         Fails(BucketError.ChangeGap, () => replica.ReadChanges(cursors[1]));
     }
 
+    [Fact]
+    public void A_change_cursor_just_before_the_oldest_retained_change_keeps_its_checksum_through_a_vacuum_and_a_restart()
+    {
+        var options = new BucketOptions { ChangeBytes = 1000 };
+        var (bucket, other) = (Open(options: options), Open("other", options: options));
+        bucket.Insert(Doc(1, 600));
+        other.Insert(Doc(7, 600));
+        var (own, foreign) = (bucket.Status.ChangeCursor, other.Status.ChangeCursor);
+        bucket.Insert(Doc(2, 600));
+        bucket.Vacuum();
+        bucket.Dispose();
+        bucket = Open(options: options);
+
+        Assert.Equal(own.Sequence + 1, bucket.Status.FirstChange);
+        Assert.Equal(2, Assert.Single(bucket.ReadChanges(own)).Id);
+        Assert.Single(bucket.ReadChanges(own.Sequence));
+        Fails(BucketError.ChangeGap, () => bucket.ReadChanges(foreign));
+        bucket.Verify();
+    }
+
     [Theory]
     [InlineData("find", "{}")]
     [InlineData("count", "{filter: {n: 1}}")]

@@ -26,6 +26,9 @@ public sealed class ReplicatedReadJournal :
     private readonly EventAdapters _adapters;
     private readonly bool _readsLocally;
 
+    /// <summary>Null if the queries take any history.</summary>
+    private readonly string? _history;
+
     internal ReplicatedReadJournal(ExtendedActorSystem system, Config config)
     {
         string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
@@ -44,11 +47,31 @@ public sealed class ReplicatedReadJournal :
         _adapters = Persistence.Instance.Apply(system).AdaptersFor(path);
     }
 
+    private ReplicatedReadJournal(ReplicatedReadJournal all, string history) =>
+        (_store, _codec, _adapters, _readsLocally, _history) = (all._store, all._codec, all._adapters, all._readsLocally, history);
+
     /// <summary>
     /// Where a projection goes on after `cluster journal migrate`, if it had reached that offset of Akka.Persistence.Sql.
     /// An offset of the replicated journal stays as it is, so every stored one may pass here.
     /// </summary>
     public static Sequence FromSqlOffset(long offset) => new(offset is > 0 and <= Tail.OrderingMax ? Tail.OffsetAfter(offset) : offset);
+
+    /// <summary>
+    /// A name that changes when the cluster is restored or recovered unsafely. A projection stores it before its first offset, and passes
+    /// it to <see cref="InHistory"/>.
+    /// </summary>
+    /// <exception cref="IOException">No node has answered, or its release does not know the question.</exception>
+    public async Task<string> GetHistoryAsync()
+    {
+        var reply = await _store.Partitions[0].CallAsync(Request.Of("CLUSTER", "HISTORY")).ConfigureAwait(false);
+        return Request.Utf8.GetString(reply.Bytes!);
+    }
+
+    /// <summary>
+    /// The same queries, which fail with an <see cref="ArgumentException"/> in any other history, and give out none of its events.
+    /// </summary>
+    /// <param name="history">From <see cref="GetHistoryAsync"/>.</param>
+    public ReplicatedReadJournal InHistory(string history) => new(this, history ?? throw new ArgumentNullException(nameof(history)));
 
     /// <summary>Each id that has ever had an event, once, and then the new ones.</summary>
     public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
@@ -79,8 +102,30 @@ public sealed class ReplicatedReadJournal :
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset = null) => Indexed(SeriesNames.All, offset, isLive: false);
 
     /// <summary>The buffer lets a stream complete without further demand.</summary>
-    private static Source<T, NotUsed> Stream<T>(Func<IAsyncEnumerable<List<Entry>>> pages, Func<Entry, IEnumerable<T>> decode) =>
-        Source.From(pages).SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
+    private Source<T, NotUsed> Stream<T>(Func<IAsyncEnumerable<List<Entry>>> pages, Func<Entry, IEnumerable<T>> decode) =>
+        Source.From(_history is null ? pages : () => WithinHistoryAsync(pages()))
+            .SelectMany(page => page).SelectMany(decode).Buffer(1, OverflowStrategy.Backpressure);
+
+    /// <summary>A query outlives its connections. So each page is checked after it was read, and so is the end.</summary>
+    private async IAsyncEnumerable<List<Entry>> WithinHistoryAsync(
+        IAsyncEnumerable<List<Entry>> pages, [EnumeratorCancellation] CancellationToken stop = default)
+    {
+        await CheckHistoryAsync().ConfigureAwait(false);
+        await foreach (var page in pages.WithCancellation(stop).ConfigureAwait(false))
+        {
+            await CheckHistoryAsync().ConfigureAwait(false);
+            yield return page;
+        }
+
+        await CheckHistoryAsync().ConfigureAwait(false);
+    }
+
+    private async Task CheckHistoryAsync()
+    {
+        if (await GetHistoryAsync().ConfigureAwait(false) == _history) return;
+        throw new ArgumentException($"The history {_history} is of another cluster, or from before a restore or an unsafe recovery. "
+            + "Rebuild the projection from NoOffset, and store the new history.");
+    }
 
     private Source<string, NotUsed> Ids(bool isLive) =>
         Stream<string>(() => TailOf(SeriesNames.Ids).ReadAsync(0, isLive), entry => [Request.Utf8.GetString(entry.Rest.Span)]);

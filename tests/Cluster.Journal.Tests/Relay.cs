@@ -13,12 +13,16 @@ internal sealed class Relay : IDisposable
 
     public Relay(ClusterNode node)
     {
+        Node = node;
         _listener.Start();
         _ = Task.Run(async () =>
         {
-            while (true) _ = ServeAsync(await _listener.AcceptTcpClientAsync(_end.Token), IPEndPoint.Parse(node.Endpoint));
+            while (true) _ = ServeAsync(await _listener.AcceptTcpClientAsync(_end.Token), IPEndPoint.Parse(Node.Endpoint));
         });
     }
+
+    /// <summary>Gets the next connections.</summary>
+    public ClusterNode Node { get; set; }
 
     public string Endpoint => $"{_listener.LocalEndpoint}";
 

@@ -67,7 +67,7 @@ public static class AclCategories
         "role" or "lastsave" => AclCategory.Admin | AclCategory.Dangerous,
         "wait" or "waitaof" or "readonly" or "readwrite" or "asking" => AclCategory.Connection,
         "cluster|policy" or "cluster|session" or "cluster|scope" or "cluster|bookmark" or "cluster|waitbookmark" or "cluster|staleness"
-            or "cluster|maxstaleness" => AclCategory.Connection,
+            or "cluster|maxstaleness" or "cluster|history" => AclCategory.Connection,
         var name when name.StartsWith("command", StringComparison.Ordinal) => AclCategory.Connection,
         _ => ByGroup(command.Group),
     };

@@ -62,6 +62,7 @@ public static class SubcommandTable
             new("drain", -3, Admin, "node [CANCEL|FORCE]", "Moves all replicas off a node."),
             new("forget", 3, Admin, "node", "Removes a node from the cluster."),
             new("getkeysinslot", 4, None, "slot count", "Returns keys of a hash slot."),
+            new("history", 2, None, "", "Returns a name that changes with each restore or unsafe recovery."),
             new("identity", 3, Admin, "<STANDALONE | CLUSTER>", "Sets what all nodes say they are."),
             new("info", 2, None, "", "Returns the state of the cluster."),
             new("keyslot", 3, None, "name", "Returns the hash slot of a key."),

@@ -239,6 +239,37 @@ public class QueryTests(SharedNode shared)
         Assert.InRange(relay.Connections, 3, 3 + 32 + 16);
     }
 
+    [Fact]
+    public async Task A_query_in_a_history_fails_in_another_one_also_if_it_was_running_before()
+    {
+        await using var other = await ClusterNode.StartAsync();
+        await using var first = await ClusterNode.StartAsync();
+        using var relay = new Relay(first);
+        await using var app = new Application([relay.Endpoint]);
+        await app.PersistAsync("a", "old");
+        var queries = app.Queries.InHistory(await app.Queries.GetHistoryAsync());
+        var stored = Assert.Single(await app.ListAsync(queries.CurrentAllEvents())).Offset;
+        var next = app.Follow(queries.AllEvents());
+        Assert.Equal("old", (await next()).Event);
+
+        relay.Node = other;
+        await first.DisposeAsync();
+        await app.PersistAsync("b", "new");
+
+        Assert.Contains("before a restore", $"{await Assert.ThrowsAnyAsync<Exception>(next)}");
+        await Assert.ThrowsAsync<ArgumentException>(() => app.ListAsync(queries.CurrentAllEvents(stored)));
+        Assert.Single(await app.ListAsync(app.Queries.CurrentAllEvents(stored)));
+        Assert.Single(await app.ListAsync(app.Queries.InHistory(await app.Queries.GetHistoryAsync()).CurrentAllEvents()));
+    }
+
+    [Fact]
+    public async Task A_user_with_the_rights_of_a_journal_may_ask_for_the_history()
+    {
+        await shared.Node.CallAsync("ACL SETUSER projector on >pw ~journal:* +@read +@write +@connection -@dangerous");
+        await using var app = shared.Start("akka.persistence.replicated { user = projector, password = pw }");
+        Assert.Matches("^[0-9a-f]{16}$", await app.Queries.GetHistoryAsync());
+    }
+
     /// <summary>Leaves the partition of the id "a" as a leader does whose clock is that far ahead.</summary>
     private async Task LeapAsync(Application app, int days)
     {

@@ -20,15 +20,11 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
     private const byte Version = 1;
     private const int HistoryBytes = 8, SlotBytes = 4, ChecksumBytes = 4, HeaderBytes = 1 + HistoryBytes + SlotBytes;
 
-    private readonly byte[] _header = [Version, .. HistoryOf(lineage), .. Crc32.Hash(Encoding.UTF8.GetBytes(slot))];
+    private readonly byte[] _header = [Version, .. lineage.Digest(), .. Crc32.Hash(Encoding.UTF8.GetBytes(slot))];
 
     public SortedDictionary<int, FeedPosition> Positions { get; } = [];
 
     public bool IsCopying => Positions.Values.Any(static position => position.Stage < FeedStage.Reading);
-
-    /// <summary>It changes with a restore and with an unsafe recovery.</summary>
-    public static byte[] HistoryOf(ClusterLineage lineage) =>
-        XxHash64.Hash([.. lineage.ClusterId.ToByteArray(), .. lineage.Recovery.ToByteArray()]);
 
     /// <exception cref="FormatException">The text is no cursor, or that of another slot.</exception>
     /// <exception cref="ChangeFeedException">It is of another history, or newer than this node's map.</exception>

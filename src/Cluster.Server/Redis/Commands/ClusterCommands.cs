@@ -21,6 +21,7 @@ internal static class ClusterCommands
             output.Error("ERR This instance has cluster support disabled"u8);
         else if (arguments.Is(1, "KEYSLOT"u8) && arguments.Count == 3) output.Integer(HashSlot.Of(arguments[2]));
         else if (arguments.Is(1, "MYID"u8) && arguments.Count == 2) output.Bulk(NodeIdText(router.Services.NodeId));
+        else if (arguments.Is(1, "HISTORY"u8) && arguments.Count == 2) History(ref output, router);
         else if (arguments.Is(1, "INFO"u8) && arguments.Count == 2) output.Text(Info(router.Services));
         else if (arguments.Is(1, "NODES"u8) && arguments.Count == 2) Nodes(ref output, router);
         else if (arguments.Is(1, "SCOPE"u8)) Scope(ref output, router.Session, arguments);
@@ -45,6 +46,12 @@ internal static class ClusterCommands
     /// <summary>Client libraries switch to their cluster mode if one of these succeeds.</summary>
     private static bool RevealsCluster(CommandArguments arguments) =>
         arguments.Is(1, "NODES"u8) || arguments.Is(1, "SLOTS"u8) || arguments.Is(1, "SHARDS"u8) || arguments.Is(1, "INFO"u8);
+
+    private static void History(ref RespOutput output, CommandRouter router)
+    {
+        if (router.Backend?.Changes is { } feed) output.Bulk(Convert.ToHexStringLower(feed.Elements.Lineage.Digest()));
+        else output.Error("LOADING this node does not know its cluster yet"u8);
+    }
 
     /// <summary>CLUSTER SCOPE [NODE | CLUSTER]</summary>
     private static void Scope(ref RespOutput output, ClientSession session, CommandArguments arguments)

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Membership;
@@ -45,6 +46,9 @@ public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recove
 
     /// <summary>The survivors' lineage after an unsafe recovery.</summary>
     public ClusterLineage Recovered(Guid recovery) => new(ClusterId, Generation + 1, recovery);
+
+    /// <summary>Names this history to clients, which store it with their positions.</summary>
+    internal byte[] Digest() => XxHash64.Hash([.. ClusterId.ToByteArray(), .. Recovery.ToByteArray()]);
 
     internal void Write(WireWriter to)
     {

@@ -11,7 +11,7 @@ internal enum Prompt
 /// <summary>
 /// The role of this node for one connection of a client (docs/design/client-steering.md). Pure; times are in milliseconds.
 /// Invariant: the node says replica only while another is the client's primary, and has word from it that is about as recent as the last
-/// word here. A primary yields only to a better rank, and the leader to none. So a client that reaches a node has a primary.
+/// word here. Of two primaries one yields, and never the leader. So a client that reaches a node has a primary.
 /// </summary>
 internal sealed class ClientRole(Guid self, long openedAt)
 {
@@ -33,6 +33,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>The library ignores notices while it connects, or with a channel prefix. It always asks on a new connection.</summary>
     private const int CloseTicks = 6, CloseTicksInDoubt = 32;
 
+    /// <summary>Then a primary no longer expects its rival to yield, and the ids decide.</summary>
+    private const int RivalTicksMax = 32;
+
     private Others _others;
     private long _now;
     private long _lastWord;
@@ -40,6 +43,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private bool _isWaiting;
     private (Guid Node, long At)? _proof;
     private int _ticksOutdated;
+
+    /// <summary>One that had no proof when this node said primary too.</summary>
+    private Guid? _earlierPrimary;
 
     /// <summary>A node that has waited for proof, until it says replica.</summary>
     private (Guid Node, int Ticks)? _rival;
@@ -86,22 +92,20 @@ internal sealed class ClientRole(Guid self, long openedAt)
         (_now, _lastWord) = (now, lastWord);
         var seen = new Others { Leads = leader == self };
         bool provenStays = false, rivalStays = false;
-
-        // A library that finds a returning node to be its primary again believes that its subscriptions are still there.
-        bool yieldsToAny = ToldReplica != false && !seen.Leads;
         foreach (var (node, claims) in others)
         {
-            bool isBetter = Outranks(node, leader), isPrimary = claims.HasFlag(Claims.Primary), waits = claims.HasFlag(Claims.Waiting);
-            if (waits && _rival?.Node != node) _rival = (node, 0);
-            rivalStays |= _rival?.Node == node && (waits || (isPrimary && !isBetter));
-            seen.HasBetter |= isBetter;
+            bool isPrimary = claims.HasFlag(Claims.Primary), waits = claims.HasFlag(Claims.Waiting);
+            if (waits && !isPrimary && ToldReplica == false && _rival?.Node != node) _rival = (node, 0);
+            rivalStays |= _rival?.Node == node && (waits || isPrimary);
+            seen.HasBetter |= Outranks(node, leader);
             seen.HasLeader |= node == leader;
-            if (!isPrimary || !(isBetter || yieldsToAny)) continue;
-            seen.HasPrimary = true;
+            if (!isPrimary || !YieldsTo(node, leader)) continue;
+            seen.Primary = node;
             if (claims.HasFlag(Claims.Asked) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
             provenStays |= _proof?.Node == node;
         }
 
+        if (seen.Primary is null) _earlierPrimary = null;
         if (!provenStays) _proof = null;
         bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
         OtherPrimary = isSure ? _proof?.Node : null;
@@ -118,6 +122,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>Sets <see cref="ToldReplica"/>.</summary>
     public void Answer()
     {
+        if (ToldReplica != false) _earlierPrimary = OtherPrimary is null ? _others.Primary : null;
         ToldReplica = OtherPrimary is not null;
         (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
     }
@@ -141,6 +146,16 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private Prompt PromptUrgently(int ticks) =>
         ticks >= (_others.HasPrimary ? CloseTicksInDoubt : CloseTicks) ? Prompt.Close : ticks % 2 == 0 ? Prompt.Notice : Prompt.None;
 
+    /// <summary>
+    /// An earlier primary stays, because the library believes that its subscriptions are still at a node that returns as its primary.
+    /// </summary>
+    private bool YieldsTo(Guid primary, Guid? leader)
+    {
+        if (self == leader) return false;
+        if (primary == leader || ToldReplica != false || primary == _earlierPrimary) return true;
+        return Outranks(primary, leader) && !(_rival is { Ticks: < RivalTicksMax } rival && rival.Node == primary);
+    }
+
     /// <summary>The leader ranks first, and the others by their ids.</summary>
     private bool Outranks(Guid node, Guid? leader) => node == leader || (self != leader && node.CompareTo(self) < 0);
 
@@ -151,6 +166,8 @@ internal sealed class ClientRole(Guid self, long openedAt)
         public bool HasLeader;
 
         /// <summary>One that this node would yield to.</summary>
-        public bool HasPrimary;
+        public Guid? Primary;
+
+        public readonly bool HasPrimary => Primary is not null;
     }
 }

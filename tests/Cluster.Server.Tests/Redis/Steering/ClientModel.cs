@@ -20,6 +20,7 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     private readonly Dictionary<Guid, Connection> _atNodes = [];
     private NodeClaims[] _claims = [];
     private long _waitsUntil;
+    private long _ignoresUntil;
     private long _hadPrimaryAt;
     private bool _hasStarted;
 
@@ -53,6 +54,9 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
             if (clientNotices) Lose(connection);
         }
     }
+
+    /// <summary>As while its connection for subscriptions is back, and it waits for the other.</summary>
+    public void IgnoreNotices(int milliseconds) => _ignoresUntil = Now + milliseconds;
 
     public void Kill(Guid node)
     {
@@ -154,7 +158,7 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         if (prompt == Prompt.None || connection.BrokenAt is not null) return;
         Prompts++;
         if (prompt == Prompt.Close) Lose(connection);
-        else if (!habits.IsDeaf) Reconfigure(asksForRoles: true);
+        else if (!habits.IsDeaf && Now >= _ignoresUntil) Reconfigure(asksForRoles: true);
     }
 
     private sealed class Connection(Guid node, ClientRole role, int tickPhase)

@@ -103,6 +103,24 @@ public sealed class ClientRoleTests
         Assert.Equal(3, model.Reached.Count());
     }
 
+    [Fact]
+    public void A_returning_node_that_had_to_say_primary_yields_to_the_earlier_one_although_it_has_the_lowest_id()
+    {
+        var random = new Random(1);
+        Guid[] nodes = [.. Nodes(2, random).Order()];
+        var model = new ClientModel([.. nodes.Select(node => new[] { node })], IdleWithDefaults, random);
+        model.Unreachable.Add(nodes[0]);
+        Run(model, seconds: 10);
+        model.Unreachable.Clear();
+
+        model.IgnoreNotices(milliseconds: 2500);
+        Run(model, seconds: 2.4);
+        Assert.Equal(nodes, model.Primaries);
+        Run(model, seconds: 20);
+
+        Assert.Equal([nodes[1]], model.Primaries);
+    }
+
     private static Guid[] Nodes(int count, Random random) =>
         [.. Enumerable.Range(0, count).Select(_ => new Guid(random.Next(), 0, 0, new byte[8]))];
 
@@ -118,6 +136,7 @@ public sealed class ClientRoleTests
             Run(model, seconds: 6 * random.NextDouble() * random.NextDouble());
             var node = AnyNode();
             if (random.Next(3) == 0) model.Unreachable.Add(node);
+            if (random.Next(3) == 0) model.IgnoreNotices(random.Next(2000));
             switch (random.Next(6))
             {
                 case 0: model.Leader = random.Next(4) == 0 ? null : node; break;

@@ -3,9 +3,10 @@ namespace Cluster.Sqlite.Client;
 /// <summary>
 /// Keeps one request open at a node while this process has transactions. When the process dies, its operating system closes that
 /// connection, and the node has the writer end them. Like a lane, it needs the runtime's pool only to connect. Any thread.
-/// The process takes a new name when that request breaks, so that a node which notices this late ends no later transaction.
+/// If that request breaks while the process lives, it abandons the node's notice. It also takes a new name, so that a notice which still
+/// gets through ends no later transaction.
 /// </summary>
-internal sealed class Presence(NodeClient nodes)
+internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
 {
     /// <summary>An open transaction sends a request far more often.</summary>
     private const int LingerMillis = 15_000;
@@ -38,7 +39,8 @@ internal sealed class Presence(NodeClient nodes)
     {
         while (NameIfNeeded() is { } name)
         {
-            var request = new Request<bool>(HttpMethod.Get, $"/presence?client={name}", _ => true);
+            var notice = Guid.NewGuid();
+            var request = new Request<bool>(HttpMethod.Get, $"/presence?client={name}&notice={notice}", _ => true);
             try
             {
                 var call = new Call(isAsync: false, HoldSeconds).Blocking(_connection ??= Connect());
@@ -47,7 +49,7 @@ internal sealed class Presence(NodeClient nodes)
             catch (ClusterSqliteException error)
             {
                 // The application's own requests meet the cause, and report it.
-                if (error.IsUnanswered) Rename();
+                if (error.IsUnanswered) Deny(notice);
                 Thread.Sleep(error.IsTransient ? RetryMillis : RefusedMillis);
             }
         }
@@ -62,9 +64,10 @@ internal sealed class Presence(NodeClient nodes)
         }
     }
 
-    private void Rename()
+    private void Deny(Guid notice)
     {
         lock (_gate) _name = Guid.NewGuid();
+        StreamRelease.OfRequest(database, notice);
     }
 
     private LaneConnection Connect()

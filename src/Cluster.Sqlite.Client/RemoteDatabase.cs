@@ -28,7 +28,7 @@ internal sealed class RemoteDatabase
         _probe = new(ConfirmAsync, settings.TimeoutSeconds);
         _shortcut = new(_nodes, settings.Nodes);
         Lanes = new(_nodes.NewHandler, _shortcut);
-        Presence = new(_nodes);
+        Presence = new(this, _nodes);
     }
 
     public ConnectionSettings Settings { get; }

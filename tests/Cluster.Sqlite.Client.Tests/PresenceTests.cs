@@ -47,15 +47,14 @@ public sealed class PresenceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_process_that_loses_only_its_presence_gets_a_transient_error_and_goes_on()
+    public async Task A_process_that_loses_only_its_presence_keeps_its_transaction()
     {
         using var db = TestNode.Open(_relayed);
         db.Execute($"BEGIN IMMEDIATE; {Insert}");
         await TestNode.UntilAsync(() => _relay.HasPresence);
         _relay.DropPresence();
-        Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
-        Assert.True(Assert.Throws<ClusterSqliteException>(() => db.Execute("COMMIT")).IsTransient);
-        db.Execute("BEGIN IMMEDIATE");
+        var locked = await Assert.ThrowsAsync<ClusterSqliteException>(() => _survivor.ExecuteAsync(Insert, commandTimeout: 3));
+        Assert.Equal(SQLitePCL.raw.SQLITE_BUSY, locked.SqliteErrorCode);
         Assert.Equal(2, db.ExecuteScalar<int>($"{InsertAndCount}; COMMIT"));
     }
 

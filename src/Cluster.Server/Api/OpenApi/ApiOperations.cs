@@ -142,7 +142,8 @@ internal static class ApiOperations
         "GET /api/sqlite/{database}/replica" => new("checkReplica", "Whether the replica file has every acknowledged commit", PlainText),
         "GET /api/sqlite/{database}/presence" => new(
             "holdPresence", "Wait 5 s, and end the client's transactions if it disconnects", PlainText,
-            Text("client", "The UUID in the client's sessions.").Required()),
+            Text("client", "The UUID in the client's sessions.").Required(),
+            Text("notice", "The UUID that a client which lives abandons after a disconnection.").Required()),
         "POST /api/sqlite/{database}/sync" => new(
             "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
             Text("lease", "The lease that came with the writer's path.").Required()),

@@ -7,36 +7,40 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>
-/// Holds the request by which a client shows that its process lives (docs/formats/sql-session.md). If the client closes the connection
-/// first, the writer is told to end its transactions. A node that stops or dies tells nothing, so it ends none.
+/// Holds the request by which a client shows that its process lives (docs/formats/sql-session.md). If the connection closes first, a notice
+/// tells the writer to end the client's transactions. A node that stops or dies sends none.
 /// </summary>
 internal sealed class PresenceEndpoint(PageLogHost host, ClusterDatabases databases, HttpContext context)
 {
     /// <summary>Well below the timeouts of proxies, which would look like the client's end.</summary>
     private static readonly TimeSpan HoldTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>A proxy may have closed the connection. A client that lives has this long to abandon the notice at the writer.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
+
     public Task HandleAsync()
     {
-        if (!Guid.TryParse(context.Query("client"), out var client))
-            return SqlEndpoint.RefuseAsync(context, new(Status400BadRequest, "expected ?client=UUID"));
+        if (!Guid.TryParse(context.Query("client"), out var client) || !Guid.TryParse(context.Query("notice"), out var notice))
+            return SqlEndpoint.RefuseAsync(context, new(Status400BadRequest, "expected ?client=UUID&notice=UUID"));
         return host.Stopping.IsCancellationRequested
             ? SqlEndpoint.RefuseAsync(context, new(SqlCallException.NotCommitted, "the node is stopping"))
-            : HoldAsync(client);
+            : HoldAsync(client, notice);
     }
 
-    private async Task HoldAsync(Guid client)
+    private async Task HoldAsync(Guid client, Guid notice)
     {
         context.Response.ContentType = HttpExchange.TextType;
         await context.Response.WriteAsync("present\n", CancellationToken.None).ConfigureAwait(false);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.Stopping);
         await Task.Delay(HoldTime, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (context.RequestAborted.IsCancellationRequested && !host.Stopping.IsCancellationRequested)
-            await AbandonAsync(client).ConfigureAwait(false);
+        if (!context.RequestAborted.IsCancellationRequested) return;
+        await Task.Delay(Grace, host.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!host.Stopping.IsCancellationRequested) await AbandonAsync(client, notice).ConfigureAwait(false);
     }
 
-    private async Task AbandonAsync(Guid client)
+    private async Task AbandonAsync(Guid client, Guid notice)
     {
-        var pipeline = new { session = new { abandons = client }, requests = new[] { new { type = "close" } } };
+        var pipeline = new { session = new { id = notice, abandons = client }, requests = new[] { new { type = "close" } } };
         var endpoint = new SqlEndpoint(host, databases, context, SqlCall.Pipeline) { Aborted = host.Stopping };
         using var memory = new MemoryLease(MemoryBudget.OfProcess);
         try
@@ -45,7 +49,7 @@ internal sealed class PresenceEndpoint(PageLogHost host, ClusterDatabases databa
         }
         catch (Exception e) when (e is SqlCallException or OperationCanceledException)
         {
-            // Nobody is left to get this error. A writer that cannot be reached ends the transactions at its idle limit.
+            // The client lives, or nobody is left to get this error. A writer that cannot be reached has its idle limit.
         }
     }
 }

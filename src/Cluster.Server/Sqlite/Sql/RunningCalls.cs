@@ -40,14 +40,23 @@ internal sealed class RunningCalls
     private readonly RecentSet<(string User, Guid? Name)> _abandoned = new();
 
     /// <exception cref="SqlCallException">It was given up before it arrived.</exception>
-    public RunningCall Enter(CallNames names)
+    public void RequireWanted(CallNames names)
     {
-        var call = new RunningCall(names);
         lock (_gate)
         {
             // An abandoned client is admitted again. It may be alive, and not know that a proxy has cut its presence.
             if (_settled.Contains(names.Call) || _abandoned.Contains((names.User, names.Request)))
                 throw new SqlCallException(SqlCallException.NotCommitted, "the request was given up before it reached the writer");
+        }
+    }
+
+    /// <inheritdoc cref="RequireWanted"/>
+    public RunningCall Enter(CallNames names)
+    {
+        var call = new RunningCall(names);
+        lock (_gate)
+        {
+            RequireWanted(names);
             _running.Add(call);
         }
 

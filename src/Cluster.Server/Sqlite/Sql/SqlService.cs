@@ -33,8 +33,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         var pipeline = HranaPipeline.Parse(call.Body.Span, call.IsCursor);
         var session = pipeline.Session ?? new();
         if (session.Interrupts is { } other) _streams.Calls.Interrupt(call.User.Name, other);
-        if (session.Abandons is { } name) await AbandonAsync(call.User.Name, name).ConfigureAwait(false);
-        var running = _streams.Calls.Enter(new CallNames(call.User.Name, call.Id, session.Id, session.Client));
+        var names = new CallNames(call.User.Name, call.Id, session.Id, session.Client);
+        if (session.Abandons is { } name) await AbandonAsync(names, name).ConfigureAwait(false);
+        var running = _streams.Calls.Enter(names);
         using var unheard = CancellationTokenSource.CreateLinkedTokenSource(aborted, running.Abandonment.Token);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lifetime, unheard.Token);
         using var seat = new WaitingSeat(_seats, mayRestart: pipeline.Baton is null || StreamState.IsResting(pipeline.Baton));
@@ -82,10 +83,11 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     }
 
     /// <summary>In this order, because a running call may still park its stream.</summary>
-    private async Task AbandonAsync(string user, Guid name)
+    private async Task AbandonAsync(CallNames asking, Guid name)
     {
-        await _streams.Calls.AbandonAsync(user, name).ConfigureAwait(false);
-        _streams.EndLeftBy(user, name);
+        _streams.Calls.RequireWanted(asking);
+        await _streams.Calls.AbandonAsync(asking.User, name).ConfigureAwait(false);
+        _streams.EndLeftBy(asking.User, name);
     }
 
     /// <summary>On return, the log names the call if it has committed anything, and it will commit nothing more.</summary>

@@ -22,6 +22,9 @@ public sealed class ClusterSqliteException : SqliteException
 
     internal bool IsSnapshotLost { get; init; }
 
+    /// <summary>The writer has kept the lock from a statement only because it took this process for silent.</summary>
+    internal bool IsOfSilence { get; init; }
+
     /// <summary>No node has taken the request.</summary>
     internal bool IsUnreachable { get; private init; }
 

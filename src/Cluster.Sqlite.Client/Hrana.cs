@@ -111,7 +111,7 @@ internal static class Hrana
         var txid = reply.GetProperty("txid");
         var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64(), snapshot) : null;
         bool? isResting = reply.TryGetProperty("is_resting", out var resting) ? resting.GetBoolean() : null;
-        if (error is not null) body.Dispose();
+        if (error is { IsOfSilence: false }) body.Dispose();
         return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot);
     }
 
@@ -204,6 +204,9 @@ internal static class Hrana
     {
         int code = error.GetProperty("extended_code").GetInt32();
         bool isLost = error.Text("code") == "SNAPSHOT_LOST", isTransient = (code & 0xff) == SQLITE_BUSY && !isLost;
-        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient) { IsSnapshotLost = isLost };
+        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient)
+        {
+            IsSnapshotLost = isLost, IsOfSilence = error.Text("code") == "CLIENT_SILENT",
+        };
     }
 }

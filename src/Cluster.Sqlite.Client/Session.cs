@@ -216,6 +216,10 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         {
             return [new([], [], Changes: 0)]; // A transaction without its stream can never commit.
         }
+        catch (ClusterSqliteException error) when (MayContinue(error, call))
+        {
+            return await ContinueAsync(statements, error.Earlier!, call).ConfigureAwait(false);
+        }
         finally
         {
             if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
@@ -224,6 +228,27 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             bool returnsToPool = hasLeftPool && !IsInTransaction;
             LeaveTurn();
             if (returnsToPool) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+    }
+
+    /// <summary>The statement has not run, and its transaction is still open.</summary>
+    private bool MayContinue(ClusterSqliteException error, Call call) =>
+        error.IsOfSilence && IsInTransaction && !_state.IsTransactionLost && call.HasTime;
+
+    /// <summary>Runs the statements that have no result yet.</summary>
+    private async Task<List<StatementResult>> ContinueAsync(Statement[] statements, List<StatementResult> done, Call call)
+    {
+        while (true)
+        {
+            try
+            {
+                return [.. done, .. await RepeatAsync(statements[done.Count..], call).ConfigureAwait(false)];
+            }
+            catch (ClusterSqliteException error) when (error.Earlier is { } more)
+            {
+                error.Earlier = done = [.. done, .. more];
+                if (!MayContinue(error, call)) throw;
+            }
         }
     }
 

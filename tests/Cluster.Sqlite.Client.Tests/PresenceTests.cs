@@ -58,6 +58,19 @@ public sealed class PresenceTests : IDisposable
         Assert.Equal(2, db.ExecuteScalar<int>($"{InsertAndCount}; COMMIT"));
     }
 
+    [Fact]
+    [Trait("Tier", "2")] // It waits for the writer's idle limit.
+    public void A_deferred_transaction_gets_the_lock_after_one_that_its_own_process_has_forgotten()
+    {
+        using ClusterSqliteConnection forgotten = TestNode.Open(_relayed), db = TestNode.Open(_relayed);
+        forgotten.Execute($"BEGIN IMMEDIATE; {Insert}");
+        forgotten.Close();
+        db.Execute("BEGIN DEFERRED");
+        using var rows = db.QueryMultiple($"SELECT 7; {InsertAndCount}");
+        Assert.Equal((7, 1), (rows.ReadSingle<int>(), rows.ReadSingle<int>()));
+        db.Execute("COMMIT");
+    }
+
     public void Dispose()
     {
         _survivor.Dispose();

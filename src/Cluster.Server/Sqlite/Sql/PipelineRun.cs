@@ -279,8 +279,7 @@ internal sealed class PipelineRun(
 
         // Otherwise the queue would never leave the write lock to the fence.
         if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
-        if (call.IsOfSilentClient && !MayHaveCommitted)
-            throw new StatementException(SQLITE_BUSY, "database is locked: this process has left another transaction idle for too long");
+        if (call.IsOfSilentClient && !MayHaveCommitted) throw StatementException.SilentClient();
     }
 
     private void StartClock()

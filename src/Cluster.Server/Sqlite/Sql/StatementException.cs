@@ -26,5 +26,9 @@ internal sealed class StatementException(int extendedCode, string message, strin
             + "Close the reader first, or run both in one transaction",
         "SNAPSHOT_LOST");
 
+    /// <summary>A process that lives sends the statement again.</summary>
+    public static StatementException SilentClient() =>
+        new(SQLITE_BUSY, "database is locked: this process has left another transaction idle for too long", "CLIENT_SILENT");
+
     public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
 }

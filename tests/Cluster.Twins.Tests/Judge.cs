@@ -22,6 +22,11 @@ internal static class Judge
         select new Finding(
             "twins.release", $"{step.Round}: {step.Text}: the release gives <{pair.Then.Actual}>, found <{step.Actual}>{DetailOf(step)}");
 
+    /// <summary>A round that the release could not begin would otherwise pass without a comparison.</summary>
+    public static IEnumerable<Finding> Uncompared(IEnumerable<Step> steps, IReadOnlyCollection<Step> released) =>
+        from first in released.DistinctBy(step => step.Round).ExceptBy(Pairs(steps, released).Select(pair => pair.Then.Round), RoundOf)
+        select new Finding("twins.release", $"{first.Round}: no step was compared; the release began with {first.Text}: <{first.Actual}>");
+
     /// <summary>The same call in the same state of the reference. After a write that only one build took, some have no partner.</summary>
     public static IEnumerable<(Step Now, Step Then)> Pairs(IEnumerable<Step> steps, IEnumerable<Step> released)
     {
@@ -30,6 +35,8 @@ internal static class Judge
 
         static (Round, string, string?) KeyOf(Step step) => (step.Round, step.Text, step.Expected);
     }
+
+    private static Round RoundOf(Step step) => step.Round;
 
     private static string DetailOf(Step step) => step.Detail is null ? "" : $" ({step.Detail})";
 }

@@ -25,5 +25,22 @@ public class JudgeTests
         string? expected, string released, string actual, bool wasPromised, bool isFound) =>
         Assert.Equal(isFound, Judge.WithRelease([StepOf(expected, actual)], [StepOf(expected, released)], _ => wasPromised).Any());
 
+    [Fact]
+    public void An_excused_result_must_still_be_that_of_the_release()
+    {
+        Step[] excused = [StepOf("right", "other") with { IsExcused = true }];
+        Assert.Empty(Judge.WithReference(excused));
+        Assert.Empty(Judge.WithRelease(excused, excused, _ => false));
+        Assert.Single(Judge.WithRelease(excused, [StepOf("right", "right")], _ => false));
+    }
+
+    [Fact]
+    public void A_round_that_shares_no_step_with_the_release_fails()
+    {
+        Step[] steps = [StepOf("right", "right")];
+        Assert.Empty(Judge.Uncompared(steps, [StepOf("right", "wrong")]));
+        Assert.Single(Judge.Uncompared(steps, [StepOf("ends", "an exception") with { Text = "the program" }]));
+    }
+
     private static Step StepOf(string? expected, string actual) => new(new("program", 1), "call", expected, actual);
 }

@@ -55,7 +55,10 @@ public class TwinTests(ITestOutputHelper output)
             Assert.Contains(steps, step => step.Tally == RandomCalls.LocalQueries);
 
         Finding[] findings =
-            [.. Judge.WithReference(steps), .. Judge.WithRelease(steps, released, step => Promises.Covers(plan.Release, step))];
+        [
+            .. Judge.WithReference(steps), .. Judge.Uncompared(steps, released),
+            .. Judge.WithRelease(steps, released, step => Promises.Covers(plan.Release, step)),
+        ];
         foreach (var finding in findings)
             output.WriteLine(ExpectedFailures.FaultOf(finding) is { } fault ? $"known fault {fault}: {finding}" : $"NEW: {finding}");
         Finding[] fresh = [.. findings.Where(finding => ExpectedFailures.FaultOf(finding) is null)];

@@ -49,7 +49,7 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
         // Objects that exist may share a key if their documents lack a member of it.
         bool isOpen = isUnique && _view.LoadAll().CountBy(item => _view.Show(item, members)).Any(count => count.Value > 1);
         string call = $"{version}: EnsureIndex({Fields(members)}, unique: {isUnique})";
-        return ledger.Compare(call, members, isOpen ? null : Outcome.Done, outcome.Result, outcome.Message, "writes");
+        return ledger.Compare(call, members, isOpen ? outcome.IfOpen : Outcome.Done, outcome.Result, outcome.Message, "writes");
     }
 
     public async Task<bool> CheckAsync(string after, int[] ids)
@@ -185,7 +185,7 @@ internal sealed class Instance<T>(DocumentStore store, string name, ClassVersion
         bool isDone = outcome.Result == Outcome.Done;
         if (isDone) Array.ForEach(items, save);
         Member[] concerned = [.. members, .. verdicts[Outcome.Duplicate].SelectMany(key => key)];
-        return ledger.Compare($"{version}: {call}", concerned, expected, outcome.Result, outcome.Message, "writes")
+        return ledger.Compare($"{version}: {call}", concerned, expected ?? outcome.IfOpen, outcome.Result, outcome.Message, "writes")
             && await CheckBothAsync($"{version}: {call}: {outcome.Result}", isDone ? [.. items.Select(item => item.Id)] : before);
     }
 

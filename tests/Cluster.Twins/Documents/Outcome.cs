@@ -8,6 +8,9 @@ internal sealed record Outcome(string Result, string? Message = null)
     public const string Done = "done";
     public const string Duplicate = nameof(BucketError.DuplicateKey);
 
+    /// <summary>What is expected of a write that a unique index may or may not refuse. No other error is allowed then.</summary>
+    public string? IfOpen => Result is Done or Duplicate or Step.Refused ? null : Done;
+
     public static async Task<Outcome> OfAsync(Func<Task<string>> call)
     {
         try

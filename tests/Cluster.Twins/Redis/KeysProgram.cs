@@ -61,6 +61,6 @@ internal sealed class KeysProgram(Run run, Clients clients, Feed feed)
     {
         if (command is not ("TTL" or "PTTL" or "EXPIRETIME" or "PEXPIRETIME") || !long.TryParse(actual[1..], out long here)) return false;
         long redis = long.Parse(expected[1..]), second = command[0] == 'P' ? 1000 : 1;
-        return redis > 0 && redis < CommandGenerator.AbsoluteSeconds * second && Math.Abs(redis - here) <= 10 * second;
+        return redis > 0 && here >= 0 && redis < CommandGenerator.AbsoluteSeconds * second && Math.Abs(redis - here) <= 10 * second;
     }
 }

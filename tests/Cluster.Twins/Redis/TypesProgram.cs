@@ -8,6 +8,9 @@ internal static class TypesProgram
 {
     private const int Pipelines = 120;
 
+    /// <summary>A field and its value, each after its length. Sorted apart, values could change their fields.</summary>
+    private const int PartsPerField = 4;
+
     /// <summary>Commands whose replies have no defined order.</summary>
     private static readonly string[] Unordered =
         ["HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP", "SRANDMEMBER", "KEYS"];
@@ -36,8 +39,8 @@ internal static class TypesProgram
             foreach (var (command, peer, here) in clients.Send(random.Next(2), pipeline))
             {
                 string expected = Normal(command, peer), actual = Normal(command, here);
-                bool isOpen = expected != actual && OtherPeer is null && HasChangedInValkey(command, expected, actual);
-                bool agrees = run.Compare($"{feed}: {Clients.Show(command)}", isOpen ? null : expected, actual);
+                bool isExcused = expected != actual && OtherPeer is null && HasChangedInValkey(command, expected, actual);
+                bool agrees = run.Compare($"{feed}: {Clients.Show(command)}", expected, actual, isExcused: isExcused);
                 if (!agrees && (expected[0] != '-' || actual[0] != '-')) return;
             }
         }
@@ -60,7 +63,10 @@ internal static class TypesProgram
 
     private static string WithoutEstimates(string groups) => Regex.Replace(groups, @"\|(entries-read|lag)\|[^|]*", "");
 
+    private static string Sorted(string[] parts, int together) => string.Join(
+        '|', parts[1..].Chunk(together).Select(entry => string.Join('|', entry)).Order(StringComparer.Ordinal).Prepend(parts[0]));
+
     private static string Normal(string[] command, string reply) => Unordered.Contains(command[0])
-        ? string.Join('|', reply.Split('|').Order(StringComparer.Ordinal))
+        ? Sorted(reply.Split('|'), command[0] == "HGETALL" ? PartsPerField : 1)
         : Rewordings.Aggregate(reply, (text, rewording) => Regex.Replace(text, rewording.Valkey, rewording.Redis));
 }

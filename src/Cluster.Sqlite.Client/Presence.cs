@@ -8,6 +8,9 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
 {
+    /// <summary>Each takes a thread and a connection. A process with a database for each tenant would use up those of a node.</summary>
+    private const int RunningMax = 32;
+
     /// <summary>An open transaction sends a request far more often.</summary>
     private const int LingerMillis = 15_000;
 
@@ -17,8 +20,9 @@ internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
     /// <summary>The pauses after a failure that may pass, and after any other. A node of 0.5.0 or older lacks the route.</summary>
     private const int RetryMillis = 250, RefusedMillis = 10_000;
 
+    private static readonly SemaphoreSlim Places = new(RunningMax);
+
     private readonly Lock _gate = new();
-    private LaneConnection? _connection;
     private Guid _name = Guid.NewGuid();
     private long _neededUntil;
     private bool _isRunning;
@@ -29,21 +33,23 @@ internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
         lock (_gate)
         {
             _neededUntil = Environment.TickCount64 + LingerMillis;
-            if (!_isRunning) OwnThreads.Post(Run);
+            if (_isRunning || !Places.Wait(0)) return _name;
             _isRunning = true;
+            OwnThreads.Post(Run);
             return _name;
         }
     }
 
     private void Run()
     {
+        var connection = Connect();
         while (NameIfNeeded() is { } name)
         {
             var notice = Guid.NewGuid();
             var request = new Request<bool>(HttpMethod.Get, $"/presence?client={name}&notice={notice}", _ => true);
             try
             {
-                var call = new Call(isAsync: false, HoldSeconds).Blocking(_connection ??= Connect());
+                var call = new Call(isAsync: false, HoldSeconds).Blocking(connection);
                 nodes.SendAsync(request, call, CancellationToken.None).GetAwaiter().GetResult();
             }
             catch (ClusterSqliteException error)
@@ -53,6 +59,9 @@ internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
                 Thread.Sleep(error.IsTransient ? RetryMillis : RefusedMillis);
             }
         }
+
+        connection.Http.Dispose();
+        Places.Release();
     }
 
     private Guid? NameIfNeeded()

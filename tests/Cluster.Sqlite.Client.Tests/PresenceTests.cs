@@ -6,7 +6,7 @@ namespace Cluster.Sqlite.Client.Tests;
 [Collection(nameof(TestNode))]
 public sealed class PresenceTests : IDisposable
 {
-    private const int Transactions = 8;
+    private const int Transactions = 8, PresencesMax = 32;
     private const string Insert = "INSERT INTO t VALUES(1)", InsertAndCount = $"{Insert}; SELECT count(*) FROM t";
 
     private readonly Relay _relay;
@@ -71,6 +71,22 @@ public sealed class PresenceTests : IDisposable
         db.Execute("COMMIT");
     }
 
+    [Fact]
+    public async Task A_process_with_many_connection_strings_keeps_only_so_many_requests_open()
+    {
+        using var child = Start(nameof(ServeTenants));
+        try
+        {
+            Assert.Equal("served", await child.StandardOutput.ReadLineAsync());
+            await TestNode.UntilAsync(() => _relay.Presences >= PresencesMax);
+            Assert.Equal(PresencesMax, _relay.Presences);
+        }
+        finally
+        {
+            child.Kill();
+        }
+    }
+
     public void Dispose()
     {
         _survivor.Dispose();
@@ -92,12 +108,25 @@ public sealed class PresenceTests : IDisposable
         }
     }
 
-    private async Task<Process> StartHolderAsync()
+    /// <summary>In a process of its own. The transactions stay open, so that no presence ends.</summary>
+    internal static void ServeTenants(string database)
     {
-        var child = Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, nameof(Hold), _relayed])
+        var tenants = Enumerable.Range(30, PresencesMax + 8).Select(i => TestNode.Open($"{database};Default Timeout={i}")).ToList();
+        tenants.ForEach(db => db.Execute("BEGIN DEFERRED"));
+        Console.WriteLine("served");
+        Console.ReadLine();
+        GC.KeepAlive(tenants);
+    }
+
+    private Process Start(string method) =>
+        Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, method, _relayed])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true,
         })!;
+
+    private async Task<Process> StartHolderAsync()
+    {
+        var child = Start(nameof(Hold));
         Assert.Equal("locked", await child.StandardOutput.ReadLineAsync());
         await TestNode.UntilAsync(() => _relay.HasPresence && _relay.Pipelines >= Transactions);
         return child;

@@ -7,6 +7,7 @@ internal static class Program
     {
         if (args is [nameof(WriteLockTests.Starve), var starved]) WriteLockTests.Starve(starved);
         else if (args is [nameof(PresenceTests.Hold), var held]) PresenceTests.Hold(held);
+        else if (args is [nameof(PresenceTests.ServeTenants), var shared]) PresenceTests.ServeTenants(shared);
         else throw new ArgumentException($"unknown: {string.Join(' ', args)}");
     }
 }

@@ -16,6 +16,7 @@ internal sealed class Relay : IDisposable
     private volatile bool _isFrozen;
     private int _pipelines;
     private int _checks;
+    private int _presences;
     private volatile TcpClient? _presence;
 
     public Relay(Uri node)
@@ -34,6 +35,9 @@ internal sealed class Relay : IDisposable
 
     /// <summary>The questions about the replica file so far.</summary>
     public int Checks => Volatile.Read(ref _checks);
+
+    /// <summary>The connections that have asked for a presence so far.</summary>
+    public int Presences => Volatile.Read(ref _presences);
 
     /// <summary>Changes each reply, and must keep its length.</summary>
     public Func<string, string> Rewrite { get; set; } = reply => reply;
@@ -80,11 +84,17 @@ internal sealed class Relay : IDisposable
         using var client = accepted;
         using var node = new TcpClient { NoDelay = client.NoDelay = true };
         await node.ConnectAsync(IPAddress.Loopback, _target);
-        bool dropsReply = false;
+        bool dropsReply = false, isPresence = false;
         await Task.WhenAny(CopyAsync(node, client, PassesReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
         {
             if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
             if (request.Contains("/replica HTTP/", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);
+            if (!isPresence && request.Contains("/presence?", StringComparison.Ordinal))
+            {
+                isPresence = true;
+                Interlocked.Increment(ref _presences);
+            }
+
             if (_cut is not { } cut || !request.Contains(cut.Text, StringComparison.Ordinal)) return !_isDead;
             _cut = null;
             return dropsReply = cut.IsDelivered;

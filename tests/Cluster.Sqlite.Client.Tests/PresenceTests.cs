@@ -6,7 +6,7 @@ namespace Cluster.Sqlite.Client.Tests;
 [Collection(nameof(TestNode))]
 public sealed class PresenceTests : IDisposable
 {
-    private const int Transactions = 8;
+    private const int Transactions = 8, PresencesMax = 32;
     private const string Insert = "INSERT INTO t VALUES(1)", InsertAndCount = $"{Insert}; SELECT count(*) FROM t";
 
     private readonly Relay _relay;
@@ -47,16 +47,44 @@ public sealed class PresenceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_process_that_loses_only_its_presence_gets_a_transient_error_and_goes_on()
+    public async Task A_process_that_loses_only_its_presence_keeps_its_transaction()
     {
         using var db = TestNode.Open(_relayed);
         db.Execute($"BEGIN IMMEDIATE; {Insert}");
         await TestNode.UntilAsync(() => _relay.HasPresence);
         _relay.DropPresence();
-        Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
-        Assert.True(Assert.Throws<ClusterSqliteException>(() => db.Execute("COMMIT")).IsTransient);
-        db.Execute("BEGIN IMMEDIATE");
+        var locked = await Assert.ThrowsAsync<ClusterSqliteException>(() => _survivor.ExecuteAsync(Insert, commandTimeout: 3));
+        Assert.Equal(SQLitePCL.raw.SQLITE_BUSY, locked.SqliteErrorCode);
         Assert.Equal(2, db.ExecuteScalar<int>($"{InsertAndCount}; COMMIT"));
+    }
+
+    [Fact]
+    [Trait("Tier", "2")] // It waits for the writer's idle limit.
+    public void A_deferred_transaction_gets_the_lock_after_one_that_its_own_process_has_forgotten()
+    {
+        using ClusterSqliteConnection forgotten = TestNode.Open(_relayed), db = TestNode.Open(_relayed);
+        forgotten.Execute($"BEGIN IMMEDIATE; {Insert}");
+        forgotten.Close();
+        db.Execute("BEGIN DEFERRED");
+        using var rows = db.QueryMultiple($"SELECT 7; {InsertAndCount}");
+        Assert.Equal((7, 1), (rows.ReadSingle<int>(), rows.ReadSingle<int>()));
+        db.Execute("COMMIT");
+    }
+
+    [Fact]
+    public async Task A_process_with_many_connection_strings_keeps_only_so_many_requests_open()
+    {
+        using var child = Start(nameof(ServeTenants));
+        try
+        {
+            Assert.Equal("served", await child.StandardOutput.ReadLineAsync());
+            await TestNode.UntilAsync(() => _relay.Presences >= PresencesMax);
+            Assert.Equal(PresencesMax, _relay.Presences);
+        }
+        finally
+        {
+            child.Kill();
+        }
     }
 
     public void Dispose()
@@ -80,12 +108,25 @@ public sealed class PresenceTests : IDisposable
         }
     }
 
-    private async Task<Process> StartHolderAsync()
+    /// <summary>In a process of its own. The transactions stay open, so that no presence ends.</summary>
+    internal static void ServeTenants(string database)
     {
-        var child = Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, nameof(Hold), _relayed])
+        var tenants = Enumerable.Range(30, PresencesMax + 8).Select(i => TestNode.Open($"{database};Default Timeout={i}")).ToList();
+        tenants.ForEach(db => db.Execute("BEGIN DEFERRED"));
+        Console.WriteLine("served");
+        Console.ReadLine();
+        GC.KeepAlive(tenants);
+    }
+
+    private Process Start(string method) =>
+        Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, method, _relayed])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true,
         })!;
+
+    private async Task<Process> StartHolderAsync()
+    {
+        var child = Start(nameof(Hold));
         Assert.Equal("locked", await child.StandardOutput.ReadLineAsync());
         await TestNode.UntilAsync(() => _relay.HasPresence && _relay.Pipelines >= Transactions);
         return child;

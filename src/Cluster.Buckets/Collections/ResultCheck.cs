@@ -38,7 +38,7 @@ internal sealed class ResultCheck(ObjectForm form, BsonDocument query, BsonDocum
         var ends = computed.ConvertAll(_ => (Low: (BsonDocument?)null, High: (BsonDocument?)null));
         await foreach (byte[] bson in matches.ConfigureAwait(false))
         {
-            var result = change.Apply(RawBson.Decode(bson));
+            var result = change.Takeovers.Apply(change.Apply(RawBson.Decode(bson)));
             if (FaultsOf(result) is [_, ..] faults) RefuseNew(faults, change.Takeovers.Apply(RawBson.Decode(bson)));
             foreach (var (i, member) in computed.Index())
             {

@@ -86,7 +86,7 @@ internal sealed class DocumentUpdate
     {
         _expressions.BeginDocument();
         Pattern.BeginDocument();
-        Takeovers.Apply(document);
+        var borrowed = Takeovers.Take(document);
         foreach (var (path, value) in _defaults)
         {
             if (path.Names.Aggregate((BsonValue?)document, Child) is null && value.Of(document) is { IsBsonNull: false } loaded)
@@ -103,6 +103,7 @@ internal sealed class DocumentUpdate
             else if (Child(parent, path.Names[^1]) is not null) Set(parent!, path.Names[^1], BsonNull.Value, path);
         }
 
+        Takeovers.GiveBack(borrowed);
         return document;
     }
 

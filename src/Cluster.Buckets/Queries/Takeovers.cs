@@ -6,28 +6,47 @@ namespace Cluster.Buckets.Queries;
 /// <summary>
 /// Two versions of a class may store one member as mail and as Mail. If an update added its spelling beside the other, one of the two
 /// values would be stale. So it first renames the field, as far as its own is missing and the value fits its member.
+/// Only the class with Mail loads both spellings, so its updates give the field its name back.
 /// </summary>
 /// <param name="filter">That of the update. A rider names the fields, each after those around it.</param>
 internal sealed class Takeovers(BsonDocument? filter)
 {
-    private readonly (string[] Path, string Former, BsonValue Shape)[] _fields = filter is null
+    /// <summary>In a rule: the field keeps its former name.</summary>
+    public const string Keeps = "keeps";
+
+    private readonly (string[] Path, string Former, BsonValue Shape, bool Keeps)[] _fields = filter is null
         ? []
         : [.. Riders.In(filter, Riders.Takes).SelectMany(rider => rider.Elements).Select(Parse)];
 
+    public static void GiveBack(List<(BsonDocument Owner, string Name, string Former)>? borrowed)
+    {
+        foreach (var (owner, name, former) in borrowed ?? [])
+            if (owner.Contains(name) && !owner.Contains(former)) FormerNames.TakeOver(owner, name, former);
+    }
+
     public BsonDocument Apply(BsonDocument document)
     {
-        foreach (var (path, former, shape) in _fields)
-        {
-            if (path.SkipLast(1).Aggregate((BsonValue?)document, DocumentUpdate.Child) is BsonDocument owner && !owner.Contains(path[^1])
-                && owner.TryGetValue(former, out var value) && Shapes.Fits(value, shape))
-                FormerNames.TakeOver(owner, former, path[^1]);
-        }
-
+        Take(document);
         return document;
     }
 
-    private static (string[] Path, string Former, BsonValue Shape) Parse(BsonElement field) =>
+    /// <summary>Returns the fields for <see cref="GiveBack"/>, or null.</summary>
+    public List<(BsonDocument Owner, string Name, string Former)>? Take(BsonDocument document)
+    {
+        List<(BsonDocument, string, string)>? borrowed = null;
+        foreach (var (path, former, shape, keeps) in _fields)
+        {
+            if (path.SkipLast(1).Aggregate((BsonValue?)document, DocumentUpdate.Child) is not BsonDocument owner) continue;
+            if (owner.Contains(path[^1]) || !owner.TryGetValue(former, out var value) || !Shapes.Fits(value, shape)) continue;
+            FormerNames.TakeOver(owner, former, path[^1]);
+            if (keeps) (borrowed ??= []).Add((owner, path[^1], former));
+        }
+
+        return borrowed;
+    }
+
+    private static (string[] Path, string Former, BsonValue Shape, bool Keeps) Parse(BsonElement field) =>
         field.Value is BsonDocument rule && rule.GetValue(LoadedKeys.Former, null) is BsonString former
-            ? (FieldPath.Parse(field.Name).Names, former.Value, rule.GetValue(LoadedKeys.Shape, true))
+            ? (FieldPath.Parse(field.Name).Names, former.Value, rule.GetValue(LoadedKeys.Shape, true), rule.Contains(Keeps))
             : throw BucketException.Invalid($"the rule for {field.Name} needs {LoadedKeys.Former}");
 }

@@ -111,8 +111,11 @@ internal static class FormerNames
         foreach (var member in Renamed.GetOrAdd(type.Type, static own => [.. new StoredMember(own).Members.Where(HasFormerName)]))
         {
             if (document.Contains(member.Name) || !document.TryGetValue(member.FormerName, out var older)) continue;
-            if (member.IsOpaque ? Converts(member, older) : Shapes.Fits(older, member.Shape))
-                TakeOver(document, member.FormerName!, member.Name);
+            if (!(member.IsOpaque ? Converts(member, older) : Shapes.Fits(older, member.Shape))) continue;
+            TakeOver(document, member.FormerName!, member.Name);
+
+            // An older class may still read that field, so [JsonExtensionData] keeps it like any unknown one.
+            if (type.Properties.Any(other => other.IsExtensionData)) document.Add(member.FormerName, older.DeepClone());
         }
 
         foreach (var member in type.Properties.Where(HasContract))

@@ -126,8 +126,9 @@ internal sealed class TypedUpdate(StoredMember root)
 
     private void TakeOver(StoredMember member, BsonValue shape)
     {
-        if (FormerNames.OtherSpellingOf(member) is { } other)
-            _takeovers[member.Path] = new BsonDocument { [LoadedKeys.Former] = other, [LoadedKeys.Shape] = shape };
+        if (FormerNames.OtherSpellingOf(member) is not { } other) return;
+        _takeovers[member.Path] = new BsonDocument { [LoadedKeys.Former] = other, [LoadedKeys.Shape] = shape }
+            .Add(Takeovers.Keeps, true, condition: member.FormerName is not null);
     }
 
     private void Put(string name, StoredMember member, BsonValue operand) =>

@@ -153,7 +153,7 @@ public sealed class TwoVersionTests : StoreTest
     }
 
     [Fact]
-    public async Task Extension_data_keeps_a_former_field_that_no_member_loads_from()
+    public async Task Extension_data_keeps_a_former_field_whether_or_not_a_member_loads_from_it()
     {
         var keeping = Store.Collection<Keeping>("box");
         await Of<string>().InsertAsync(new(1, "ada"));
@@ -162,9 +162,8 @@ public sealed class TwoVersionTests : StoreTest
         Assert.Equal(["ada", null], loaded.Select(own => own.Text));
         foreach (var own in loaded) await keeping.ReplaceAsync(own with { Text = "new" });
         Assert.Equal(["new", "new"], (await keeping.ToListAsync()).Select(own => own.Text));
+        Assert.Equal("ada", (await Of<string>().GetAsync(1))!.Value);
         Assert.Equal(7, (await Of<long>().GetAsync(2))!.Value);
-        await Of<string>().Where(box => box.Id == 1).UpdateAllAsync(u => u.Set(box => box.Value, "newer"));
-        Assert.Equal("newer", (await keeping.GetAsync(1))!.Text);
     }
 
     [Fact]
@@ -184,6 +183,16 @@ public sealed class TwoVersionTests : StoreTest
         await Store.Collection<Cased<User>>("box").InsertAsync(new(3, new(7, "ada")));
         await Of<User>().Where(box => box.Id == 3).UpdateAllAsync(u => u.Set(box => box.Value.Mail, "bo"));
         Assert.Equal(new(7, "bo"), (await Store.Collection<Cased<User>>("box").GetAsync(3))!.Value);
+    }
+
+    [Fact]
+    public async Task An_older_class_still_loads_a_field_that_a_class_with_another_spelling_has_updated()
+    {
+        await Of<int>().InsertAsync(new(1, 5));
+
+        await Store.Collection<Cased<int>>("box").UpdateAllAsync(u => u.Increment(own => own.Value, 1));
+
+        Assert.Equal(6, (await Of<int>().GetAsync(1))!.Value);
     }
 
     [Fact]

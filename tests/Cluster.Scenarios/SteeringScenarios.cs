@@ -124,6 +124,25 @@ public sealed class SteeringScenarios
     }
 
     [Fact]
+    public async Task The_late_handshake_of_a_connection_that_was_given_up_does_not_displace_its_successor()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        var follower = cluster.Nodes.First(node => node != leader);
+        using RespClient atLeader = Connect(leader), givenUp = Connect(follower);
+        await givenUp.CallAsync("PING");
+        using var current = Connect(follower);
+
+        foreach (var client in new[] { atLeader, current, givenUp }) await ShakeHandsAsync(client);
+
+        await Poll.UntilAsync("the follower says replica", async () =>
+        {
+            await atLeader.CallAsync("INFO", "replication");
+            return (await current.CallAsync("INFO", "replication")).Text is var info && info.Contains("role:slave") ? null : info;
+        });
+    }
+
+    [Fact]
     public async Task An_old_leader_repeats_its_notice_until_the_client_asks_for_its_role()
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);

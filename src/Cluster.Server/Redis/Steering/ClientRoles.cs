@@ -98,8 +98,7 @@ internal sealed class ClientRoles(RespServices services)
         lock (_lock)
         {
             if (!_clients.TryGetValue(id, out var client)) _clients[id] = client = new SteeredClient(router.Backend!.Router.Broker, id);
-            if (role is null) client.TakeSubscriptions(session);
-            else client.TakeCommands(session, role);
+            client.Take(session, role);
         }
 
         if (role is not null) session.ProbeWhenSilent?.Invoke(ProbeAfter);

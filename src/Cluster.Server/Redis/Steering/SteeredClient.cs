@@ -31,9 +31,14 @@ internal sealed class SteeredClient
 
     private ClientSession? Listener => _subscriptions ?? (Commands is { Protocol: 3 } ? Commands : null);
 
-    public void TakeCommands(ClientSession session, ClientRole role) => (Commands, Role) = (session, role);
-
-    public void TakeSubscriptions(ClientSession session) => _subscriptions = session;
+    /// <summary>A node that starts reads all waiting handshakes at once, also those that the library has given up, in any order.</summary>
+    /// <param name="role">Null for a connection for subscriptions.</param>
+    public void Take(ClientSession session, ClientRole? role)
+    {
+        if ((role is null ? _subscriptions : Commands)?.Id > session.Id) return;
+        if (role is null) _subscriptions = session;
+        else (Commands, Role) = (session, role);
+    }
 
     /// <param name="others">The other voters. Empty if this node steers no client.</param>
     public void Observe(ReadOnlySpan<Guid> others, Guid? leader)

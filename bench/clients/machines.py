@@ -147,13 +147,14 @@ class ClusterMachines(Machines):
             self.balancer.wait()
 
     def commands(self, i: int) -> list[list[str]]:
-        seeds = ",".join(f'"akka.tcp://cluster@{host}:4053"' for host in HOSTS)
+        scheme = "akka.ssl.tcp" if self.tls else "akka.tcp"
+        seeds = ",".join(f'"{scheme}://cluster@{host}:4053"' for host in HOSTS)
         host = self.layout.hosts[i]
         own = [f"node-name=node-{i + 1}", f"resp.host={host}", f"http.host={host}", "defaults=0.5", "bootstrap-expect=3",
                "sentinel.port=26379", "allow-insecure=on", "memory-limit=512MiB"]
         if self.tls:
             own += [f'tls.authority="{self.folder}/authority.pem"', f'tls.authority-key="{self.folder}/authority.key"',
-                    f'tls.hosts=["{CLIENT_HOST}"]']
+                    f'tls.hosts=["{CLIENT_HOST}"]', "resp.tls=on"]
         settings = [f"akka.remote.dot-netty.tcp.hostname={host}", f"akka.cluster.seed-nodes=[{seeds}]", *(f"cluster.{s}" for s in own)]
         return [[self.program, "node", "--data", f"{self.folder}/{i}/data", *(word for s in settings for word in ("-D", s))]]
 

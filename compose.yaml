@@ -4,9 +4,11 @@ name: cluster
 x-node: &node
   build: .
   restart: unless-stopped
-  stop_grace_period: 60s
+  stop_grace_period: 11m
   secrets: [cluster-secret]
   environment:
+    # A node that is to stop serves until the others can do without it, but at most this long.
+    CLUSTER_STOP_WAIT: 10m
     # For `docker compose exec node-1 cluster status`.
     CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/operations/production.md shows}
     # Optional: the password of the clients.

@@ -63,7 +63,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: cluster}
     spec:
-      terminationGracePeriodSeconds: 70
+      terminationGracePeriodSeconds: 670
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -94,6 +94,8 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # A pod that is to stop serves until the others can do without it, but at most this long. The grace period covers that.
+            - {name: CLUSTER_STOP_WAIT, value: 10m}
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: DOMAIN
@@ -121,7 +123,7 @@ spec:
             - {name: resp, containerPort: 7379}
             - {name: http, containerPort: 8379}
             - {name: remoting, containerPort: 4053}
-          # SIGTERM closes the client port at once, and the Service takes a moment to drop the pod.
+          # SIGTERM may close the client port at once, and the Service takes a moment to drop the pod.
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
@@ -130,10 +132,12 @@ spec:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 2
             failureThreshold: 60
+            terminationGracePeriodSeconds: 70
           livenessProbe:
             httpGet: {path: /health/live, port: http}
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 70
           # It holds a rolling restart until the replicas have caught up, and ignores trouble that all pods share.
           readinessProbe:
             httpGet: {path: /health/serving, port: http}

@@ -63,6 +63,19 @@ tests:
             exp_annotations:
               summary: b rejects writes, with the alarm writes-stopped. `cluster status` has the remedy.
 
+  - name: a region that is needed only during a restart is no alert
+    interval: 1m
+    input_series:
+      - {series: 'cluster_needed_regions{job="cluster", instance="a"}', values: 2x9 0x9 1x40}
+    alert_rule_test:
+      - {eval_time: 45m, alertname: ClusterNeedsRegion}
+      - eval_time: 51m
+        alertname: ClusterNeedsRegion
+        exp_alerts:
+          - exp_labels: {severity: warning, job: cluster}
+            exp_annotations:
+              summary: The loss of one region would stop writes. The advice of `cluster status` names it, and the remedy.
+
   - name: damage that is repaired in time is no alert
     interval: 1m
     input_series:

@@ -101,7 +101,10 @@ class Pod(threading.Thread):
         for variable in self.container["env"]:
             source = variable.get("valueFrom", {})
             if "fieldRef" in source:
-                value = {"metadata.name": self.name, "metadata.namespace": "default"}[source["fieldRef"]["fieldPath"]]
+                zone = "topology.kubernetes.io/zone"
+                fields = {"metadata.name": self.name, "metadata.namespace": "default",
+                          f"metadata.labels['{zone}']": self.labels.get(zone, "")}
+                value = fields[source["fieldRef"]["fieldPath"]]
             elif "secretKeyRef" in source:
                 value = secret(source["secretKeyRef"]["name"])[source["secretKeyRef"]["key"]].decode()
             else:

@@ -24,7 +24,7 @@ groups:
           summary: A shard has no leader and rejects commands. `cluster status` names the nodes to start.
 
       - alert: ClusterWritesStopped
-        expr: cluster_alarms{job="cluster", kind=~"disk-full|writes-stopped"} > 0
+        expr: cluster_alarms{job="cluster", kind=~"disk-full|writes-stopped|writes-refused"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -45,12 +45,19 @@ groups:
         annotations:
           summary: The cluster has the alarm {{ $labels.kind }}, and may not survive a failure. `cluster status` has the remedy.
 
+      - alert: ClusterNeedsRegion
+        expr: max by (job) (cluster_needed_regions{job="cluster"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The loss of one region would stop writes. The advice of `cluster status` names it, and the remedy.
+
       # Every kind that has no rule above.
       - alert: ClusterAlarm
         expr: |
           max by (job, kind) (cluster_alarms{job="cluster",
             kind!~"no-leader|disk-full|writes-stopped|damaged|diverged|records-lost|replica-stopped|node-down|replica-out|few-copies",
-            kind!~"unrestorable|test-restore"}) > 0
+            kind!~"unrestorable|test-restore|writes-refused"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -1,3 +1,5 @@
+using Cluster.Replication;
+
 namespace Cluster.Actors.Shards.Core;
 
 /// <summary>When a write is acknowledged (R10). docs/guarantees.md lists what each policy survives.</summary>
@@ -75,6 +77,19 @@ public readonly record struct PolicyShortage(CommitPolicy Kind, int Needed, int 
 
     /// <summary>The configuration has enough of them.</summary>
     private bool IsOutage { get; init; }
+
+    /// <summary>The one rule by which a leader admits a write, and by which the verdict on health foretells that.</summary>
+    internal static PolicyShortage Of(WritePolicy policy, PolicyCopies configured, PolicyCopies reachable)
+    {
+        var (needed, existing, reached) = policy.Kind switch
+        {
+            CommitPolicy.All => (configured.Voters, configured.Voters, reachable.Voters),
+            CommitPolicy.AckN => (policy.Count, configured.Others, reachable.Others),
+            CommitPolicy.Regions => (policy.Count, configured.Regions, reachable.Regions),
+            _ => (0, 0, 0),
+        };
+        return existing < needed ? new PolicyShortage(policy.Kind, needed, existing) : OfReachable(policy.Kind, needed, reached);
+    }
 
     internal static PolicyShortage OfReachable(CommitPolicy kind, int needed, int reachable) =>
         reachable >= needed ? None : new PolicyShortage(kind, needed, reachable) { IsOutage = true };

@@ -11,7 +11,7 @@ metadata:
   annotations: {{ merge (dict "cluster/settings" (sha256sum $settings)) $group.podAnnotations | toJson }}
 spec:
   {{- include "cluster.pod" (list $root $group) | nindent 2 }}
-  terminationGracePeriodSeconds: 70
+  terminationGracePeriodSeconds: 670
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: topology.kubernetes.io/zone
@@ -32,6 +32,11 @@ spec:
       env:
         - name: POD
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        # A pod that is to stop serves until the others can do without it, but at most this long. The grace period covers that.
+        - {name: CLUSTER_STOP_WAIT, value: 10m}
+        # Kubernetes gives a pod this label of its machine from 1.35 on. Without it, the variable is empty.
+        - name: POD_ZONE
+          valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
         {{- include "cluster.env" (list $root "127.0.0.1") | nindent 8 }}
       args:
         - node
@@ -44,7 +49,7 @@ spec:
         - {name: resp, containerPort: 7379}
         - {name: http, containerPort: 8379}
         - {name: remoting, containerPort: 4053}
-      # SIGTERM closes the client port at once, and the Service takes a moment to drop the pod.
+      # SIGTERM may close the client port at once, and the Service takes a moment to drop the pod.
       lifecycle:
         preStop:
           exec: {command: [sleep, "10"]}
@@ -53,10 +58,12 @@ spec:
         httpGet: {path: /health/live, port: http}
         periodSeconds: 2
         failureThreshold: 60
+        terminationGracePeriodSeconds: 70
       livenessProbe:
         httpGet: {path: /health/live, port: http}
         timeoutSeconds: 5
         failureThreshold: 6
+        terminationGracePeriodSeconds: 70
       # A voter holds a rolling restart until it has caught up. A reader stays in its Service while the voters are out of reach.
       readinessProbe:
         httpGet: {path: /health/{{ ternary "serving" "readable" (eq $role "voter") }}, port: http}

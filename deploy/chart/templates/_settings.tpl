@@ -37,6 +37,7 @@ cluster {
   defaults = {{ quote . }}
   {{- end }}
   role = {{ $role }}
+  region = ${?POD_ZONE}
   data-dir = "/var/lib/cluster/data"
   {{- if or $hasNoSet $values.shards }}
   shards = {{ $values.shards | default 1 }}

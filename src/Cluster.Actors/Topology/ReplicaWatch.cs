@@ -40,6 +40,9 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
 
     public bool IsStopping { get; set; }
 
+    /// <summary>The node asks for its permit to stop. It may take that back, and serves in the meantime.</summary>
+    public bool HasAnnouncedStop { get => Volatile.Read(ref field); set => Interlocked.Exchange(ref field, value); }
+
     /// <inheritdoc cref="ReplicaCondition.Rebuilding"/>
     public Func<bool> IsRebuilding { get; set; } = static () => false;
 
@@ -66,7 +69,7 @@ internal sealed class ReplicaWatch(TimeSpan heartbeat)
         bool lags = Lags(cell, now);
         if (cell.State == ShardState.Fenced || cell.IsDiverged) return ReplicaCondition.Fenced;
         if (!cell.IsRunning) return ReplicaCondition.Opening;
-        if (IsStopping) return ReplicaCondition.Stopping;
+        if (IsStopping || HasAnnouncedStop) return ReplicaCondition.Stopping;
 
         // A parked replica does not look at its disk, so its cell would not tell.
         if (shards.StoreOf(cell.Shard)?.Log.Shortage is not null) return ReplicaCondition.DiskFull;

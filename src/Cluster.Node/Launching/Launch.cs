@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Local;
+using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
 using Microsoft.Extensions.Logging;
 
@@ -24,11 +25,26 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
 
     private async Task<int> RunOneAsync(Preset preset, InvocationConfiguration console)
     {
+        var stopWait = StopWait.OfEnvironment();
+        var parentAsked = new Lazy<Task>(() => WithParent ? ParentWatch.WhenAskedAsync() : Task.Delay(Timeout.Infinite));
+        while (true)
+        {
+            if (await RunUntilRestartAsync(preset, console, stopWait, parentAsked).ConfigureAwait(false) is { } code) return code;
+
+            // Where a process cannot replace its program, it reads its files again and goes on with the same one.
+            if (ProcessCalls.RunAgain() is { } failure) throw new NodeRefusedException($"the restart has failed: {failure}");
+        }
+    }
+
+    /// <summary>Returns the exit code, or null if the node has stopped to start again.</summary>
+    private async Task<int?> RunUntilRestartAsync(Preset preset, InvocationConfiguration console, StopWait stopWait, Lazy<Task> parentAsked)
+    {
         var (loaded, prepare) = await preset.LoadAsync(this, console.Error).ConfigureAwait(false);
         // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
         using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: WithParent);
         using var output = new ServerOutput(console.Output, console.Error);
-        var stopAsked = WithParent ? Task.WhenAny(signals.WhenAskedAsync(), ParentWatch.WhenAskedAsync()) : signals.WhenAskedAsync();
+        var stopAsked = Task.WhenAny(signals.WhenAskedAsync(), parentAsked.Value);
+        var restart = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var level = LogLevels.Parse(loaded.AkkaConfig.GetString("akka.loglevel")) ?? LogLevel.None;
         using var log = new LineLog(new ServerOutput(console.Error, console.Error), level, loaded.Settings.Telemetry.LogsJson)
         {
@@ -40,11 +56,25 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
         while (true)
         {
             var logs = new LoggerFactory(otlp is null ? [log] : [log, otlp]);
-            await using var host = new NodeHost(loaded, output, logs) { OwnsProcess = true };
-            prepare?.Invoke(host);
-            await host.StartAsync().ConfigureAwait(false);
-            int code = await host.RunAsync(stopAsked).ConfigureAwait(false);
-            if (!host.IsOutdated || stopAsked.IsCompleted) return code;
+            var host = new NodeHost(loaded, output, logs) { OwnsProcess = true };
+            var nodeLog = logs.CreateLogger("node");
+            int code;
+            await using (host.ConfigureAwait(false))
+            {
+                host.Health.Restart = new SelfRestart(ProcessCalls.ProblemOfRunningAgain, () => restart.TrySetResult());
+                prepare?.Invoke(host);
+                await host.StartAsync().ConfigureAwait(false);
+                using var ended = new CancellationTokenSource();
+                var mayStop = stopWait.UntilAsync(signals, host, nodeLog, ended.Token);
+                code = await host.RunAsync(Task.WhenAny(mayStop, parentAsked.Value, restart.Task)).ConfigureAwait(false);
+                await ended.CancelAsync().ConfigureAwait(false);
+                if (mayStop.IsFaulted) await mayStop.ConfigureAwait(false);
+                if (restart.Task.IsCompleted) nodeLog.LogInformation("restarting, as `cluster restart` has asked");
+            }
+
+            if (stopAsked.IsCompleted) return code;
+            if (restart.Task.IsCompleted) return null;
+            if (!host.IsOutdated) return code;
         }
     }
 

@@ -64,6 +64,7 @@ internal static class ClusterProgram
         root.Add(StatusVerb.CreateNodes());
         root.Add(TokenVerb.Create());
         root.Add(ConfigVerb.Create());
+        root.Add(RestartVerb.Create());
         root.Add(TopVerb.Create());
         root.Add(DiagnoseVerb.Create());
         root.Add(VerifyVerb.Create());

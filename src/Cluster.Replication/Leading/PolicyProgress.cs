@@ -63,16 +63,13 @@ internal sealed class PolicyProgress(LocalReplica replica)
     /// <inheritdoc cref="ReplicaCore.ShortageOf"/>
     public PolicyShortage ShortageOf(WritePolicy policy, MemberProgress[] members)
     {
-        int available = policy.Kind switch
-        {
-            CommitPolicy.AckN => _log.Configuration.Voters.Length - (_log.Configuration.IsVoter(replica.Id) ? 1 : 0),
-            CommitPolicy.Regions => CountRegionsOfVoters(),
-            _ => int.MaxValue,
-        };
-        return available >= policy.Count ? OutageOf(policy, members) : new PolicyShortage(policy.Kind, policy.Count, available);
+        int voters = _log.Configuration.Voters.Length;
+        int others = voters - (_log.Configuration.IsVoter(replica.Id) ? 1 : 0);
+        var configured = new PolicyCopies(voters, others, policy.Kind == CommitPolicy.Regions ? CountRegionsOfVoters() : 0);
+        return PolicyShortage.Of(policy, configured, ReachableOf(configured, members));
     }
 
-    private PolicyShortage OutageOf(WritePolicy policy, MemberProgress[] members)
+    private PolicyCopies ReachableOf(PolicyCopies configured, MemberProgress[] members)
     {
         int present = 0;
         int absent = 0;
@@ -91,16 +88,10 @@ internal sealed class PolicyProgress(LocalReplica replica)
         }
 
         if (absent == 0)
-            return PolicyShortage.None;
+            return configured;
         if (_log.Configuration.IsVoter(replica.Id))
             regions |= BitOf(RegionOf(replica.Id));
-        int voters = _log.Configuration.Voters.Length;
-        return policy.Kind switch
-        {
-            CommitPolicy.All => PolicyShortage.OfReachable(policy.Kind, voters, voters - absent),
-            CommitPolicy.Regions => PolicyShortage.OfReachable(policy.Kind, policy.Count, BitOperations.PopCount(regions)),
-            _ => PolicyShortage.OfReachable(policy.Kind, policy.Count, present),
-        };
+        return new PolicyCopies(configured.Voters - absent, present, BitOperations.PopCount(regions));
     }
 
     /// <summary>

@@ -10,6 +10,7 @@ using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
+using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
@@ -51,6 +52,8 @@ internal sealed class NodeApi(
     public required ConfigEndpoint Config { private get; init; }
 
     public required JoinEndpoint Join { private get; init; }
+
+    public required RestartEndpoint Restart { private get; init; }
 
     public required ChangesEndpoint Changes { private get; init; }
 
@@ -98,7 +101,7 @@ internal sealed class NodeApi(
             new(Get, RemoteCommits.Path, pageLogs.RemoteCommits.ServeAsync, Right.SignedIn),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
-        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes()]),
+        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes()]),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),

@@ -8,6 +8,7 @@ using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
@@ -32,6 +33,7 @@ internal static class ApiWiring
         var consumers = new ConsumerRules(
             () => resp.Guard.Limits.StallTimeout, () => resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true,
             resp.Metrics.ClientEvicted);
+        health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
         return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
@@ -44,6 +46,7 @@ internal static class ApiWiring
             SharedConfig = new SharedConfigEndpoint(self, RefreshSharedConfig),
             Config = new ConfigEndpoint(self, resp.Access, change => resp.Commit!(change), health.Settings),
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
+            Restart = new RestartEndpoint(self, health, alarms, peers),
             Changes = new ChangesEndpoint(self, peers, consumers),
             Feed = context => new FeedEndpoint(self, peers, consumers.StallTimeout, context),
             NewGuard = settings =>

@@ -52,6 +52,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>The time allowed for all leadership transfers. Each transfer has its own shorter timeout.</summary>
     private static readonly TimeSpan LeadershipTransferTimeout = TimeSpan.FromSeconds(4);
 
+    /// <summary>How long the ready line waits for a slow meta shard to confirm the users.</summary>
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
     private readonly NodeSettings _configuration;
@@ -235,7 +238,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         };
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _health.Settings = new SettingsWatch(
-            _resp.Node, _resp.Access, new LiveSettings(_resp, _configuration), _peers, () => _node?.Topology?.Content);
+            _resp.Node, _resp.Access, new LiveSettings(_resp, _configuration), _peers, () => _node?.Topology?.Content)
+        {
+            Verdict = () => _health.Verdict,
+        };
         _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig, _pageLogs);
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
@@ -544,7 +550,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         long since = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(LeaderPoll);
         var availability = _health.Shards = new ShardAvailability(_node!, shards.Directory);
-        _health.Survey = new HealthSurvey(_node!, shards, _settings.CommitPolicy);
+        _health.Survey = new HealthSurvey(_node!, shards, _settings.CommitPolicy) { Loading = _health.Hold };
         var queues = shards.Directory.Map.Serving.Prepend(ShardId.Meta).Select(shards.Router.QueueOf);
         bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
@@ -571,6 +577,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
         while (MayWait() && (LeaderlessShards(shards.Directory) > 0 || availability.LacksLinkToLeader))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        while (!_stopping && TimeProvider.System.GetElapsedTime(since) < ConfirmationTimeout && _health.IsHoldEnding)
+            await Task.Delay(10 * LeaderPoll).ConfigureAwait(false);
         // Once this node is ready, others may stop and transfer their shards to it. A failed warm-up only costs latency.
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (prepared.Exception is { } failure)

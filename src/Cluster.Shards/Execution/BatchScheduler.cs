@@ -154,7 +154,7 @@ internal sealed class BatchScheduler(
         if (!RunsAlone)
             foreach (var slow in _held.Overdue(now, context.WriteTimeoutMicros / 2, toDefer: true)) DeferRest(slow);
         long heldMax = RunsAlone || !move.Serves ? context.WriteTimeoutMicros : throttle.HoldMicrosMax;
-        foreach (var held in _held.Overdue(now, heldMax)) RejectRest(held, HoldReason);
+        foreach (var held in _held.Overdue(now, heldMax)) RejectRest(held, RefusalOf(held.Batch));
         Long.Start();
         if (_leadership.CanFinishAccepted) ResumeLanes();
     }
@@ -186,6 +186,13 @@ internal sealed class BatchScheduler(
         : _held.FetchBytes > 0 || Long.Any ? ShardErrors.ReadersBusy
         : ShardErrors.NotAccepted;
 
+    /// <summary>The error for a batch that cannot be held. The verdict on health learns of it.</summary>
+    private ReadOnlySpan<byte> RefusalOf(CommandBatch batch)
+    {
+        if (batch.HasWrite) context.Cell.Refusals.Refused(HoldReason, context.Clock.Now);
+        return HoldReason;
+    }
+
     private Evaluation Evaluate(CommandBatch batch, HeldBatch? held = null)
     {
         _evaluating = batch;
@@ -194,6 +201,7 @@ internal sealed class BatchScheduler(
         batch.Trace?.Enter(WriteTrace.Execute, context.Self);
         byte[]? impossible = from == 0 && batch.HasWrite ? policies.ErrorFor(batch.Policy) : null;
         var evaluation = appender.Evaluate(batch, _leadership.Term, held, held?.Run, impossible);
+        if (context.Store.LastLsn > last) context.Cell.Refusals.Admitted();
         appender.Commands += evaluation.Next - from;
         context.Cell.Counters.Evaluated(batch, from, evaluation.Next);
         if (batch.Trace is { } trace)
@@ -231,7 +239,7 @@ internal sealed class BatchScheduler(
     {
         if (_held.Count >= context.Settings.QueueBatchesMax)
         {
-            batch.Reject(HoldReason);
+            batch.Reject(RefusalOf(batch));
             return null;
         }
 

@@ -39,10 +39,13 @@ internal sealed class PolicyCheck(ReplicaContext context)
         }
     }
 
+    /// <summary>The error of every write, whatever its policy; empty if there is none. Any thread may ask.</summary>
+    public static ReadOnlySpan<byte> ErrorOf(ShardCell cell) => cell.WritesStopped ? ShardErrors.ArchiveBehind : default;
+
     /// <summary>Null if writes with this policy may be appended.</summary>
     public byte[]? ErrorFor(WritePolicy requested)
     {
-        if (context.Cell.WritesStopped) return ShardErrors.ArchiveBehind.ToArray();
+        if (ErrorOf(context.Cell) is { IsEmpty: false } error) return error.ToArray();
         var policy = requested.Or(context.Settings.CommitPolicy);
         return policy.Kind is CommitPolicy.All or CommitPolicy.AckN or CommitPolicy.Regions ? ShortageOf(policy) : null;
     }

@@ -143,6 +143,9 @@ public sealed class ShardCell(int shard)
     /// <summary>The long command that has held the shard for seconds, or null.</summary>
     internal string? HeldBy { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Of the writes that this node has held as the leader.</summary>
+    internal RefusalStreak Refusals { get; } = new();
+
     /// <summary>Of the work that only a leader does.</summary>
     internal LastingFailures LeaderFailures { get; } = new();
 

@@ -36,7 +36,10 @@ internal sealed class ShardShares(ShardDirectory directory)
     public long LiveBytes => PinnedBytes(EvictionPolicy.None);
 
     /// <summary>No eviction can bring the data within the bound.</summary>
-    public bool IsFull => Limit is { Bytes: > 0 } limit && PinnedBytes(limit.Policy) > limit.Bytes;
+    public bool IsFull => IsFullUnder(Limit);
+
+    /// <inheritdoc cref="IsFull"/>
+    public bool IsFullUnder(DataLimit limit) => limit.Bytes > 0 && PinnedBytes(limit.Policy) > limit.Bytes;
 
     /// <summary>The highest size to which the largest can be cut so that all fit. The maximum if they fit as they are.</summary>
     /// <param name="floors">What each keeps in any case, or empty.</param>

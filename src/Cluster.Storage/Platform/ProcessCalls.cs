@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Platform.Linux;
 
 namespace Cluster.Storage.Platform;
 
@@ -25,6 +26,15 @@ internal static partial class ProcessCalls
     {
         if (!OperatingSystem.IsWindows()) _ = kill(child, signal);
     }
+
+    /// <summary>Why <see cref="RunAgain"/> would fail; null if nothing shows that.</summary>
+    public static string? ProblemOfRunningAgain() => CurrentPlatform.IsPortable ? null : LinuxProgram.Problem();
+
+    /// <summary>
+    /// Replaces this program with the one that its command line names now. If it returns, that has failed for the returned cause, or with
+    /// null, the platform has no such call.
+    /// </summary>
+    public static string? RunAgain() => CurrentPlatform.IsPortable ? null : LinuxProgram.Replace();
 
     /// <summary>The exit code of a process that died of the signal.</summary>
     public static int ExitCodeOf(int signal) => OperatingSystem.IsWindows() ? unchecked((int)0xC000013A) : 128 + signal;

@@ -87,6 +87,7 @@ while not (archived := call("findKeyChanges", key="k")["changes"]):
 call("getPastValue", key="k", lsn=archived[0]["lsn"])
 call("restoreKey", key="k", lsn=archived[0]["lsn"], replace="true")
 call("probeStoppable", status=503)
+assert not call("restartNode", node="one", process="earlier")["isRestarting"]
 call("previewDrain", node="one")
 call("runCommands", {"commands": [r'JOURNAL.APPEND journal:j:{18} 0 a 1 1 0 "\x00\x00\x00\x00\x01\x01\x00x"']})
 assert call("listJournals")["journals"] and call("listPersistenceIds", journal="j")["ids"]

@@ -101,7 +101,7 @@ internal sealed class TestShardNode : IDisposable
             Hybrid = Clocks.Hybrid,
             Clocks = Clocks,
             Time = TimeProvider.System,
-            Regions = _owner.Regions.Select((region, i) => (_owner.Nodes[i].Id, region)).ToDictionary(),
+            Regions = _owner.Regions.Select((region, i) => (_owner.Nodes[i].Id, region)).Where(at => at.region >= 0).ToDictionary(),
         };
         StartActor();
         _slotManager = _owner.System.ActorOf(SlotManager.Props(new SlotServices(Shards, _services.SlotPolicies, _ => OrdersGoTo ?? Actor)));

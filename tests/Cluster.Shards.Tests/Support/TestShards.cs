@@ -25,7 +25,7 @@ internal sealed class TestShards : IDisposable
 
     public int Shard { get; }
 
-    /// <summary>In which region each node is, by its place.</summary>
+    /// <summary>In which region each node is, by its place. A negative number is none.</summary>
     public int[] Regions { get; init; } = [];
 
     public long BufferBytes { get; }

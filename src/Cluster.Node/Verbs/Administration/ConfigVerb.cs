@@ -1,13 +1,15 @@
 using System.CommandLine;
 using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Settings;
+using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.Verbs.Administration;
 
 /// <summary>`config`, `config get`, `config set` and `config adopt`: the settings that belong to the cluster.</summary>
 internal static class ConfigVerb
 {
-    private const string Restart = "Restart them one at a time. With three or more, wait until `cluster status` says that each may stop.";
+    private const string Restart = "`cluster restart` takes them one at a time.";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -52,26 +54,51 @@ internal static class ConfigVerb
             Description = "Such as archive.keep-for 30d, or KEY=VALUE. Several are changed together. Values are written as for -D.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var command = new Command("set", "Changes settings for all nodes. The cluster needs a set of defaults.") { pairs, at };
+        var restart = new Option<bool>("--restart") { Description = "Then restarts the nodes that need it, as `cluster restart` does." };
+        var timeout = RestartVerb.Timeout();
+        var command = new Command("set", "Changes settings for all nodes. The cluster needs a set of defaults.")
+            { pairs, at, restart, timeout };
         command.SetAction(async (parsed, cancellation) =>
         {
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
             if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
                 throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
+            var roll = parsed.GetValue(restart)
+                ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = parsed.GetValue(timeout) }
+                : null;
+            if (roll is not null)
+            {
+                await roll.CheckAsync(cancellation).ConfigureAwait(false);
+                if ((await ReadAsync(address, cancellation, values).ConfigureAwait(false)).Warnings is [var harm, ..])
+                    throw new NodeRefusedException($"nothing was changed, because {harm}");
+            }
+            else if (parsed.GetResult(timeout) is { Implicit: false }) throw new NodeRefusedException("--timeout goes with --restart");
+
             using (var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false))
                 client.Call(["CONFIG", "SET", .. values.SelectMany(pair => new[] { pair.Key, pair.Value })]);
             var output = parsed.InvocationConfiguration.Output;
             output.WriteLine("OK");
-            var rows = (await ReadAsync(address, cancellation).ConfigureAwait(false)).Settings;
-            var changed = rows.Where(row => values.Exists(pair => pair.Key == row.Key));
-            string[] pending = [.. changed.SelectMany(row => row.Differing).Distinct()];
-            if (pending is not []) output.WriteLine($"These take it at their next start: {string.Join(", ", pending.Order())}. {Restart}");
-            if (values.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
-                && Protection.AdviceOnEncryption(rows.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
-                output.WriteLine($"Warning: {advice}");
-            return ExitCode.Ok;
+            var config = await ReadAsync(address, cancellation, values).ConfigureAwait(false);
+            var changed = config.Settings.Where(row => values.Exists(pair => pair.Key == row.Key));
+            string[] pending = [.. changed.SelectMany(row => row.Differing).Distinct().Order()];
+            if (roll is null && pending is not [])
+                output.WriteLine($"These take it at their next start: {string.Join(", ", pending)}. {Restart}");
+            foreach (string warning in WarningsOf(config, values)) output.WriteLine($"Warning: {warning}");
+            if (roll is null) return ExitCode.Ok;
+
+            // A node that has not answered may still run with the old value.
+            string[] unsure = changed.All(row => SettingValues.HoldsAtOnce(row.Key)) ? [] : config.Silent ?? [];
+            return await roll.RunAsync([.. pending, .. unsure], cancellation).ConfigureAwait(false);
         });
         return command;
+    }
+
+    private static IEnumerable<string> WarningsOf(ConfigDocument config, List<KeyValuePair<string, string>> changes)
+    {
+        foreach (string warning in config.Warnings ?? []) yield return warning;
+        if (changes.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
+            && Protection.AdviceOnEncryption(config.Settings.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
+            yield return advice;
     }
 
     private static Command CreateAdopt()
@@ -123,8 +150,16 @@ internal static class ConfigVerb
     private static string NameOf(string key) =>
         key.StartsWith(SettingScopes.Prefix, StringComparison.Ordinal) ? key[SettingScopes.Prefix.Length..] : key;
 
-    private static Task<ConfigDocument> ReadAsync(string address, CancellationToken cancellation) => AdminClient.AskAsync<ConfigDocument>(
-        AdminClient.RootOf(address), HttpMethod.Get, ConfigEndpoint.Path, Patience, cancellation, "runs a release without this verb");
+    /// <param name="changes">The document warns of those that stop writes.</param>
+    private static Task<ConfigDocument> ReadAsync(
+        string address, CancellationToken cancellation, params IEnumerable<KeyValuePair<string, string>> changes)
+    {
+        var query = QueryString.Create(changes.Where(pair => SettingsWatch.MayStopWrites(pair.Key))
+            .Select(pair => KeyValuePair.Create("with", (string?)$"{pair.Key}={pair.Value}")));
+        return AdminClient.AskAsync<ConfigDocument>(
+            AdminClient.RootOf(address), HttpMethod.Get, ConfigEndpoint.Path + query, Patience, cancellation,
+            "runs a release without this verb");
+    }
 
     private static void Write(ConfigDocument config, TextWriter output)
     {

@@ -8,6 +8,12 @@ internal sealed record ConfigDocument(string Defaults, ConfigDocument.SettingRow
     /// <summary>The recommended connection strings, by client. They lack the credentials.</summary>
     public IReadOnlyDictionary<string, string> Connections { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>What the values of the parameter `with` would do to writes. Absent without it.</summary>
+    public string[]? Warnings { get; init; }
+
+    /// <summary>The nodes whose values are unknown. Absent if there are none.</summary>
+    public string[]? Silent { get; init; }
+
     /// <param name="Differing">The nodes that act on another value. Under a set, they take this one at their next start.</param>
     /// <param name="ChangedBy">The command, unless it is `cluster config set`.</param>
     public sealed record SettingRow(string Key, string Value, string Default, string[] Differing, string? ChangedBy = null);

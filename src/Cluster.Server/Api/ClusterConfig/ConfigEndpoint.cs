@@ -53,7 +53,29 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
         return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. access.All.Select(RowOf)] : null)
         {
             Connections = ConnectionsTo([.. self.Topology.Current.Nodes.Where(node => !node.IsReader)], watch!.Settings.InForce.Settings),
+            Silent = SilentBesides(nodes) is [_, ..] silent ? silent : null,
+            Warnings = request.Context.Request.Query["with"] is [_, ..] changes ? WarningsOf(changes!) : null,
         };
+    }
+
+    /// <summary>Other keys are not checked here, because the check of some would tell a viewer which files exist.</summary>
+    private string[] WarningsOf(IEnumerable<string> changes)
+    {
+        Dictionary<string, string> values = [];
+        foreach (string change in changes)
+        {
+            if (change.Split('=', 2) is not [var key, var value]) throw Invalid("with: expected KEY=VALUE");
+            if (SettingsWatch.MayStopWrites(key)) values[key] = value.Trim();
+        }
+
+        try
+        {
+            return [.. watch!.HarmsOf(values)];
+        }
+        catch (SettingsException e)
+        {
+            throw Invalid(e.Message);
+        }
     }
 
     private static Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
@@ -119,11 +141,13 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
         }
     }
 
+    private string[] SilentBesides(NodeValues[] nodes) =>
+        [.. self.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
+
     private void RefuseWeakening(NodeValues own, NodeValues[] nodes)
     {
         if (own.IsReader) throw Invalid($"the cluster would take the settings of the reader {own.Name}: name a voter with --at");
-        string[] silent = [.. self.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
-        if (silent is not [])
+        if (SilentBesides(nodes) is [_, ..] silent)
             throw Invalid($"the settings of {string.Join(", ", silent)} are unknown: start all nodes, or forget the lost");
         var findings = new SettingFindings(own);
         findings.CompareWithNodes(nodes[1..], own.Values.Keys);

@@ -56,7 +56,7 @@ internal sealed class SettingFindings(NodeValues own)
         else Advice.Add($"{own.Name}: {text}. {remedy}");
     }
 
-    private string Restart => $"Restart {own.Name} once `cluster status` says that it may stop.";
+    private string Restart => $"Run `cluster restart {ShellWord.Of(own.Name)}`.";
 
     private static string NameOf(NodeValues node) => node.Name;
 

@@ -1,10 +1,12 @@
 using System.Globalization;
+using Cluster.Actors.Shards.Core;
 using Cluster.Node.Configuration;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -18,6 +20,8 @@ namespace Cluster.Server.Api.ClusterConfig;
 internal sealed class SettingsWatch(
     NodeHandle self, AccessControl access, LiveSettings live, PeerClient peers, Func<TopologyContent?> topology)
 {
+    private const string PolicyKey = "cluster.commit-policy";
+
     /// <summary>Scrapes and the console take the last answers, and have them renewed if they are older.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(5);
 
@@ -30,6 +34,8 @@ internal sealed class SettingsWatch(
     private long _askedAt;
 
     public NodeSettings Settings => live.Loaded;
+
+    public Func<ClusterHealth> Verdict { private get; init; } = static () => ClusterHealth.Starting;
 
     /// <summary>Null until the node has its shards and its users.</summary>
     public NodeValues? Own =>
@@ -85,6 +91,46 @@ internal sealed class SettingsWatch(
         return values;
     }
 
+    /// <summary>Null unless the node cannot start with the cluster's settings.</summary>
+    public string? ProblemOfNextStart()
+    {
+        if (Settings.Stored.Values.All(setting => !SettingScopes.Stored.Contains(setting.Key)
+            || setting.Value == Settings.InForce.ValueOf(setting.Key)))
+            return null;
+        try
+        {
+            Settings.Stored.ApplyTo(Settings.Own);
+            return null;
+        }
+        catch (SettingsException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Null unless the node's next start would stop the writes of its clients. Every node words it alike.</summary>
+    public string? HarmOfNextStart()
+    {
+        string inForce = Settings.InForce.ValueOf(PolicyKey), stored = Settings.Stored.Values.GetValueOrDefault(PolicyKey, inForce);
+        return stored != inForce && WritePolicy.TryParse(stored, out var policy) && Verdict().WhyNeverMet(policy) is { } cause
+            ? $"a restart would stop all writes: {cause}. `cluster config set commit-policy {ShellWord.Of(inForce)}` takes that back."
+            : null;
+    }
+
+    public static bool MayStopWrites(string key) => key is PolicyKey or "cluster.maxmemory" or "cluster.maxmemory-policy";
+
+    /// <summary>Why no write would succeed with those changes of the cluster's settings. Only the keys that they name count.</summary>
+    /// <param name="changes">Of keys that <see cref="MayStopWrites"/>.</param>
+    /// <exception cref="SettingsException">A value is invalid.</exception>
+    public IEnumerable<string> HarmsOf(IReadOnlyDictionary<string, string> changes)
+    {
+        var next = StoredSettings.Override(StoredSettings.Override(Settings.Own, live.OfCluster()), changes).Settings;
+        if (changes.ContainsKey(PolicyKey) && Verdict().WhyNeverMet(next.CommitPolicy) is { } cause)
+            yield return $"it stops all writes: {cause}";
+        if (changes.Keys.Any(key => key != PolicyKey) && self.Backend?.Directory.Shares.IsFullUnder(next.DataLimit) == true)
+            yield return "it stops all writes that add data: the keys that may not be evicted exceed maxmemory";
+    }
+
     private void JudgeAsMember(SettingFindings findings, NodeValues own)
     {
         findings.CompareWithCluster(live.OfCluster());
@@ -94,6 +140,7 @@ internal sealed class SettingsWatch(
         if (ProblemOfNextStart() is { } problem)
             findings.Alarms.Add(Alarm.Of(AlarmKind.Settings, $"its next start would fail: {problem}",
                 $"Correct that on {own.Name}, or with `cluster config set`, before it stops."));
+        if (HarmOfNextStart() is { } harm) findings.Advice.Add(harm);
         if (!SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
             && Settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
             findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "
@@ -122,22 +169,6 @@ internal sealed class SettingsWatch(
                 + "because the cluster keeps those users. `ACL SETUSER` changes them.");
         if (access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host))
             findings.Advice.Add("clients on the network need no password. `CONFIG SET requirepass PASSWORD` sets one.");
-    }
-
-    private string? ProblemOfNextStart()
-    {
-        if (Settings.Stored.Values.All(setting => !SettingScopes.Stored.Contains(setting.Key)
-            || setting.Value == Settings.InForce.ValueOf(setting.Key)))
-            return null;
-        try
-        {
-            Settings.Stored.ApplyTo(Settings.Own);
-            return null;
-        }
-        catch (SettingsException e)
-        {
-            return e.Message;
-        }
     }
 
     private async Task<NodeValues[]> AskAsync()

@@ -20,6 +20,10 @@ internal enum AlarmKind
     /// <remarks>Start its node, give it room, or wait for it. See docs/operations/monitoring.md.</remarks>
     ReplicaOut,
 
+    /// <summary>A shard has a leader, but takes no writes. The text has the cause.</summary>
+    /// <remarks>Follow the other alarms, or relax `commit-policy`.</remarks>
+    WritesRefused,
+
     /// <summary>A shard has fewer voters than configured.</summary>
     /// <remarks>Add a node, cancel the drain, rebalance, or lower `CLUSTER REPLICAS`.</remarks>
     FewCopies,

@@ -18,7 +18,14 @@ internal static class ClusterAlarms
             ForReplicas),
         .. OfShards(AlarmKind.FewCopies, $"fewer than the {health.Replicas} configured copies", health.ShortOfCopies,
             shards => ForCopies(health, shards)),
+        .. health.Serving.Where(shard => shard.Leader is not null).GroupBy(health.RefusalOf).Where(same => same.Key is not null)
+            .SelectMany(same => OfShards(AlarmKind.WritesRefused, $"writes wait or fail: {same.Key}", same, _ => ForRefusal(health))),
     ];
+
+    private static string ForRefusal(ClusterHealth health) => health.Policies.Any(policy => health.WhyNeverMet(policy) is not null)
+        ? "Add voters or give them a `cluster.region`, or run `cluster config set commit-policy quorum --restart`. "
+            + "If the cluster stores no settings, change each node's file instead."
+        : "Follow the other alarms. If there is none, read the log of the shard's leader.";
 
     private static Alarm[] OfShards(AlarmKind kind, string problem, IEnumerable<ShardFacts> shards, Func<ShardFacts[], string> remedy) =>
         shards.ToArray() is [_, ..] all ? Alarm.OfShards(kind, problem, all.Select(shard => shard.Shard), remedy(all)) : [];

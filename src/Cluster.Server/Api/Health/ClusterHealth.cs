@@ -24,8 +24,8 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 {
     public static readonly ClusterHealth Starting = new(1, [], []);
 
-    /// <summary>`cluster.commit-policy`. It may need more of a data shard than a majority.</summary>
-    public WritePolicy Policy { get; init; } = WritePolicy.Quorum;
+    /// <summary>Each `cluster.commit-policy` that a node acts on. It may need more of a data shard than a majority.</summary>
+    public WritePolicy[] Policies { get; init; } = [WritePolicy.Quorum];
 
     public ShardFacts? Meta => Array.Find(Shards, shard => shard.IsMeta);
 
@@ -43,12 +43,15 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     /// <summary>How many more nodes may fail, whichever they are. -1 while a data shard has no leader.</summary>
     public int Spare => Shards is [] || Serving.Any(shard => shard.Leader is null) ? -1 : Math.Max(0, Needed.Min(SpareOf));
 
-    public string Summary => Spare switch
+    public string Summary => RegionVerdict.Needed(this) is [] ? $"{Outlook} It survives the loss of any one region." : Outlook;
+
+    private string Outlook => Spare switch
     {
         _ when Shards is [] => "This node has not joined a cluster yet.",
         < 0 => $"No leader with a majority is in reach for {Serving.Count(shard => shard.Leader is null)} of {Serving.Count()} shards.",
-        _ when Serving.Count(shard => MarginOf(shard) < 0) is > 0 and var weak =>
-            $"Writes may wait or fail in {weak} of {Serving.Count()} shards, because too few replicas are in service.",
+        _ when Loading is { } cause => $"No node takes commands: {cause}.",
+        _ when Serving.Select(RefusalOf).Where(IsGiven).ToArray() is [var cause, ..] refusing =>
+            $"Writes wait or fail in {refusing.Length} of {Serving.Count()} shards: {cause}.",
         _ when Meta is { Leader: null } => "Every data shard serves, but the meta shard has no leader: nodes and users cannot change.",
         0 when Nodes.Length == 1 => "One node holds the only copy. It takes three to survive a failure.",
         0 when IsAlone => "One node is the only voter. It takes three to survive a failure.",
@@ -59,6 +62,10 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
 
     private IEnumerable<NodeFacts> Voters => Nodes.Where(node => !node.IsReader);
 
+    /// <summary>The cause, if no node that is reached takes commands.</summary>
+    private string? Loading =>
+        Nodes.Any(node => node is { IsReached: true, Loading: null }) ? null : Nodes.Select(node => node.Loading).FirstOrDefault(IsGiven);
+
     private bool IsAlone => Voters.Count() == 1;
 
     /// <summary>Voters, or that node's copies as a reader, are still to be created, to move, to return or to catch up.</summary>
@@ -68,21 +75,22 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     /// <summary>How many more of its voters may fail; -1 without a leader.</summary>
     public int SpareOf(ShardFacts shard) => shard.Leader is null ? -1 : Math.Max(0, MarginOf(shard));
 
-    /// <summary>How many of those that store may fail before writes stop. Negative if they are too few already.</summary>
-    public int MarginOf(List<NodeFacts> storing, int voters, bool isMeta)
-    {
-        var regions = storing.Where(node => node.Region.Length > 0).CountBy(node => node.Region).Select(region => region.Value);
-        return Math.Min(storing.Count - (voters / 2 + 1), (isMeta ? CommitPolicy.Quorum : Policy.Kind) switch
-        {
-            CommitPolicy.All => storing.Count - voters,
-            CommitPolicy.AckN => storing.Count - 1 - Policy.Count,
-            CommitPolicy.Regions => regions.OrderDescending().Skip(Policy.Count - 1).Sum() - 1,
-            _ => int.MaxValue,
-        });
-    }
+    /// <summary>A write has the policy of the node that its client has reached. Nodes differ while a change is rolled out.</summary>
+    public WritePolicy[] PoliciesOf(ShardFacts shard) => shard.IsMeta ? [WritePolicy.Quorum] : Policies;
+
+    /// <summary>Why that data shard does not take the writes of all nodes; null if it does.</summary>
+    public string? RefusalOf(ShardFacts shard) => shard.Leader is null ? "no leader is reachable" : shard.Error
+        ?? PoliciesOf(shard).Select(policy => WriteRules.ShortageOf(policy, shard.VoterNodes, shard.Storing())).FirstOrDefault(IsGiven);
+
+    /// <summary>Why no write could succeed under that policy, even with all replicas in service; null if one could.</summary>
+    public string? WhyNeverMet(WritePolicy policy) =>
+        Serving.Select(shard => WriteRules.ShortageOf(policy, shard.VoterNodes, shard.VoterNodes)).FirstOrDefault(IsGiven);
 
     public HealthState StateWith(bool hasAlarms) =>
-        Shards is [] ? HealthState.Starting : Spare < 0 ? HealthState.Unavailable : hasAlarms ? HealthState.Degraded : HealthState.Healthy;
+        Shards is [] ? HealthState.Starting
+        : Spare < 0 || Loading is not null ? HealthState.Unavailable
+        : hasAlarms ? HealthState.Degraded
+        : HealthState.Healthy;
 
     public NodeFacts? Find(Guid node) => Array.Find(Nodes, one => one.Id == node);
 
@@ -90,9 +98,21 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     public string? WhyNotStop(Guid node) =>
         Shards is [] ? "starting"
         : Find(node)?.IsReader == true && !Shards.Any(shard => shard.Involves(node)) ? null
-        : DamageOn(node) ?? Describe("no leader is reachable", Needed.Where(shard => shard.Leader is null))
-            ?? Describe("without this node too few replicas can store a write", Needed.Where(shard => !CommitsWithout(shard, node)))
-            ?? RebuildBesides(node);
+        : DamageOn(node) ?? WhyNotStop(node, Needed, PoliciesOf) ?? RebuildBesides(node);
+
+    /// <summary>
+    /// Why that node gets no permit to stop now; null if it does. It waits only for what waiting can bring. So a shard that can never
+    /// spare it does not count, nor does a policy that always needs it. A node waits for nothing if it is cut off, or no voter of it runs.
+    /// </summary>
+    public string? WhyWaitToStop(Guid node)
+    {
+        ShardFacts[] helped = [.. Needed.Where(shard => shard.On(node) is { Runs: true } && AttainableWithout(shard, node) is not [])];
+        if (helped is [] || IsCutOff) return null;
+        string? cause = DamageOn(node) ?? WhyNotStop(node, helped, shard => AttainableWithout(shard, node));
+        var absent = helped.SelectMany(shard => shard.Voters).Where(voter => !voter.IsInService && voter.Node.Id != node);
+        string names = string.Join(", ", absent.Select(voter => voter.Node.Name).Distinct().Order(StringComparer.Ordinal));
+        return cause is null ? RebuildBesides(node) : names.Length > 0 ? $"{cause}; not in service: {names}" : cause;
+    }
 
     /// <summary>
     /// Null if all replicas that the nodes allow are in service, and that node may stop. A single node, and a cluster that has the one or
@@ -106,7 +126,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
                 Shards.Where(shard => !IsInPlace(shard) || !shard.Voters.All(one => one.IsInService) || LacksReader(shard, node)))
             ?? RebuildBesides(node)
         ?? ((IsAlone || Replicas < 3) && !ShortOfCopies.Any() ? null
-                : (this with { Policy = WritePolicy.Quorum }).WhyNotStop(node));
+                : (this with { Policies = [WritePolicy.Quorum] }).WhyNotStop(node));
 
     /// <summary>The shards in which that node's replica is yet to come into service.</summary>
     public IEnumerable<ShardFacts> AwaitedOn(Guid node) => Shards.Where(shard => LacksReader(shard, node)
@@ -129,22 +149,23 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         return Describe("the replica on this node is catching up", lagging.Where(shard => shard.Leader is not null));
     }
 
-    /// <summary>Voters in service that all reach each other. Of two with a cut link, only one counts.</summary>
-    private static List<NodeFacts> Storing(ShardFacts shard, Guid? without = null)
-    {
-        List<NodeFacts> linked = [];
-        foreach (var voter in shard.Voters.OrderBy(voter => voter.Node.Unheard.Length))
-            if (voter.IsInService && voter.Node.Id != without && linked.TrueForAll(voter.Node.IsLinkedWith)) linked.Add(voter.Node);
-        return linked;
-    }
+    public string? DamageOn(Guid node) =>
+        Describe("this node's files are damaged", Shards.Where(shard => shard.On(node)?.Condition == ReplicaCondition.Damaged));
+
+    private static bool IsGiven(string? text) => text is not null;
 
     /// <summary>At worst, those of the outgoing voters are removed that would have helped.</summary>
-    private bool CommitsWithout(ShardFacts shard, Guid node)
+    private static bool CommitsWithout(ShardFacts shard, Guid node, IEnumerable<WritePolicy> policies)
     {
-        var storing = Storing(shard, without: node);
-        int outgoing = storing.RemoveAll(other => !other.Serves || !shard.Planned.Contains(other.Id));
-        return MarginOf(storing, shard.Voters.Length - outgoing, shard.IsMeta) >= 0;
+        var storing = shard.Storing(other => other.Id != node);
+        var outgoing = storing.FindAll(other => !other.Serves || !shard.Planned.Contains(other.Id));
+        return WriteRules.Commit(policies, [.. shard.VoterNodes.Except(outgoing)], [.. storing.Except(outgoing)]);
     }
+
+    private static string? WhyNotStop(Guid node, IEnumerable<ShardFacts> shards, Func<ShardFacts, IEnumerable<WritePolicy>> policies) =>
+        Describe("no leader is reachable", shards.Where(shard => shard.Leader is null))
+        ?? Describe("without this node too few replicas can store a write",
+            shards.Where(shard => !CommitsWithout(shard, node, policies(shard))));
 
     private static bool LacksReader(ShardFacts shard, Guid node) =>
         shard.Life == ShardLife.Serving && shard.ReaderOn(node) is { IsInService: false };
@@ -152,7 +173,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     private static string? Describe(string problem, IEnumerable<ShardFacts> shards) =>
         ShardList.After(problem, shards.Select(shard => shard.Shard));
 
-    private int MarginOf(ShardFacts shard) => MarginOf(Storing(shard), shard.Voters.Length, shard.IsMeta);
+    private int MarginOf(ShardFacts shard) => WriteRules.MarginOf(PoliciesOf(shard), shard.VoterNodes, shard.Storing());
 
     /// <summary>Such a voter cannot take over a writer yet, so that node may be the only one that can serve.</summary>
     private string? RebuildBesides(Guid node) => Serving.SelectMany(shard => shard.Voters)
@@ -160,8 +181,13 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         ? $"{other.Node.Name} still rebuilds its SQLite databases or buckets"
         : null;
 
-    private string? DamageOn(Guid node) =>
-        Describe("this node's files are damaged", Shards.Where(shard => shard.On(node)?.Condition == ReplicaCondition.Damaged));
+    /// <summary>Those that the shard would meet without that node, once all its planned voters are in service. Empty if none.</summary>
+    private WritePolicy[] AttainableWithout(ShardFacts shard, Guid node)
+    {
+        NodeFacts[] planned = [.. Nodes.Where(one => shard.Planned.Contains(one.Id))];
+        var others = Array.FindAll(planned, one => one.Id != node);
+        return [.. PoliciesOf(shard).Append(WritePolicy.Quorum).Where(policy => WriteRules.ShortageOf(policy, planned, others) is null)];
+    }
 
     private IEnumerable<ShardFacts> BehindOn(Guid node) =>
         Serving.Where(shard => shard.On(node) is { Votes: true, Condition: ReplicaCondition.Behind });

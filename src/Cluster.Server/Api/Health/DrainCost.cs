@@ -18,7 +18,8 @@ internal sealed record DrainCost(
 
         // The planner spreads them over the regions.
         var spread = others.Where(other => other.TakesReplicas).GroupBy(other => other.Region).SelectMany(region => region.Index());
-        int margin = health.MarginOf([.. spread.OrderBy(at => at.Index).Take(copies).Select(at => at.Item)], voters, isMeta: false);
+        NodeFacts[] storing = [.. spread.OrderBy(at => at.Index).Take(copies).Select(at => at.Item)];
+        int margin = WriteRules.MarginOf(health.Policies, [.. storing.Concat(others.Except(storing)).Take(voters)], storing);
         int spare = Math.Max(0, margin);
         int dropped = held.Count(shard => copies < Math.Min(health.Replicas, Math.Max(shard.Voters.Length, shard.Planned.Length)));
         var full = others.Where(other => other.TakesReplicas && health.Shards.Any(shard => shard.On(other.Id) is { IsFull: true }));
@@ -28,7 +29,9 @@ internal sealed record DrainCost(
             : dropped == 0 ? null
             : $"No other node can take {dropped} {(dropped == 1 ? "replica" : "replicas")}. Those data shards will have {copies} of "
                 + $"{health.Replicas} copies{(spare == 0 ? ", and stop with the next failure" : "")}. Another node would prevent that.",
-            margin < 0 && copies > 0 ? $"The nodes that are left cannot meet the commit policy `{health.Policy}`, so writes fail." : null,
+            margin < 0 && copies > 0
+                ? $"The nodes that are left cannot meet the commit policy `{string.Join("` or `", health.Policies)}`, so writes fail."
+                : null,
             health.Needed.Any(shard => shard.Leader is null) ? "A shard has no leader, and the drain may wait for it." : null,
             .. others.Where(other => other is { Runs: false, Serves: true })
                 .Select(other => $"{other.Name} is down, and the drain may wait for it."),

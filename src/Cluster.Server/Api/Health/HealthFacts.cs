@@ -13,6 +13,9 @@ internal sealed record NodeFacts(
     /// <summary>It has lost its disk, and a new node runs at its address.</summary>
     public bool IsSuperseded { get; init; }
 
+    /// <summary>Why it answers every command with -LOADING; null if it does not, or has not said so.</summary>
+    public string? Loading { get; init; }
+
     public bool Runs => IsReached || IsBehindCut;
 
     public bool IsReader { get; init; }
@@ -54,6 +57,11 @@ internal sealed record ShardFacts(int Shard, long Term, Guid? LastLeader, Replic
 
     public ReplicaFacts[] Voters { get; } = Array.FindAll(Replicas, replica => replica.Votes);
 
+    public NodeFacts[] VoterNodes { get; } = [.. Replicas.Where(replica => replica.Votes).Select(replica => replica.Node)];
+
+    /// <summary>The error that its leader gives every write, by that node's own word.</summary>
+    public string? Error { get; init; }
+
     public bool IsMeta => Shard == ShardId.Meta;
 
     public int Majority => Voters.Length / 2 + 1;
@@ -63,6 +71,17 @@ internal sealed record ShardFacts(int Shard, long Term, Guid? LastLeader, Replic
         On(LastLeader) is { Runs: true, Condition: not ReplicaCondition.Waiting } leader && Voters.Count(voter => voter.Runs) >= Majority
             ? leader.Node
             : null;
+
+    /// <summary>Voters in service that all reach each other. Of two with a cut link, only one counts.</summary>
+    /// <param name="remains">Those that count at all.</param>
+    public List<NodeFacts> Storing(Func<NodeFacts, bool>? remains = null)
+    {
+        List<NodeFacts> linked = [];
+        foreach (var voter in Voters.OrderBy(voter => voter.Node.Unheard.Length))
+            if (voter.IsInService && remains?.Invoke(voter.Node) != false && linked.TrueForAll(voter.Node.IsLinkedWith))
+                linked.Add(voter.Node);
+        return linked;
+    }
 
     public ReplicaFacts? On(Guid? node) => Array.Find(Replicas, replica => replica.Node.Id == node);
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Actors;
 using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
@@ -5,16 +6,25 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Execution;
 
 namespace Cluster.Server.Api.Health;
 
+/// <summary>What a node does with writes, by the functions that admit them.</summary>
+/// <param name="Policy">Its `cluster.commit-policy`.</param>
+/// <param name="Loading">Why it answers every command with -LOADING.</param>
+/// <param name="Errors">By shard that it leads: the error that every write gets there.</param>
+internal sealed record NodeAdmission(string Policy, string? Loading = null, Dictionary<int, string>? Errors = null);
+
 /// <summary>What one node answers about itself.</summary>
-/// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Null while it starts, and for an older release.</param>
+/// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Empty while it starts. An older release may send null.</param>
 /// <param name="Readers">By node, in the shards that this one leads.</param>
 /// <param name="Backup">Null without an archive.</param>
+/// <param name="Admission">Null while it starts, and for an older release.</param>
+/// <param name="WaitsToStop">True if it was told to stop, and has no permit.</param>
 internal sealed record NodeFindings(
     Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null,
-    BackupStatus? Backup = null, string[]? Advice = null)
+    BackupStatus? Backup = null, string[]? Advice = null, NodeAdmission? Admission = null, bool? WaitsToStop = null)
 {
     /// <summary>Without the names of keys that the caller may not read.</summary>
     public NodeFindings For(Caller caller) => this with
@@ -36,13 +46,36 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
 {
     public Guid Self => node.Contact.Self.Id;
 
+    /// <summary>Returns why the node answers every command with -LOADING, or null.</summary>
+    public Func<string?> Loading { private get; init; } = static () => null;
+
+    public NodeAdmission OwnAdmission
+    {
+        get
+        {
+            long now = new MonotonicClock(node.Time).Now;
+            var errors =
+                from cell in shards.Directory.Serving
+                where cell.State == ShardState.Leading
+                let error = ErrorOf(cell, now)
+                where error is not null
+                select (cell.Shard, error);
+            return new($"{policy}", Loading(), errors.ToDictionary() is { Count: > 0 } some ? some : null);
+        }
+    }
+
     public string OwnReplicas => node.Replicas.Read(shards, new MonotonicClock(node.Time).Now);
+
+    /// <inheritdoc cref="ReplicaWatch.HasAnnouncedStop"/>
+    public void Announce(bool isStopping) => node.Replicas.HasAnnouncedStop = isStopping;
 
     /// <param name="answers">Of the nodes that have just been asked. Without them their reports count, which are up to 1 s old.</param>
     /// <param name="gathered">Has the states of the replicas on older releases.</param>
     public ClusterHealth Take(IReadOnlyDictionary<Guid, NodeFindings>? answers = null, TopologyView? gathered = null)
     {
         if (node.Topology is not { Content: var content } topology) return ClusterHealth.Starting;
+        var admissions = (answers ?? new Dictionary<Guid, NodeFindings>()).ToDictionary(one => one.Key, one => one.Value.Admission);
+        admissions[Self] = OwnAdmission;
         var nodes = content.Nodes.ToDictionary(entry => entry.Id, entry =>
         {
             var report = node.Members.LastReportOf(entry.Id);
@@ -51,18 +84,22 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
                 entry.Id, entry.Name, content.MarkOf(entry.Id).Duty, isReached, report?.Unheard ?? [], node.CutLinks.Contains(entry.Id))
             {
                 Region = entry.Region,
+                Loading = admissions.GetValueOrDefault(entry.Id)?.Loading,
                 IsReader = content.IsReader(entry.Id),
                 IsSuperseded = content.MarkOf(entry.Id).Duty != NodeDuty.Serving && !isReached
                     && content.Nodes.Any(other => other.Id != entry.Id && other.Remote == entry.Remote),
             };
-            string? letters = entry.Id == Self ? OwnReplicas : answers?.GetValueOrDefault(entry.Id)?.Replicas ?? report?.Replicas;
+            string? letters = entry.Id == Self ? OwnReplicas : LettersOf(answers?.GetValueOrDefault(entry.Id), report);
             return (Facts: facts, Letters: letters);
         });
         var views = gathered?.Shards.ToDictionary(shard => shard.Shard);
         var map = shards.Router.Map;
         return new(
             content.Replicas, [.. nodes.Values.Select(one => one.Facts).OrderBy(one => one.Name, StringComparer.Ordinal)],
-            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.HasLostVoter) { Policy = policy };
+            [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.HasLostVoter)
+        {
+            Policies = [.. admissions.Values.Select(PolicyOf).Distinct()],
+        };
 
         ShardFacts FactsOf(int shard)
         {
@@ -76,6 +113,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             {
                 Readers = [.. content.ReadersOf(shard).Except(voters).Select(ReplicaOf)],
                 Life = shard == ShardId.Meta ? ShardLife.Serving : map[shard].Life,
+                Error = members.Leader is { } leader ? admissions.GetValueOrDefault(leader)?.Errors?.GetValueOrDefault(shard) : null,
                 IsPinned = content.IsPinned(shard),
                 CommitLsn = view?.CommitLsn ?? cell.CommitLsn,
                 Bytes = cell.Size.Bytes,
@@ -91,6 +129,16 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             }
         }
     }
+
+    private static string? ErrorOf(ShardCell cell, long now) =>
+        PolicyCheck.ErrorOf(cell) is { IsEmpty: false } error ? Encoding.UTF8.GetString(error) : cell.Refusals.LastingAt(now);
+
+    /// <summary>A node that reports letters and answers without any is starting. Its last report is that of an earlier process.</summary>
+    private static string? LettersOf(NodeFindings? answer, NodeReport? report) =>
+        answer is null ? report?.Replicas : answer.Replicas ?? (report is { Replicas: null } ? null : "");
+
+    /// <summary>An older release is taken to have this node's.</summary>
+    private WritePolicy PolicyOf(NodeAdmission? admission) => WritePolicy.TryParse(admission?.Policy ?? "", out var said) ? said : policy;
 
     /// <summary>An older release tells only the other replicas of a shard.</summary>
     private static ReplicaCondition OfOlder(IReadOnlyList<ReplicaStatus> known, Guid id) =>

@@ -30,11 +30,12 @@ internal sealed class NodeAlarms(NodeHandle self, NodeHealth health, LastingFail
 
         var settings = health.Settings?.Judge();
         alarms = alarms.Concat(settings?.Alarms ?? []);
-        string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source())];
+        string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source()), .. OfDataLimit()];
         return new(
-            [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas,
+            [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas ?? "",
             crossShard.Recent(self.Backend?.Router.Map), self.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
-            BackupStatus.Of(self.Backend?.Archive), advice is [] ? null : advice);
+            BackupStatus.Of(self.Backend?.Archive), advice is [] ? null : advice, health.Survey?.OwnAdmission,
+            health.Permit is { WaitsToStop: true } ? true : null);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
@@ -50,6 +51,11 @@ internal sealed class NodeAlarms(NodeHandle self, NodeHealth health, LastingFail
 
     private static Alarm OfFailure(string text, string name) =>
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
+
+    /// <summary>A cache that refuses writes at its bound does what it was told to, so this is no alarm.</summary>
+    private string[] OfDataLimit() => self.Backend?.Directory.Shares.IsFull == true
+        ? ["maxmemory is reached: commands that add data get -OOM. Delete keys, or change maxmemory or maxmemory-policy."]
+        : [];
 
     private IEnumerable<Alarm> OfProcess(string name)
     {

@@ -2,6 +2,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Http.Documents;
@@ -22,6 +23,7 @@ internal static class ApiOperations
     ];
 
     private static readonly ApiField OneShard = Number("shard", "Only this shard. The default is all.");
+    private static readonly ApiField OneNode = Text("node", "Its name. The default is the one that answers.");
     private static readonly ApiField Defaults = Text("defaults", "The name of the set, such as 0.5.").Required();
     private static readonly ApiField Generation = Number("generation", "A generation of the archive from before a recovery.");
     private static readonly ApiField MaxBytes = Number("maxBytes", "The bytes of log that a slot may retain.");
@@ -72,7 +74,13 @@ internal static class ApiOperations
         "GET /api/shared-config" => new(
             "getSharedConfig", "Which stored users and settings this node has", Of<SharedConfigState>(),
             Number("epoch", "First wait for those of this topology.")),
-        "GET /api/config" => new("getConfig", "The settings that belong to the cluster, and its users", Of<ConfigDocument>()),
+        "GET /api/config" => new(
+            "getConfig", "The settings that belong to the cluster, and its users", Of<ConfigDocument>(),
+            Text("with", "KEY=VALUE, also repeated: warn as if that were set.")),
+        "GET /api/restart" => new("getRestart", "Whether a node may restart, or is back", Of<RestartDocument>(), OneNode),
+        "POST /api/restart" => new(
+            "restartNode", "Restart a node if it gets its permit now", Of<RestartDocument>(), OneNode,
+            Text("process", "From the GET. Any other restarts nothing.").Required()),
         "GET /api/config/adoption" => new("previewAdoption", "What a set of defaults would change", Of<AdoptionDocument>(), Defaults),
         "POST /api/config/adoption" => new("adoptDefaults", "Give the cluster a set of defaults", Of<AdoptionDocument>(), Defaults),
         "POST /api/join/token" => new(

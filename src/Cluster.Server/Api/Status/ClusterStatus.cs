@@ -29,7 +29,9 @@ internal sealed record ClusterStatus(
 
     /// <param name="Health">starting, healthy, degraded or unavailable.</param>
     /// <param name="Alarms">The same ones, with their kinds and remedies.</param>
-    public sealed record VerdictRow(string Health, string Summary, int Spare, Alarm[] Alarms, ShardRow? Meta = null);
+    /// <param name="NeededRegions">Those whose loss would stop writes. Absent until the voters name two.</param>
+    public sealed record VerdictRow(
+        string Health, string Summary, int Spare, Alarm[] Alarms, ShardRow? Meta = null, string[]? NeededRegions = null);
 
     /// <param name="answers">Of each node that has answered.</param>
     /// <param name="operations">Per second, by shard.</param>
@@ -43,10 +45,11 @@ internal sealed record ClusterStatus(
         ];
         var verdict = new VerdictRow(
             ApiJson.NameOf(health.StateWith(alarms is not [])), health.Summary, health.Spare, alarms,
-            health.Meta is { } meta ? RowOf(meta) : null);
+            health.Meta is { } meta ? RowOf(meta) : null, RegionVerdict.Needed(health));
         string[] advice =
         [
             .. answers.SelectMany(answer => answer.Advice ?? []).Distinct().Order(StringComparer.Ordinal),
+            .. RegionVerdict.Advice(health),
             .. CrossShardRefusals.Advice(answers.SelectMany(answer => answer.CrossShard ?? [])),
             .. ReshardAdvice.Of(topology, operations ?? (static _ => 0)),
         ];

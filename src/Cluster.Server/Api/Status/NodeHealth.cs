@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Restarts;
 using Cluster.Server.Http;
 
 namespace Cluster.Node.Http;
@@ -57,6 +58,15 @@ public sealed class NodeHealth
     internal string? NotReplicatedBecause => _notReadyBecause ?? Survey?.Take().WhyNotReplicated(Survey.Self) ?? Hold()
         ?? (Rebuilding() is { } what ? $"this node still rebuilds {what}" : null);
 
+    /// <summary>What this node has yet to do after its start. Unlike <see cref="NotReplicatedBecause"/>, no other node counts.</summary>
+    internal string? NotInServiceBecause => Pending
+        ?? ShardList.After("its replica is catching up", Verdict.AwaitedOn(Survey?.Self ?? Guid.Empty).Select(shard => shard.Shard))
+        ?? (Rebuilding() is { } what ? $"it still rebuilds {what}" : null);
+
+    /// <summary>The meta shard is about to end the <see cref="Hold"/>: a majority of its voters runs and has room.</summary>
+    internal bool IsHoldEnding => Hold() is not null && Verdict.Meta is { } meta
+        && meta.Voters.Count(voter => voter is { Runs: true, IsFull: false } or { Condition: ReplicaCondition.Opening }) >= meta.Majority;
+
     /// <inheritdoc cref="ClusterHealth.WhyNotStop"/>
     internal string? NotStoppableBecause => Verdict.WhyNotStop(Survey?.Self ?? Guid.Empty);
 
@@ -68,6 +78,12 @@ public sealed class NodeHealth
     internal ConcurrentQueue<Func<IEnumerable<string>>> AdviceSources { get; } = new();
 
     internal SettingsWatch? Settings { get; set; }
+
+    /// <summary>Null until the node has its routes.</summary>
+    internal StopPermit? Permit { get; set; }
+
+    /// <summary>Null for a node that is embedded in an application.</summary>
+    internal SelfRestart? Restart { get; set; }
 
     /// <summary>Each part is added when it starts.</summary>
     internal ConcurrentQueue<IMonitored> Monitored { get; } = new();

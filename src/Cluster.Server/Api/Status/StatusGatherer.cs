@@ -29,12 +29,22 @@ internal sealed class StatusGatherer(
         await context.ReplyAsync(StatusCodes.Status200OK, ApiJson.Indented(document), HttpExchange.JsonType).ConfigureAwait(false);
     }
 
+    /// <summary>Of each other node that answers.</summary>
+    public static async Task<Dictionary<Guid, NodeFindings>> AskOthersAsync(NodeHandle self, PeerClient peers) =>
+        (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).ToDictionary(view => view.Node, FindingsOf);
+
+    private static NodeFindings FindingsOf(LocalView view) => view.Findings ?? NodeFindings.OfOlder(view.Alarms);
+
+    private static async Task<IEnumerable<LocalView>> ViewsOfOthersAsync(NodeHandle self, PeerClient peers)
+    {
+        var others = self.Topology.Current.Nodes.Where(node => node.Id != self.NodeId);
+        return (await Task.WhenAll(others.Select(node => AskAsync(node, peers))).ConfigureAwait(false)).OfType<LocalView>();
+    }
+
     private async Task<ClusterStatus> GatherAsync(LocalView own, Caller caller)
     {
-        var nodes = self.Topology.Current.Nodes;
-        var others = await Task.WhenAll(nodes.Where(node => node.Id != own.Node).Select(AskAsync)).ConfigureAwait(false);
-        var views = others.OfType<LocalView>().Append(own).ToList();
-        var answers = views.ToDictionary(view => view.Node, view => view.Findings?.For(caller) ?? NodeFindings.OfOlder(view.Alarms));
+        var views = (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).Append(own).ToList();
+        var answers = views.ToDictionary(view => view.Node, view => FindingsOf(view).For(caller));
         var gathered = await topology.GatherAsync().ConfigureAwait(false);
         return ClusterStatus.Of(
             health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting, gathered, answers.Values,
@@ -42,7 +52,7 @@ internal sealed class StatusGatherer(
     }
 
     /// <summary>Null if that node does not answer, which becomes an alarm.</summary>
-    private async Task<LocalView?> AskAsync(NodeView node)
+    private static async Task<LocalView?> AskAsync(NodeView node, PeerClient peers)
     {
         var older = new LocalView(node.Id, [OlderRelease(node)]);
         var view = await peers.AskAsync(node, HttpMethod.Get, $"{Path}?view=local", PeerClient.BusyPatience, older).ConfigureAwait(false);

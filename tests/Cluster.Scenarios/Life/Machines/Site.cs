@@ -21,6 +21,7 @@ internal sealed class Site : IDisposable
         Network = new Network(names.Length);
         _folder = new Folder();
         Directory.CreateDirectory(Archive);
+        Build = new ProgramLink(In("programs"), NodeProcess.DefaultProgram);
         File.WriteAllLines(In("hosts"), ["127.0.0.1 localhost", .. names.Select((name, place) => $"{Network[place].Address} {name}")]);
 
         // A restore is tried as if all servers were lost: the spare machine has their names, and reaches none of them.
@@ -33,6 +34,9 @@ internal sealed class Site : IDisposable
     public Network Network { get; }
 
     public NodeMachine[] Servers { get; }
+
+    /// <summary>The link through which all machines run the build under test.</summary>
+    public ProgramLink Build { get; }
 
     public Machine Applications => _all[^4];
 

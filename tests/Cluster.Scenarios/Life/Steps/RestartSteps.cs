@@ -7,14 +7,35 @@ namespace Cluster.Scenarios.Life.Steps;
 /// <summary>Rolling restarts, as docs/operations/upgrading.md and configuration.md ask for them.</summary>
 internal static class RestartSteps
 {
+    /// <summary>By hand.</summary>
     public static Task RestartAsync(World world, Step step) => RollAsync(world);
 
+    /// <summary>The last release cannot restart itself, so this is by hand too.</summary>
     public static async Task UpgradeAsync(World world, Step step)
     {
-        world.Fleet.Program = NodeProcess.DefaultProgram;
+        world.Fleet.Program = world.Site.Build.Program;
         world.Report.IsOnLastRelease = false;
         await RollAsync(world);
         await world.Fleet.RunAsync("level", "raise");
+    }
+
+    /// <summary>The operator switches the link to another build, and types `cluster restart`.</summary>
+    public static async Task RedeployAsync(World world, Step step)
+    {
+        if (world.Report.IsOnLastRelease)
+        {
+            await RollAsync(world);
+            return;
+        }
+
+        string program = world.Site.Build.SwitchToCopy();
+        await RollByVerb.RunAsync(world, ["restart"]);
+        foreach (var node in world.Fleet.Members)
+        {
+            using var claim = await node.ClaimAsync();
+            if (ProgramLink.RunBy(node.Node!) is var running && running != program)
+                world.Report.Found("restart", $"after `cluster restart`, {node.Name} runs {running}");
+        }
     }
 
     /// <summary>A setting stays. Only a commit policy is set back, because it changes what a failure may cost.</summary>
@@ -35,10 +56,16 @@ internal static class RestartSteps
         await SetAsync(world, key, "quorum");
     }
 
+    /// <summary>If --restart refuses the value, the operator insists by hand.</summary>
     private static async Task SetAsync(World world, string key, string value)
     {
-        var printed = await world.Fleet.RunAsync("config", "set", key, value);
-        if (printed.Text.Contains("next start", StringComparison.Ordinal)) await RollAsync(world);
+        string[] verb = ["config", "set", key, value];
+        if (world.Report.IsOnLastRelease || (await RollByVerb.RunAsync(world, [.. verb, "--restart"], "stops all writes")).Code != 0)
+        {
+            var printed = await world.Fleet.RunAsync(verb);
+            if (printed.Text.Contains("next start", StringComparison.Ordinal)) await RollAsync(world);
+        }
+
         string stored = (await world.Fleet.RunAsync("config", "get", key)).Output.Trim('"');
         if (stored != value) world.Report.Found("settings", $"{key} was set to {value}, and is {stored}");
         string advice = string.Join(' ', (await world.Fleet.StatusAsync()).Advice ?? []);

@@ -42,7 +42,8 @@ internal static class StepKinds
             Choices = [["2", "3", "4", "--standalone", "--split", "--separate 1"]], Seconds = 8, Weight = 5, IsPlanned = true,
             Verbs = ["reshard"],
         },
-        new("restart", RestartSteps.RestartAsync) { Seconds = 14, Weight = 2, IsPlanned = true },
+        new("restart", RestartSteps.RestartAsync) { Seconds = 14, IsPlanned = true },
+        new("redeploy", RestartSteps.RedeployAsync) { Seconds = 16, Weight = 2, IsPlanned = true, Verbs = ["restart"] },
         new("set", RestartSteps.SetAsync) { Choices = [Settings], Seconds = 22, Weight = 4, Verbs = ["config set"] },
         new("upgrade", RestartSteps.UpgradeAsync) { Seconds = 16, Weight = 0, IsPlanned = true, Verbs = ["level raise"] },
         new("restore", RestoreStep.RunAsync)

@@ -26,7 +26,7 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
                 if (health.WhyNotStop(node.Id) is not null)
                 {
                     refused++;
-                    bool hasNoSpare = health.Replicas < 3 || health.Nodes is [_] || health.Policy != WritePolicy.Quorum;
+                    bool hasNoSpare = health.Replicas < 3 || health.Nodes is [_] || health.Policies[0] != WritePolicy.Quorum;
                     Assert.True(hasNoSpare || health.WhyNotReplicated(node.Id) is not null, $"seed {seed}");
                     continue;
                 }
@@ -90,9 +90,30 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     [Fact]
     public void Under_the_policy_all_a_whole_cluster_is_replicated_although_a_stop_ends_its_writes()
     {
-        var health = Of("+++ +++") with { Policy = WritePolicy.All };
+        var health = Of("+++ +++") with { Policies = [WritePolicy.All] };
         Assert.Null(health.WhyNotReplicated(Ids[0]));
         Assert.NotNull(health.WhyNotStop(Ids[0]));
+    }
+
+    [Fact]
+    public void A_shard_that_takes_no_writes_has_an_alarm_that_names_the_cause()
+    {
+        var whole = Of("+++ +++");
+        (ClusterHealth Health, string Cause)[] cases =
+        [
+            (whole with { Policies = [WritePolicy.Quorum, WritePolicy.Regions(2)] }, "regions 2 needs voters in 2 regions, there are 0"),
+            (whole with { Policies = [WritePolicy.AckN(3)] }, "ack-n 3 needs 3 voters beside the leader, there are 2"),
+            (Of("+++ ++b") with { Policies = [WritePolicy.All] }, "all needs 3 voters, but only 2"),
+            (Of("+ff +ff"), "only 1 of 3 voters can store a write"),
+            (whole with { Shards = [whole.Shards[0], whole.Shards[1] with { Error = "TRYAGAIN anything" }] }, "TRYAGAIN anything"),
+        ];
+        foreach (var (health, cause) in cases)
+        {
+            var verdict = ClusterStatus.Of(health, TopologyView.Empty, []).Verdict!;
+            Assert.Equal("degraded", verdict.Health);
+            Assert.Contains(cause, verdict.Summary);
+            Assert.Contains(cause, Assert.Single(verdict.Alarms, alarm => alarm.Kind == "writes-refused").Text);
+        }
     }
 
     [Theory]
@@ -125,10 +146,14 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     }
 
     /// <param name="shards">A word per shard from the meta shard on, with each node's condition or a dot. The first node leads.</param>
-    internal static ClusterHealth Of(string shards, string name = "n")
+    /// <param name="regions">A letter for each node, or a dot for none.</param>
+    internal static ClusterHealth Of(string shards, string name = "n", string? regions = null)
     {
         string[] words = shards.Split(' ');
-        NodeFacts[] nodes = [.. words[0].Select((letter, i) => new NodeFacts(Ids[i], name + i, NodeDuty.Serving, letter != '?', []))];
+        NodeFacts[] nodes = [.. words[0].Select((letter, i) => new NodeFacts(Ids[i], name + i, NodeDuty.Serving, letter != '?', [])
+        {
+            Region = regions?[i].ToString().Trim('.') ?? "",
+        })];
         return new(3, nodes, [.. words.Select((word, i) =>
         {
             ReplicaFacts[] replicas = [.. nodes.Zip(word).Where(at => at.Second != '.')
@@ -138,12 +163,12 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     }
 
     /// <summary>Raft's own condition: some voter that can write exchanges messages with a majority that can.</summary>
-    private static bool Commits(ClusterHealth health, ShardFacts shard, ReplicaFacts[] voters, NodeFacts[] stopped)
+    internal static bool Commits(ClusterHealth health, ShardFacts shard, ReplicaFacts[] voters, NodeFacts[] stopped)
     {
         var able = voters.Where(voter => voter.Condition is Current or Damaged or Rebuilding).Select(voter => voter.Node)
             .Except(stopped).ToList();
         return able.Select(leader => able.FindAll(other => !leader.Unheard.Contains(other.Id) && !other.Unheard.Contains(leader.Id)))
-            .Any(copies => 2 * copies.Count > voters.Length && (shard.IsMeta || health.Policy switch
+            .Any(copies => 2 * copies.Count > voters.Length && (shard.IsMeta || health.Policies[0] switch
             {
                 (CommitPolicy.All, _) => copies.Count == voters.Length,
                 (CommitPolicy.AckN, var others) => copies.Count > others,
@@ -168,7 +193,7 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
     private static IEnumerable<T[]> Subsets<T>(T[] all) =>
         Enumerable.Range(0, 1 << all.Length).Select(mask => all.Where((_, i) => (mask >> i & 1) == 1).ToArray());
 
-    private static ClusterHealth RandomCluster(Random random)
+    internal static ClusterHealth RandomCluster(Random random)
     {
         var (ids, replicas, rarity) = (Ids[..random.Next(1, 8)], random.GetItems([1, 2, 3, 3, 3, 4, 5, 5, 7], 1)[0], random.Next(5, 40));
         NodeFacts[] nodes = [.. ids.Select((id, i) => new NodeFacts(
@@ -177,7 +202,7 @@ public sealed class ClusterHealthTests(ITestOutputHelper output)
         WritePolicy[] policies = [WritePolicy.Quorum, WritePolicy.Quorum, WritePolicy.All, WritePolicy.AckN(2), WritePolicy.Regions(2)];
         return new(replicas, nodes, [.. Enumerable.Range(ShardId.Meta, random.Next(2, 5)).Select(ShardOf)])
         {
-            Policy = random.GetItems(policies, 1)[0],
+            Policies = random.GetItems(policies, 1),
         };
 
         bool Rarely() => random.Next(rarity) == 0;

@@ -1,0 +1,35 @@
+using System.CommandLine;
+using Cluster.Node.Launching;
+
+namespace Cluster.Node.Verbs.Administration;
+
+/// <summary>`restart [NODE…]`.</summary>
+internal static class RestartVerb
+{
+    public static Command Create()
+    {
+        var nodes = new Argument<string[]>("NODE") { Description = "The default is all nodes.", Arity = ArgumentArity.ZeroOrMore };
+        var (http, timeout) = (SharedOptions.Http(), Timeout());
+        var command = new Command("restart", "Restarts the nodes one at a time, each when the others can do without it. A node runs its "
+            + "command line again, so it takes new settings, files and programs.") { nodes, http, timeout };
+        command.SetAction((parsed, cancellation) =>
+        {
+            var roll = new RollingRestart(parsed.GetValue(http)!, parsed.InvocationConfiguration) { Patience = parsed.GetValue(timeout) };
+            return roll.RunAsync(parsed.GetValue(nodes) is [_, ..] named ? named : null, cancellation);
+        });
+        return command;
+    }
+
+    public static Option<TimeSpan> Timeout() => new("--timeout")
+    {
+        Description = "How long each restart may wait for its turn, and then for the node's return.",
+        HelpName = "DURATION",
+        DefaultValueFactory = _ => RollingRestart.UsualPatience,
+        CustomParser = result =>
+        {
+            if (StopWait.Parse(result.Tokens[0].Value.Trim()) is { Ticks: > 0 } duration) return duration;
+            result.AddError($"--timeout: expected a duration such as 10m, got '{result.Tokens[0].Value}'");
+            return default;
+        },
+    };
+}

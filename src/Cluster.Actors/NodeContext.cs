@@ -5,6 +5,7 @@ using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
@@ -61,6 +62,11 @@ public sealed class NodeContext
 
     /// <summary>The disk hangs or fails, so other nodes should lead. It must not block.</summary>
     internal Func<bool> IsDiskUnfit { get; init; } = static () => false;
+
+    /// <summary>False until the cluster has confirmed that the node has missed no change while it was away. It must not block.</summary>
+    internal Func<bool> HasNewestSettings { get; init; } = static () => true;
+
+    internal Dials Dials { get; } = new();
 
     internal LastingFailures Failures { get; init; } = new();
 

@@ -5,6 +5,7 @@ using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
 
 namespace Cluster.Actors.Membership;
@@ -39,6 +40,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     private readonly JoinCore _join;
     private readonly AkkaMembership _membership;
     private readonly ConflictLog _conflicts;
+    private readonly JoinObstacles _obstacles;
     private readonly MonotonicClock _clock;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Guid, (ContactInfo Info, long At)> _contacts = [];
@@ -50,6 +52,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     private long _probedAt = long.MinValue / 2;
     private long _announcedAt = long.MinValue / 2;
     private TopologyContent? _unstored;
+    private ContactInfo? _foreign;
     private bool _ended;
 
     public DiscoveryActor(NodeContext node)
@@ -64,10 +67,13 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         _join = new JoinCore(settings.Self);
         _membership = new AkkaMembership(node, _join, Context.System, Self, _log);
         _conflicts = new ConflictLog(_log, _clock);
+        _obstacles = new JoinObstacles(settings, node.Dials);
         _startedAt = Now;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private static bool WasDialled => NodeExtension.Get(Context.System).WasDialled;
 
     private long Now => _clock.Now;
 
@@ -136,6 +142,10 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         {
             Context.Parent.Tell(new TopologyKnown(message.Content));
         }
+        else if (_foreign is { } other && ForeignClusters.IsLostMemberOf(message.Content, other, Topology, _settings.Self.Remote))
+        {
+            Refuse(ForeignClusters.Conflict(Topology, other));
+        }
     }
 
     /// <summary>A node that starts asks its peers for a newer topology. Only a replica in doubt relies on the stored one (S3).</summary>
@@ -192,7 +202,8 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
             _bootstrap.Tick(
                 now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
             Flush();
-            Report(_bootstrap.Waiting);
+            bool isAlone = _bootstrap.Waiting.Length > 0 && _contacts.Count == 0;
+            Report(_bootstrap.Waiting + (isAlone ? _obstacles.OfSilence(now - _startedAt, WasDialled) : ""));
             SettleIfCommitted();
         }
 
@@ -231,6 +242,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
             return;
         }
 
+        if (_obstacles.OfJoiner(info, now) is { } obstacle) _conflicts.Add(obstacle);
         _contacts[info.Node.Id] = (info, now);
         FollowAddress(info, now);
         IntroduceFounders(info, now);
@@ -485,7 +497,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private bool HasAskedEnough(TimeSpan waited) => (AllHaveReplied() || waited >= IdentityWait)
         && (Topology is not null || _contacts.Values.Any(contact => contact.Info.Lineage is not null)
-            || waited >= _settings.ListenWait(NodeExtension.Get(Context.System).WasDialled, hasContact: _contacts.Count > 0));
+            || waited >= _settings.ListenWait(WasDialled, hasContact: _contacts.Count > 0));
 
     /// <summary>A member that has really moved announces itself again once its old address has stayed silent.</summary>
     private bool MayBeCopy(NodeEntry announced) => Topology!.Find(announced.Id) is { } listed
@@ -510,12 +522,11 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         switch (kinship)
         {
             case LineageRelation.OtherCluster:
-                string line = $"this node's data folder belongs to cluster {own.ClusterId}, "
-                    + $"but {info.Node.Name} at {info.Node.Remote} belongs to cluster {theirs.ClusterId}: check data-dir and seed-nodes";
-                if (Topology.Nodes.Length == 1)
-                    line += $". To join that cluster, move this folder away, and start with {info.Node.Remote} as a seed node";
-                if (info.Established && HasPrecedence(info) && !SeesMajority(now)) Refuse(line);
-                else _conflicts.Add(line);
+                bool yields = info.Established && HasPrecedence(info) && !SeesMajority(now);
+                if (yields && !ForeignClusters.MayBeLostMember(Topology, info)) Refuse(ForeignClusters.Conflict(Topology, info));
+                else _conflicts.Add(ForeignClusters.Conflict(Topology, info));
+                _foreign = info;
+                if (Topology.Nodes.Length == 1) Sender.Tell(new TopologyRequest(), Self);
                 break;
             case LineageRelation.Superseded:
                 RememberGivenUp(theirs);

@@ -97,12 +97,14 @@ public sealed class SocketTransport : Transport
             var socket = await _sockets.ConnectAsync(remoteAddress.Host!, remoteAddress.Port!.Value, _stopping.Token).ConfigureAwait(false);
             stream = StreamOf(socket);
             await GreetAsync(socket, stream, remoteAddress).ConfigureAwait(false);
+            NodeExtension.Get(System).Context?.Dials.Note(remoteAddress, failure: null);
             return Serve(socket, stream, remoteAddress);
         }
         catch (Exception e)
         {
             stream?.Dispose();
             if (stream is null) ForgetProcessAt(remoteAddress);
+            NodeExtension.Get(System).Context?.Dials.Note(remoteAddress, e);
             if (e.GetBaseException() is CertificateRefusedException refused) ReportPeer(remoteAddress, refused.Message);
             else if (e is AuthenticationException)
                 ReportPeer(remoteAddress, "the TLS handshake failed; use cluster.tls on all nodes or none");

@@ -201,6 +201,7 @@ internal sealed class HostedShards : NodeShards
             InitialIncarnation = voters.Contains(_storage.State.NodeId) ? FirstIncarnation : 0,
             StartsVacant = _storage.State.Find(shard) is null ? !voters.Contains(_storage.State.NodeId) : _vacated.Contains(shard),
             IsPlacedElsewhere = topology.Nodes.Any(node => node.Id != _storage.State.NodeId),
+            GoesOnInDoubt = _storage.LostWrites.Set,
             SegmentBytes = _settings.SegmentBytes,
             BufferBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 32 / topology.Map.Running.Length, 256 << 10, 8 << 20),
             Fsync = _settings.Fsync,

@@ -3,6 +3,7 @@ using Cluster.Actors;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
+using Cluster.Actors.Remoting;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Time;
@@ -224,6 +225,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Probe = _diskProbe,
         });
         _health.AlarmSources.Enqueue(() => machine.AlarmsOf(_settings.NodeName));
+        _health.AlarmSources.Enqueue(() => NodeAlarms.OfLostWrites(_storage.LostWrites, _settings.NodeName));
         _health.SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue;
         _pageLogs = new PageLogHost(_resp.Node, _peers);
         _buckets = new(() => Monitored(new ClusterBuckets(_settings, _pageLogs, _features, _clocks.Hybrid.TimeOfDay, _logs)));
@@ -351,7 +353,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         var prepared = topology.Nodes.Length == 1
             ? Task.CompletedTask // it leads at once
             : WorkerPool.Shared.RunAsync(FirstLeadership.Prepare);
-        _becomingReady = BecomeReadyAsync(_node!.Shards!, HostAndPort(_node.Contact.Self.Remote), prepared);
+        _becomingReady = BecomeReadyAsync(_node!.Shards!, Dials.HostAndPort(_node.Contact.Self.Remote), prepared);
     }
 
     void INodeHost.RebuildNeeded(string reason) => _actors!.Rebuild(reason);
@@ -407,6 +409,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             OpenShards = OpenShards,
             SpareDiskBytes = _health.SpareDiskBytes,
             Failures = _failures,
+            HasNewestSettings = () => !_resp!.Access.IsBehind,
             IsDiskUnfit = () => _diskProbe?.Problem is not null,
             EditSharedConfig = SharedDocument.Edit,
         };
@@ -475,8 +478,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _outdated.TrySetResult();
         return false;
     }
-
-    private static string HostAndPort(string address) => address[(address.IndexOf('@') + 1)..];
 
     /// <summary>Runs until it is asked to stop or <see cref="IsOutdated"/>, and returns the exit code.</summary>
     /// <exception cref="NodeRefusedException">The cluster or the node's own data conflicts with its configuration.</exception>

@@ -38,6 +38,7 @@ internal sealed class NodeStorage : IDisposable
         Environment = environment;
         State = state;
         SharedWal = new SharedWal(environment, folder, state, shard => Path.Combine(folder, ShardFolders.NameOf(shard)));
+        LostWrites = new LostWritesMark(environment.Files, folder);
         Bootstrap = new BootstrapFile(environment.Files, folder) { Writing = write => environment.WithReserve(forState: true, write) };
         environment.Scrub?.Include(Path.Combine(folder, BootstrapFile.FileName), Bootstrap.RewriteIfDamaged);
     }
@@ -51,6 +52,8 @@ internal sealed class NodeStorage : IDisposable
     public SharedWal SharedWal { get; }
 
     public BootstrapFile Bootstrap { get; }
+
+    public LostWritesMark LostWrites { get; }
 
     /// <summary>As planned before the topology was known.</summary>
     public required ThreadPlan Threads { get; init; }
@@ -82,6 +85,7 @@ internal sealed class NodeStorage : IDisposable
                     ? new Scrub(environment.Time, settings.ScrubBytesPerSecond, settings.ScrubInterval)
                     : null,
             };
+            PersistenceFolder.SetAsideIfDamaged(CurrentPlatform.Files, settings.DataDir, logs.CreateLogger("slots"));
             var state = NodeStateFile.Open(settings.DataDir, environment with { Scheduler = votes }, Guid.NewGuid());
             return new NodeStorage(settings.DataDir, folderLock, writers, votes, environment, state) { Threads = threads };
         }

@@ -1,9 +1,11 @@
+using System.Buffers.Binary;
 using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
+using Cluster.Storage.Checksums;
 using Cluster.Storage.State;
 using Cluster.TestSupport;
 using Xunit;
@@ -66,7 +68,7 @@ public sealed class AlarmScenarios : IDisposable
         foreach (var lost in nodes[1..]) await lost.KillAsync();
         foreach (var lost in nodes[1..]) Directory.Delete(lost.Folder, recursive: true);
         nodes[1].Start();
-        await nodes[1].AlarmAsync("not-ready", "unsafe-recover");
+        await nodes[1].AlarmAsync("not-ready", "follow the alarms of a member");
         var alarm = await nodes[0].AlarmAsync("no-leader", "stop all other nodes");
         await nodes[0].ProbeAsync("readable");
         foreach (var node in nodes[..2]) await node.StopAsync();
@@ -313,6 +315,29 @@ public sealed class AlarmScenarios : IDisposable
         await node.FollowAsync((await node.AlarmAsync("archive-off", "slot drop archive")).Remedy);
         await node.IsHealthyAsync();
         await Poll.UntilAsync("the log is freed", () => Directory.GetFiles(ShardOf(node), "wal-*.seg").Length < 10);
+        await Poll.UntilAsync("the meta shard follows", () => node.Log.Find(0, "slot archive dropped").Length == 2);
+    }
+
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "writes-lost")]
+    public async Task A_single_node_that_has_lost_its_shared_wal_after_a_reboot_says_so_until_the_named_file_is_deleted()
+    {
+        using var node = await AloneAsync("cluster.shards=4");
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(async writer =>
+        {
+            using var client = node.Connect();
+            for (int i = 0; i < 100; i++) await client.AnswerAsync("SET", $"{writer}:{i}", "v");
+        }));
+        await node.KillAsync();
+        Directory.Delete(Path.Combine(node.Folder, "shared-wal"), recursive: true);
+        foreach (string shard in Directory.GetDirectories(node.Folder, "shard-*")) ChangeBootId(Path.Combine(shard, "shard.state"));
+        await node.StartAsync();
+        await node.StopAsync();
+
+        await node.StartAsync();
+        string mark = Path.Combine(node.Folder, "node.lost-writes");
+        await node.AlarmAsync("writes-lost", $"delete {mark}");
+        File.Delete(mark);
+        await node.IsHealthyAsync();
     }
 
     [Fact, Trait("Tier", "3"), Trait(Alarms, "settings")]
@@ -376,6 +401,19 @@ public sealed class AlarmScenarios : IDisposable
     }
 
     private static string ShardOf(Member node) => Path.Combine(node.Folder, "shard-0000");
+
+    /// <summary>In both copies, as docs/formats/state-files.md lays them out. The next start then follows a reboot.</summary>
+    private static void ChangeBootId(string file)
+    {
+        byte[] bytes = File.ReadAllBytes(file);
+        foreach (int copy in (int[])[0, 4096])
+        {
+            bytes[copy + 40] ^= 1;
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(copy + 4), Crc32C.Compute(bytes.AsSpan(copy + 8, 120)));
+        }
+
+        File.WriteAllBytes(file, bytes);
+    }
 
     private static async Task FillAsync(Member node, int keys)
     {

@@ -20,6 +20,72 @@ public sealed class LostDiskScenarios
     }
 
     [Fact, Trait("Tier", "3")]
+    public async Task A_first_node_that_has_founded_anew_while_its_cluster_was_off_gives_way_to_that_cluster()
+    {
+        using var cluster = new GrowingCluster(3);
+        var nodes = await cluster.StartHealthyAsync();
+        await nodes[0].SendAsync("SET", "greeting", "hello");
+        foreach (var node in nodes) await node.KillAsync();
+        Directory.Delete(nodes[0].Folder, recursive: true);
+        await nodes[0].StartAsync();
+
+        await Task.WhenAll(nodes[1].StartAsync(), nodes[2].StartAsync());
+        Assert.Equal(2, await nodes[0].Process!.ExitCodeAsync());
+        Assert.Contains(nodes[0].Process!.Errors, line => line.Contains("To join that cluster, move this folder away"));
+        await nodes[1].ProbeAsync("ready");
+        Assert.Equal("hello", await nodes[1].SendAsync("GET", "greeting"));
+    }
+
+    /// <summary>A node that could not record that it was given up starts as one that never heard of it.</summary>
+    [Theory, Trait("Tier", "3")]
+    [InlineData(Member.RecommendedDefaults, "LOADING")]
+    [InlineData(Member.OlderDefaults, "TRYAGAIN|CLUSTERDOWN|STALE")]
+    public async Task A_node_without_a_record_that_it_was_given_up_serves_no_read_until_it_has_asked(string defaults, string refusal)
+    {
+        using var cluster = new ThreeNodes(defaults, "cluster.shards=1", "cluster.max-staleness=1h");
+        var nodes = await cluster.StartHealthyAsync();
+        await nodes[0].SendAsync("SET", "greeting", "old");
+        await cluster.IsWholeAsync();
+        foreach (var node in nodes) await node.KillAsync();
+        await nodes[0].RunAsync("unsafe-recover --data DIR --give-up node-2,node-3 --accept-loss");
+
+        await nodes[2].StartAsync();
+        using (var client = nodes[2].Connect())
+        {
+            await client.CallAsync("READONLY");
+            Assert.Matches($"^({refusal})", (await client.CallAsync("GET", "greeting")).Text);
+        }
+
+        await nodes[0].StartAsync();
+        Assert.Equal(2, await nodes[2].Process!.ExitCodeAsync());
+    }
+
+    [Fact, Trait("Tier", "3")]
+    public async Task A_damaged_persistence_folder_is_set_aside_and_refilled_by_the_other_nodes()
+    {
+        using var cluster = new ThreeNodes();
+        var nodes = await cluster.StartHealthyAsync();
+        await nodes[0].HttpAsync("/api/slots?maxBytes=123456789", "PUT");
+        await nodes[0].HttpAsync("/api/slots/orders", "POST");
+        await HasHistoryAsync();
+        await nodes[2].StopAsync();
+        string segment = Directory.GetFiles(Path.Combine(nodes[2].Folder, "persistence", "journal", "log"), "wal-*").Single();
+        File.WriteAllBytes(segment, new byte[new FileInfo(segment).Length]);
+
+        await nodes[2].StartAsync();
+        await HasHistoryAsync();
+        await nodes[2].IsHealthyAsync();
+        Assert.Single(Directory.GetDirectories(nodes[2].Folder, "persistence.damaged-*"));
+        await nodes[2].StopAsync();
+        Assert.Matches("persistence/journal/log: LSN 1 to .*; ok", await nodes[2].RunAsync("verify --data DIR"));
+
+        Task HasHistoryAsync() => Poll.UntilAsync("node-3 has the limits and the history", async () =>
+            (await nodes[2].HttpAsync("/api/slots?view=history")).Text is var text && text.Contains("orders") && text.Contains("123456789")
+                ? null
+                : text, Poll.Seldom);
+    }
+
+    [Fact, Trait("Tier", "3")]
     public async Task A_copied_folder_links_with_nobody_although_the_others_answer_late()
     {
         using var cluster = new ThreeNodes();

@@ -88,6 +88,10 @@ internal enum AlarmKind
     /// <remarks>Take the steps in its text. See docs/operations/repair.md.</remarks>
     RecordsLost,
 
+    /// <summary>A single node may lack its last writes before a crash.</summary>
+    /// <remarks>Restore or repeat them, and delete the named file.</remarks>
+    WritesLost,
+
     /// <summary>Uploads have failed or been behind for 10 s.</summary>
     /// <remarks>Fix the named cause, then run `archive snapshot`.</remarks>
     Archive,

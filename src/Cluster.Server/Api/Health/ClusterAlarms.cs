@@ -51,6 +51,9 @@ internal static class ClusterAlarms
     private static string ForLeaderless(ClusterHealth health, ShardFacts[] shards)
     {
         if (!shards.Any(HasLostMajority)) return $"An election takes a second or two. {ForReplicas(shards)}".TrimEnd();
+        if (Array.Find(health.Nodes, node => node is { Runs: true, NewAddress: not null }) is { } moved)
+            return $"{moved.Name} has a new address, and nodes that have all moved cannot find each other. Start the missing nodes with "
+                + $"`-D 'akka.cluster.seed-nodes=[\"{moved.NewAddress}\"]'`. If their folders are lost, see docs/operations/repair.md.";
         string[] down = [.. health.Nodes.Where(node => !node.Runs).Select(node => node.Name)];
         var missing = health.Nodes.Where(node => node is { Runs: false, IsSuperseded: false } && shards.Any(one => one.Involves(node.Id)));
         return $"Start {string.Join(", ", missing.Select(node => node.Name).DefaultIfEmpty("the nodes with their old folders"))}: "

@@ -16,6 +16,9 @@ internal sealed record NodeFacts(
     /// <summary>Why it answers every command with -LOADING; null if it does not, or has not said so.</summary>
     public string? Loading { get; init; }
 
+    /// <summary>Its Akka address, if that is not yet the one in the topology.</summary>
+    public string? NewAddress { get; init; }
+
     public bool Runs => IsReached || IsBehindCut;
 
     public bool IsReader { get; init; }

@@ -85,6 +85,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             {
                 Region = entry.Region,
                 Loading = admissions.GetValueOrDefault(entry.Id)?.Loading,
+                NewAddress = NewAddressOf(entry),
                 IsReader = content.IsReader(entry.Id),
                 IsSuperseded = content.MarkOf(entry.Id).Duty != NodeDuty.Serving && !isReached
                     && content.Nodes.Any(other => other.Id != entry.Id && other.Remote == entry.Remote),
@@ -150,6 +151,13 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             ShardState.Stopping => ReplicaCondition.Stopping,
             _ => ReplicaCondition.Opening,
         };
+
+    /// <summary>A restored node has had no address. The scheme changes with TLS.</summary>
+    private string? NewAddressOf(NodeEntry entry)
+    {
+        string actual = entry.Id == Self ? node.Contact.Self.Remote : node.AddressOf(entry);
+        return entry.Remote != NodeEntry.NoAddress && actual != node.InOwnScheme(entry.Remote) ? actual : null;
+    }
 
     /// <summary>A report says nothing once its process has ended.</summary>
     private bool IsLinked(NodeReport? report) =>

@@ -49,6 +49,12 @@ internal sealed class NodeAlarms(NodeHandle self, NodeHealth health, LastingFail
         Alarm.Of(AlarmKind.File, $"a file is not in force, and the next start would fail: {problem}",
             $"Correct that file on {node}, which reloads it. Do not restart {node} before that."));
 
+    public static Alarm[] OfLostWrites(LostWritesMark mark, string node) => mark.SetAt is not { } time ? [] :
+    [
+        Alarm.Of(AlarmKind.WritesLost, $"it may lack writes that it had acknowledged before {time:u}; the node's log names the shards",
+            $"Restore them from the archive, or have the applications repeat them. Then delete {mark.Path} on {node}."),
+    ];
+
     private static Alarm OfFailure(string text, string name) =>
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
 
@@ -61,8 +67,8 @@ internal sealed class NodeAlarms(NodeHandle self, NodeHealth health, LastingFail
     {
         if (health.Pending is { } cause)
             yield return Alarm.Of(AlarmKind.NotReady, $"not ready: {cause}", health.Survey is null
-                ? $"Start the seed nodes of {name}. A cluster admits it only while a majority runs. If that is lost for good, "
-                    + "the survivors need `cluster unsafe-recover` (docs/operations/repair.md)."
+                ? $"Start the seed nodes of {name}, and let them and {name} reach each other. A cluster admits it only while a majority "
+                    + "runs, so also follow the alarms of a member."
                 : $"Wait for {name} to start or stop. If that lasts, read its log, and start a majority of the nodes.");
         else if (health.Rebuilding() is { } what)
             yield return Alarm.Of(AlarmKind.NotReady, $"not ready: it still rebuilds {what}",

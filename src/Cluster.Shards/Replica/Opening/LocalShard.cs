@@ -319,6 +319,7 @@ public sealed class LocalShard(LocalShardOptions options) : ILogListener
             Merge = options.Merge,
         }));
         IsInDoubt = _store.Recovery.MayHaveLostAcknowledged;
+        if (IsInDoubt && !options.IsPlacedElsewhere) options.GoesOnInDoubt?.Invoke();
         AcceptsLoss |= AcceptedLoss.Take(options.Environment.Files, options.Folder);
         _divergence = DivergenceMark.Read(options.Environment.Files, options.Folder);
         _createEmpty = false;

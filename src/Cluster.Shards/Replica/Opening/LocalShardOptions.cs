@@ -50,6 +50,9 @@ public sealed record LocalShardOptions
     /// <summary>Null: the shard syncs its log alone.</summary>
     internal SharedWal? SharedWal { get; init; }
 
+    /// <summary>Called when the only node opens a log that may lack acknowledged records. It may block, and fail the opening.</summary>
+    internal Action? GoesOnInDoubt { get; init; }
+
     /// <summary>Starts a step that blocks on the disk. Recovery reads whole segments, so other work must not wait behind it.</summary>
     internal Action<Action> RunBlocking { get; init; } = Openers.Post;
 

@@ -159,7 +159,10 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
         Context.ActorOf(MoveActor.Props(_node, shards), MoveActor.Name);
         StartSlotManager(content, shards);
         _topology = Context.ActorOf(TopologyActor.Props(_node, content, _peers, gate, _contact), TopologyActor.Name);
-        if (shards.Archive is { } archive) Context.ActorOf(ArchiveSchedulerActor.Props(_node, shards, archive), ArchiveSchedulerActor.Name);
+        var archiver = shards.Archive is { } archive
+            ? ArchiveSchedulerActor.Props(_node, shards, archive)
+            : MetaSlotActor.Props(_node, shards);
+        Context.ActorOf(archiver, ArchiveSchedulerActor.Name);
         _node.Host.Started(content);
     }
 

@@ -27,6 +27,9 @@ public sealed record ArchiveReport(
     /// <inheritdoc cref="RequestForecast"/>
     internal StoreRequests? MonthlyRequests { get; init; }
 
+    /// <inheritdoc cref="RequestForecast.CheckBytes"/>
+    internal long? MonthlyCheckBytes { get; init; }
+
     /// <summary>Everything that is led here is archived, and nothing fails.</summary>
     public bool IsWell =>
         !IsExcluded && Failures.Count == 0 && Shards.All(static shard => shard is { State: ShardArchiveState.Archiving, Problem: null });
@@ -41,6 +44,7 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
 
     private volatile ArchiveReport _report = ArchiveReport.None;
     private volatile int _snapshotsWanted;
+    private bool _hasSuspects;
 
     public NodeArchiver Archiver => archiver;
 
@@ -55,15 +59,25 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
     /// <summary>Why the monitor got no ping, or null. That is no failure of archiving.</summary>
     internal string? HeartbeatFailure { get; set; }
 
-    internal ContentChecks Contents { get; } = new(settings.VerifyInterval);
+    internal CheckHistory Checks => archiver.Checks;
 
-    /// <summary>When a test restore last succeeded on this node, in µs since 1970; 0 if none has.</summary>
-    internal long TestRestoredAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    /// <summary>The oldest verification of the shards that this node leads, in µs since 1970; 0 if one has had none.</summary>
+    internal long VerifiedAt => Report.Shards.Min(shard => (long?)Checks.VerifiedAt(shard.Shard)) ?? 0;
 
     /// <summary>Why the last test restore on this node has failed, or null.</summary>
     internal string? TestRestoreFailure { get; set; }
 
     internal int SnapshotsWanted => _snapshotsWanted;
+
+    /// <summary>Reports objects as damaged. The next check reads them, and the lease tells the leaders of their shards.</summary>
+    internal void Suspect(IEnumerable<string> names)
+    {
+        Checks.Spoiled.Suspect(names);
+        Volatile.Write(ref _hasSuspects, true);
+    }
+
+    /// <summary>Whether <see cref="Suspect"/> was called since the last call.</summary>
+    internal bool TakeSuspicion() => Interlocked.Exchange(ref _hasSuspects, false);
 
     /// <summary>
     /// Uploads the last records of shards still led here, then releases the lease. Call after the actors stop and before the stores close.

@@ -11,7 +11,8 @@ namespace Cluster.Actors.Archive;
 
 /// <summary>
 /// Archives the shards that this node leads (/user/node/archiver). It passes them to the <see cref="NodeArchiver"/>, schedules its tasks,
-/// requests snapshots and logs stalls. It persists nothing: the next leader finds its position in the archive.
+/// requests snapshots and logs stalls. It persists nothing. What is wanted is stored in the topology and in the archive, and whoever leads
+/// compares the archive with that. So the next leader finishes every order and repair.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
@@ -31,6 +32,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
     /// <summary>Coalesces the slot replies of many shards into one pass.</summary>
     private const long SoonMicros = 20_000;
+
+    /// <summary>Between looks at whether the cluster has confirmed this node's settings.</summary>
+    private const long UnconfirmedMicros = 50_000;
 
     /// <summary>In status checks, which run once per second.</summary>
     private const int ProblemLooks = 300;
@@ -68,6 +72,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly Dictionary<int, int> _problemLooks = [];
     private ShardMap? _map;
     private int _snapshotsWanted;
+    private long? _orderedAt;
     private long _wakeAt = long.MaxValue;
     private long _warnedAt = long.MinValue / 2;
     private long? _excludedAt;
@@ -88,7 +93,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         _snapshots = new SnapshotQueue(archive.Settings.SnapshotInterval);
         _led = new Leaderships(node, shards, _slots, _snapshots);
         _watch = new RestoreWatch(archive.Settings);
-        _snapshotsWanted = archive.SnapshotsWanted;
+        (_snapshotsWanted, _orderedAt) = (archive.SnapshotsWanted, node.Topology?.Content.SnapshotOrderedAt);
         var rpo = archive.Settings.RpoTarget;
         bool MayUpload() => _archiver.MayUpload;
 
@@ -103,8 +108,8 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
             _check = new("checking archived objects", took => took + _watch.Pause, Quietly(_archiver.CheckArchivedAsync),
                 () => MayUpload() && _led.Sources.Count > 0, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
-            _contents = new("verifying archived contents", Second, VerifyAsync, () => MayUpload() && _watch.Verdict is not null
-                && archive.Contents.Due(archive.Report.Shards, _archiver.Now).Count > 0),
+            _contents = new("verifying archived contents", Second, VerifyAsync,
+                () => MayUpload() && _watch.Verdict is not null && Unverified().Count > 0),
             _info = new("writing the cluster info", archive.Settings.CheckInterval, Quietly(_archiver.UploadClusterInfoAsync),
                 SpeaksForAll),
             new("reading the cluster info", Second / 4, Quietly(_archiver.ReadClusterInfoAsync),
@@ -156,12 +161,17 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     /// <summary>Returns true after damage, because a restore would now read other objects.</summary>
     private async Task<bool> VerifyAsync(CancellationToken cancellation)
     {
-        long began = _archiver.Now;
-        var shards = _archive.Contents.Due(_archive.Report.Shards, began);
-        if (shards.Count > 0 && !await _archiver.VerifyContentsAsync(shards, cancellation).ConfigureAwait(false)) return true;
-        _archive.Contents.Verified(shards, began);
-        return false;
+        await _archiver.LearnChecksAsync(cancellation).ConfigureAwait(false);
+        var shards = Unverified();
+        return shards.Count > 0 && !await _archiver.VerifyContentsAsync(shards, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>The led shards whose contents no node is known to have verified within the interval. Any thread.</summary>
+    private List<int> Unverified() =>
+    [
+        .. _archive.Report.Shards.Where(static shard => shard.State == ShardArchiveState.Archiving).Select(static shard => shard.Shard)
+            .Where(shard => _archive.Checks.IsDue(_archive.Checks.VerifiedAt(shard), _archive.Settings.VerifyInterval)),
+    ];
 
     private async Task<bool> BeatAsync(CancellationToken cancellation)
     {
@@ -182,6 +192,13 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private void OnTick()
     {
         _wakeAt = long.MaxValue;
+        if (!_node.HasNewestSettings())
+        {
+            // The cluster may have another archive or other keys by now (M46).
+            Wake(_clock.Now + UnconfirmedMicros);
+            return;
+        }
+
         Wake(_clock.Now + (long)(_archive.Settings.RpoTarget / 4).TotalMicroseconds);
         if (_directory.Map is var map && map != _map)
         {
@@ -237,7 +254,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         if (ended.Error is null)
         {
             if (ended.Round == _check) OnChecked();
-            _wantsCheck |= ended.Round == _contents;
+            if (ended.Round == _contents) OnVerified();
             ended.Round.Succeeded(ended.More, _clock.Now);
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
@@ -266,9 +283,17 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             + "CLUSTER ARCHIVE STATUS shows the backlog", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
     }
 
+    private void OnVerified()
+    {
+        _wantsCheck = true;
+        _lease.Hurry(_clock.Now);
+    }
+
     private void OnChecked()
     {
         var (topology, before) = (_node.Topology, _watch.Verdict?.Problem);
+        if (_archiver.LastCheck!.Superseded is [var first, ..] superseded)
+            _log.Warning("{Count} damaged objects of the archive are superseded, such as {Name}", superseded.Count, first);
         var voters = topology is null || !_archiver.HoldsLease ? []
             : topology.Content.Nodes.Where(node => topology.Hears(node.Id) && !topology.Content.IsReader(node.Id));
         _watch.Take(_archiver.LastCheck!, voters.Select(static node => (node.Id, node.Name)), _clock.Now);
@@ -337,6 +362,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             LogProblems(shards);
             LogLosses();
             PlanSnapshots(shards);
+            _wantsCheck |= _archive.TakeSuspicion();
             if (_failing && _archive.Report.IsWell)
             {
                 _failing = false;
@@ -361,12 +387,15 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private void Publish(ArchiveReport report)
     {
         _unwellAt = report.IsWell ? null : _unwellAt ?? _clock.Now;
+        var steady = _archiver.Requests with { GetBytes = _archiver.Requests.GetBytes - _archiver.VerifiedBytes };
         _archive.Report = report with
         {
             Restorable = _watch.Verdict,
             IsInDoubt = _watch is { IsTroubled: true, Verdict.Problem: null },
             IsAiling = _clock.Now - _unwellAt >= AilingMicros,
-            MonthlyRequests = _archiver.Address is null ? null : _forecast.Next(_archiver.Requests, _clock.Now),
+            MonthlyRequests = _archiver.Address is null ? null : _forecast.Next(steady, _clock.Now),
+            MonthlyCheckBytes = _watch.Verdict is not { } check ? null
+                : RequestForecast.CheckBytes(_archive.Settings, check, report.Shards.Select(static shard => shard.Shard), _node.LeadsMeta),
         };
     }
 
@@ -417,13 +446,16 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
     private void PlanSnapshots(IReadOnlyList<ShardArchiveStatus> shards)
     {
-        int wanted = _archive.SnapshotsWanted;
+        var (wanted, orderedAt) = (_archive.SnapshotsWanted, _node.Topology?.Content.SnapshotOrderedAt);
+        if (wanted != _snapshotsWanted || orderedAt != _orderedAt)
+        {
+            // A snapshot request suggests that an operator fixed the cause. Retry now, because writes may be blocked.
+            TryAgainNow();
+            _wantsCheck = true;
+        }
 
-        // A snapshot request suggests that an operator fixed the cause. Retry now, because writes may be blocked.
-        if (wanted != _snapshotsWanted) TryAgainNow();
-        _wantsCheck |= wanted != _snapshotsWanted;
-        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now, _node.Topology?.Content.SnapshotOrderedAt);
-        _snapshotsWanted = wanted;
+        _snapshots.Plan(shards, all: wanted != _snapshotsWanted, _archiver.Now, orderedAt);
+        (_snapshotsWanted, _orderedAt) = (wanted, orderedAt);
     }
 
     private void BeginSnapshot(int shard)

@@ -37,5 +37,11 @@ public sealed record ArchiveSettings
     /// <summary>How often a leader reads its shards' contents back. Zero: never.</summary>
     internal TimeSpan VerifyInterval { get; init; }
 
+    /// <summary>Between test restores. Zero: never.</summary>
+    internal TimeSpan TestInterval { get; init; }
+
+    /// <summary>This node cannot decrypt the archive, so its test restores nothing.</summary>
+    internal bool TestsOnlyHashes { get; init; }
+
     public TimeSpan MergeInterval { get; init; } = TimeSpan.FromMinutes(1);
 }

@@ -1,3 +1,4 @@
+using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Stores;
 
 namespace Cluster.Actors.Archive;
@@ -11,6 +12,17 @@ internal sealed class RequestForecast
     private readonly Queue<(long At, StoreRequests Total)> _samples = [];
     private long _sampledAt;
 
+    /// <summary>What this node downloads in 30 days for checks, which an hour seldom shows. The archive keeps its present size.</summary>
+    /// <param name="tests">This node runs the test restores.</param>
+    public static long CheckBytes(ArchiveSettings settings, Restorability check, IEnumerable<int> led, bool tests)
+    {
+        long tested = !tests ? 0 : settings.TestsOnlyHashes ? check.StoredBytes : check.LatestBytes.Values.Sum();
+        return Monthly(led.Sum(check.LatestBytes.GetValueOrDefault), settings.VerifyInterval) + Monthly(tested, settings.TestInterval);
+
+        static long Monthly(long bytes, TimeSpan interval) =>
+            interval > TimeSpan.Zero ? (long)(bytes * (MonthMicros / interval.TotalMicroseconds)) : 0;
+    }
+
     /// <summary>Null during the first minute.</summary>
     /// <param name="now">Monotonic µs.</param>
     public StoreRequests? Next(StoreRequests total, long now)
@@ -20,7 +32,11 @@ internal sealed class RequestForecast
         var (since, before) = _samples.Peek();
         return now - since < MinuteMicros ? null : new(
             Scale(total.Puts - before.Puts), Scale(total.Lists - before.Lists), Scale(total.Gets - before.Gets),
-            Scale(total.Deletes - before.Deletes));
+            Scale(total.Deletes - before.Deletes))
+        {
+            PutBytes = Scale(total.PutBytes - before.PutBytes),
+            GetBytes = Scale(Math.Max(0, total.GetBytes - before.GetBytes)),
+        };
 
         long Scale(long count) => (long)(count * (double)MonthMicros / (now - since));
     }

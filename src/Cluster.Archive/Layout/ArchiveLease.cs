@@ -1,3 +1,4 @@
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Storage.Archive.Layout;
@@ -49,6 +50,9 @@ public sealed class ArchiveLease(
     private IReadOnlyList<ArchiveRest> _rests = [];
 
     public bool IsHeld => _heldSince is { } since && time.GetElapsedTime(since) < Duration;
+
+    /// <summary>It learns what the node's earlier process has stored, and every renewal stores it.</summary>
+    internal CheckHistory? Checks { get; init; }
 
     /// <summary>Acquires or renews the lease with these heads. An <see cref="ObjectStoreException"/> leaves its expiry unchanged.</summary>
     public async Task<LeaseOutcome> RenewAsync(IReadOnlyList<ArchiveHead> heads, CancellationToken cancellation = default)
@@ -118,6 +122,7 @@ public sealed class ArchiveLease(
         _renewal = Math.Max(_renewal, found?.Renewal ?? 0);
         _found = found?.Heads ?? [];
         Keep(found?.Rests ?? []);
+        Checks?.Learn(found?.Checks);
         if (found is not null && (found.Process == process || found.Process == Guid.Empty || ended?.Contains(found.Process) == true))
         {
             _tag = tag;
@@ -146,6 +151,7 @@ public sealed class ArchiveLease(
         DurationMs = (long)Duration.TotalMilliseconds,
         RenewedAt = time.GetUtcNow().ToUnixTimeMilliseconds() * 1000,
         Rests = _rests,
+        Checks = Checks?.ToNotes(),
 
         // Keep the heads of shards that other nodes now lead: those records must remain in the archive.
         Heads = [.. heads.Concat(_found.Where(found => !heads.Any(head => head.Shard == found.Shard))).OrderBy(static head => head.Shard)],

@@ -40,6 +40,8 @@ public sealed record ArchiveLeaseDocument
 
     internal IReadOnlyList<ArchiveRest> Rests { get; init; } = [];
 
+    internal CheckNotes? Checks { get; init; }
+
     public string Name => ArchiveNames.Lease(Node);
 
     public byte[] Encode() => SealedJson.Seal(Format, writer =>
@@ -64,6 +66,11 @@ public sealed record ArchiveLeaseDocument
         writer.WriteEndArray();
         if (Rests.Count > 0)
             WriteRests(writer);
+        if (Checks is null)
+            return;
+        writer.WriteStartObject("checks");
+        Checks.Write(writer);
+        writer.WriteEndObject();
     });
 
     public static ArchiveLeaseDocument Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, name, root =>
@@ -83,6 +90,7 @@ public sealed record ArchiveLeaseDocument
             RenewedAt = root.GetProperty("renewedAt").GetInt64(),
             Heads = heads,
             Rests = root.TryGetProperty("rests", out var rests) ? [.. rests.EnumerateArray().Select(ReadRest)] : [],
+            Checks = root.TryGetProperty("checks", out var checks) ? CheckNotes.Read(checks) : null,
         };
         return lease.Name == name ? lease : throw new ArchiveException(name, $"it was written as {lease.Name} and then copied or renamed");
     });

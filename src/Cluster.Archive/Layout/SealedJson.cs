@@ -17,6 +17,8 @@ internal static class SealedJson
     /// <summary>A snapshot of tens of thousands of parts stays below it.</summary>
     public const int BytesMax = 64 << 20;
 
+    public const string OtherVersion = "this program does not support its format version";
+
     private const int SealBytes = 65;
 
     private static readonly JsonReaderOptions Strict = new() { MaxDepth = 8 };
@@ -61,7 +63,7 @@ internal static class SealedJson
             if (root.GetProperty("format").GetString() != format)
                 throw new ArchiveException(name, $"its format is not {format}");
             if (root.GetProperty("version").GetInt32() is var version && (version < Version || version > versionMax))
-                throw new ArchiveException(name, "this program does not support its format version");
+                throw new ArchiveException(name, OtherVersion);
             return read(root);
         }
         catch (Exception error)

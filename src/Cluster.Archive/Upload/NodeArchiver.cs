@@ -38,7 +38,7 @@ public sealed class NodeArchiver : IAsyncDisposable
     private ArchiveLease? _lease;
     private LeaseOutcome _leaseOutcome = LeaseOutcome.Waiting;
 
-    public NodeArchiver(ArchiverOptions options) => _options = options;
+    public NodeArchiver(ArchiverOptions options) => (_options, Checks) = (options, new CheckHistory(options.Retries.Time));
 
     public ArchiveCounters Counters { get; } = new();
 
@@ -64,8 +64,13 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>The result of <see cref="CheckArchivedAsync"/>. Any thread.</summary>
     internal Restorability? LastCheck { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
+    internal CheckHistory Checks { get; }
+
     /// <summary>Since the store was reached.</summary>
     internal StoreRequests Requests => _requests?.Total ?? default;
+
+    /// <summary>The part of those downloads that was for verifications.</summary>
+    internal long VerifiedBytes => _audit?.HashedBytes ?? 0;
 
     /// <summary>The cluster's map for its description; null until the first move. Any thread.</summary>
     internal MoveHistory? History { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -138,13 +143,31 @@ public sealed class NodeArchiver : IAsyncDisposable
             tails ??= await _look!.TailsAsync(cancellation).ConfigureAwait(false);
             await _look!.CheckAsync(led, tails, head, cancellation).ConfigureAwait(false);
         }
+
+        // A skip in place of a deletion would hide the damage from this check, and not from a restore.
+        foreach (var name in _context!.Store.Protections.DeniesDeletes ? [] : found.Superseded)
+        {
+            _context.CheckLease();
+            await _context.Store.DeleteAsync(_context.Root.Path + name, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc cref="ArchiveAudit.LearnAsync"/>
+    internal async Task LearnChecksAsync(CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        await _audit!.LearnAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="ArchiveAudit.VerifyAsync"/>
     internal async Task<bool> VerifyContentsAsync(IReadOnlyList<int> shards, CancellationToken cancellation)
     {
         await OpenAsync(cancellation).ConfigureAwait(false);
-        return await _audit!.VerifyAsync(shards, cancellation).ConfigureAwait(false);
+        var began = Now;
+        var isIntact = await _audit!.VerifyAsync(shards, cancellation).ConfigureAwait(false);
+        if (isIntact)
+            Checks.Verified(shards, began);
+        return isIntact;
     }
 
     /// <summary>The archived records found missing since the last call.</summary>
@@ -298,21 +321,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         if (ArchivedPhase.IsPastCopy(phase) && led.Source.HasMark(end.Lsn, committed))
             return;
         var time = led.Source.TimeAfter(end.Lsn - 1) ?? Now;
-        await RecordGapAsync(led, end, time, cancellation).ConfigureAwait(false);
-        lock (_lock)
-        {
-            if (led.Progress is { } progress)
-                progress.SnapshotBegun(end);
-            else
-                led.Progress = new ShardProgress(led.Source, end, end.Lsn, [.. led.Found?.Snapshots ?? []]);
-        }
-
-        // Link the snapshot to the archived log before publishing it. Otherwise there would appear to be a hole before it.
-        while (led.Progress is { NeedsSnapshotLink: true } owing && await UploadTailsAsync(cancellation).ConfigureAwait(false)
-            && owing.NeedsSnapshotLink)
-        {
-        }
-
+        await LeadUpToAsync(led, end, time, cancellation).ConfigureAwait(false);
         var heals = led.Healing == Healing.Wanted;
         var offset = start.ExpiryOffsetAt(end.Lsn);
         bool isLayered = _options.LayersSnapshots && led.Source.Features.Allows(Feature.LayeredSnapshots);
@@ -453,11 +462,15 @@ public sealed class NodeArchiver : IAsyncDisposable
                 UploadSpool = new UploadSpool(_options.SpoolFolder),
                 MayUpload = () => MayUpload,
                 Counters = Counters,
+                Spoiled = Checks.Spoiled,
             };
             PreviousProcesses.Write(_options.SpoolFolder, ended, _options.Process);
-            _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended);
+            _lease = new ArchiveLease(context.Store, context.Root.Path, context.Node, _options.Process, context.Time, ended)
+            {
+                Checks = Checks,
+            };
             _sides = new SideReader(context.Store, context.Root.Path, context.Retries, context.Spoiled);
-            _audit = new ArchiveAudit(context.Store, context.Root, context.Retries, context.Spoiled);
+            _audit = new ArchiveAudit(context.Store, context.Root, context.Retries, Checks);
             _clearing = new RetentionRunner(context.Store, context.Root, context.Retries);
             _keeper = new TailKeeper(context);
             _look = new ArchiveInspector(_sides, _keeper, _lock, context.Root.Generation);
@@ -471,10 +484,42 @@ public sealed class NodeArchiver : IAsyncDisposable
         }
     }
 
-    /// <summary>Records the gap between the archive's end and the snapshot that starts the new chain.</summary>
-    private async Task RecordGapAsync(ArchivingShard led, LogPoint snapshot, long time, CancellationToken cancellation)
+    /// <summary>
+    /// Returns once the archived log leads to the snapshot, or the gap before it is recorded. Otherwise the snapshot would show a hole that
+    /// no later leader could tell from damage. The shard may accept a gap at any moment, so each step looks again.
+    /// </summary>
+    private async Task LeadUpToAsync(ArchivingShard led, LogPoint snapshot, long time, CancellationToken cancellation)
     {
-        if (led.Progress is not null || led.Found is not { Known.Lsn: { IsNone: false } known } || known >= snapshot.Lsn)
+        while (true)
+        {
+            ShardProgress? progress;
+            TakeoverResult? found;
+            lock (_lock)
+            {
+                (progress, found) = (led.Progress, led.Found);
+                progress?.SnapshotBegun(snapshot);
+            }
+
+            if (progress is null)
+            {
+                await RecordGapAsync(led, found?.Known.Lsn ?? Lsn.None, snapshot, time, cancellation).ConfigureAwait(false);
+                lock (_lock)
+                    led.Progress ??= new ShardProgress(led.Source, snapshot, snapshot.Lsn, [.. found?.Snapshots ?? []]);
+                return;
+            }
+
+            var hasMore = true;
+            while (hasMore && progress.NeedsSnapshotLink && led.Progress == progress)
+                hasMore = await UploadTailsAsync(cancellation).ConfigureAwait(false);
+            if (!progress.NeedsSnapshotLink || led.Progress == progress)
+                return;
+        }
+    }
+
+    /// <summary>Records the gap between the archive's end and the snapshot that starts the new chain.</summary>
+    private async Task RecordGapAsync(ArchivingShard led, Lsn known, LogPoint snapshot, long time, CancellationToken cancellation)
+    {
+        if (known.IsNone || known >= snapshot.Lsn)
             return;
         _context!.CheckLease();
         var (first, last) = (known.Next, snapshot.Lsn);

@@ -30,7 +30,7 @@ internal sealed class UploadContext
 
     public ArchiveCounters Counters { get; init; } = new();
 
-    public SpoiledFiles Spoiled { get; } = new();
+    public SpoiledFiles Spoiled { get; init; } = new();
 
     public string? Fingerprint => AgeRecipient.Fingerprint(Recipients);
 

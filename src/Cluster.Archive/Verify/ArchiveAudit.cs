@@ -11,23 +11,42 @@ namespace Cluster.Archive.Verify;
 /// Invariant: nothing that an uploader remembers enters the result. It comes from a listing and from the planner that restores use.
 /// One call of each method at a time.
 /// </summary>
-internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPolicy retries, SpoiledFiles spoiled)
+internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPolicy retries, CheckHistory history)
 {
+    private readonly SpoiledFiles _spoiled = history.Spoiled;
     private ArchiveCatalog? _known;
+    private long _hashedBytes;
     private bool _wasSound;
+
+    /// <summary>The contents that it has downloaded. Any thread.</summary>
+    public long HashedBytes => Volatile.Read(ref _hashedBytes);
 
     /// <summary>
     /// Lists the archive, and reads the small objects that are new. What precedes the newest snapshots is read only by the first check and
-    /// after a problem.
+    /// after a problem. It reads a content only if that is reported as damaged.
     /// </summary>
     /// <param name="now">µs since 1970.</param>
     public async Task<Restorability> CheckAsync(long now, CancellationToken cancellation)
     {
         var found = await JudgeAsync(now, newestOnly: _wasSound, cancellation).ConfigureAwait(false);
-        if (found.Problem is not null && _wasSound)
+        var hasExamined = await ExamineSuspectsAsync(cancellation).ConfigureAwait(false);
+        if (hasExamined || (_wasSound && !IsSound(found)))
             found = await JudgeAsync(now, newestOnly: false, cancellation).ConfigureAwait(false);
-        _wasSound = found.Problem is null;
+        _wasSound = IsSound(found);
         return found;
+    }
+
+    /// <summary>Reads only the leases, to learn what the other nodes have checked. A check reports those that are unreadable.</summary>
+    public async Task LearnAsync(CancellationToken cancellation)
+    {
+        await foreach (var item in store.ListAsync(root.Path + "leases/", cancellation).ConfigureAwait(false))
+        {
+            var name = item.Name[root.Path.Length..];
+            if (ArchiveNames.KindOf(name) != ArchiveNameKind.Lease || item.IsCold)
+                continue;
+            var read = await ArchiveCatalog.ReadOneAsync(store, root, name, retries, cancellation).ConfigureAwait(false);
+            history.Learn((read as ArchiveLeaseDocument)?.Checks);
+        }
     }
 
     /// <summary>
@@ -36,24 +55,12 @@ internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPo
     /// </summary>
     public async Task<bool> VerifyAsync(IReadOnlyList<int> shards, CancellationToken cancellation)
     {
-        var catalog = (await PlanningAsync(known: null, newestOnly: false, cancellation).ConfigureAwait(false)).Catalog;
-        Volatile.Write(ref _known, catalog);
-        var check = new ObjectCheck(store, root, new ArchiveVerifyOptions { Retries = retries, Decode = false });
+        var catalog = await RereadAsync(cancellation).ConfigureAwait(false);
         var needed = shards.SelectMany(shard => catalog.Chains(shard).Newest?.Objects ?? []).DistinctBy(static value => value.Name);
-        var isIntact = true;
-        foreach (var value in needed.Where(value => value.SeparateFiles.Any() && ColdFileOf(catalog, value) is null))
-        {
-            // A missing object may have been merged meanwhile. The next listing decides that.
-            var findings = await check.RunAsync(value, cancellation).ConfigureAwait(false);
-            foreach (var finding in findings.Where(static finding => finding.Kind == ArchiveFindingKind.Changed))
-            {
-                spoiled.Add(catalog.Listed[finding.Name], finding.Text);
-                isIntact = false;
-            }
-        }
-
-        return isIntact;
+        return await HashAsync(catalog, needed, cancellation).ConfigureAwait(false);
     }
+
+    private static bool IsSound(Restorability found) => found is { Problem: null, DamagedTails: 0 };
 
     private static string? ColdFileOf(ArchiveCatalog catalog, ArchiveObject value) =>
         value.SeparateFiles.FirstOrDefault(file => catalog.Listed.GetValueOrDefault(file.Name)?.IsCold == true)?.Name;
@@ -79,6 +86,60 @@ internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPo
         || (snapshots.Where(value => value.Ranges[0].Branch == chains.Branch)
             .MaxBy(static value => (value.Ranges[0].Last, value.CreatedAt)) is { } newest && !catalog.IsUsable(newest));
 
+    /// <summary>Returns false if there was nothing to read.</summary>
+    private async Task<bool> ExamineSuspectsAsync(CancellationToken cancellation)
+    {
+        if (_spoiled.Suspects(Volatile.Read(ref _known)!.Listed).Count == 0)
+            return false;
+        var catalog = await RereadAsync(cancellation).ConfigureAwait(false);
+        var suspects = _spoiled.Suspects(catalog.Listed).Where(catalog.Listed.ContainsKey).ToHashSet();
+        var files = catalog.Objects.SelectMany(static value => value.SeparateFiles, static (value, file) => value with { Files = [file] });
+        var suspected = files.Where(value => suspects.Contains(value.Files[0].Name)).DistinctBy(static value => value.Files[0].Name);
+        await HashAsync(catalog, suspected, cancellation).ConfigureAwait(false);
+        foreach (var name in suspects)
+            _spoiled.Examined(name, catalog.Listed[name]);
+        return true;
+    }
+
+    /// <summary>Reads all small objects, also those that are known.</summary>
+    private async Task<ArchiveCatalog> RereadAsync(CancellationToken cancellation)
+    {
+        var catalog = (await PlanningAsync(known: null, newestOnly: false, cancellation).ConfigureAwait(false)).Catalog;
+        Volatile.Write(ref _known, catalog);
+        NoteDamage(catalog);
+        return catalog;
+    }
+
+    private async Task<bool> HashAsync(ArchiveCatalog catalog, IEnumerable<ArchiveObject> objects, CancellationToken cancellation)
+    {
+        var check = new ObjectCheck(store, root, new ArchiveVerifyOptions { Retries = retries, Decode = false });
+        var isIntact = true;
+        foreach (var value in objects.Where(value => value.SeparateFiles.Any() && ColdFileOf(catalog, value) is null))
+        {
+            // A missing object may have been merged meanwhile. The next listing decides that.
+            var before = check.Bytes;
+            var findings = await check.RunAsync(value, cancellation).ConfigureAwait(false);
+            Interlocked.Add(ref _hashedBytes, check.Bytes - before);
+            foreach (var finding in findings.Where(static finding => finding.Kind == ArchiveFindingKind.Changed))
+            {
+                _spoiled.Add(finding.Name, catalog.Listed[finding.Name], finding.Text);
+                isIntact = false;
+            }
+        }
+
+        return isIntact;
+    }
+
+    private void NoteDamage(ArchiveCatalog catalog)
+    {
+        foreach (var finding in catalog.Findings)
+        {
+            if (finding.Kind is ArchiveFindingKind.Changed or ArchiveFindingKind.Unreadable
+                && catalog.Listed.TryGetValue(finding.Name, out var item) && ArchiveNames.KindOf(finding.Name) != ArchiveNameKind.Info)
+                _spoiled.Add(finding.Name, item, finding.Text);
+        }
+    }
+
     private async Task<Restorability> JudgeAsync(long now, bool newestOnly, CancellationToken cancellation)
     {
         var before = Volatile.Read(ref _known);
@@ -86,12 +147,9 @@ internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPo
         var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
         var catalog = planning.Catalog;
         Interlocked.CompareExchange(ref _known, catalog, before); // A verification has read everything again meanwhile.
-        foreach (var finding in catalog.Findings)
-        {
-            if (finding.Kind is ArchiveFindingKind.Changed or ArchiveFindingKind.Unreadable
-                && catalog.Listed.TryGetValue(finding.Name, out var item) && ArchiveNames.KindOf(finding.Name) != ArchiveNameKind.Info)
-                spoiled.Add(item, finding.Text);
-        }
+        NoteDamage(catalog);
+        foreach (var lease in catalog.Leases)
+            history.Learn(lease.Checks);
 
         long? through = latest.Windows is [.., var window] ? window.Through : null;
         var named = through is { } moment
@@ -111,6 +169,11 @@ internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPo
                 .ToHashSet(),
             Renewals = catalog.Leases.ToDictionary(static lease => lease.Node, static lease => lease.RenewedAt),
             NewestSnapshot = snapshots.Max(static value => (long?)value.CreatedAt) ?? 0,
+            DamagedTails = DamagedTails.In(catalog).Count,
+            Superseded = DamagedTails.Superseded(catalog, through),
+            LatestBytes =
+                shards.ToDictionary(static chains => chains.Shard, static chains => ArchiveObject.BytesOf(chains.Newest?.Objects ?? [])),
+            StoredBytes = catalog.Listed.Values.Sum(static item => item.Bytes),
         };
     }
 
@@ -118,7 +181,7 @@ internal sealed class ArchiveAudit(IObjectStore store, ArchiveRoot root, RetryPo
     {
         var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, known, newestOnly, cancellation).ConfigureAwait(false);
         var planning = new RestorePlanSession(store, catalog, [], retries);
-        foreach (var (name, reason) in spoiled.Review(catalog.Listed, root.Path))
+        foreach (var (name, reason) in _spoiled.Review(catalog.Listed))
             await planning.LearnAsync(new ArchiveException(name, reason), cancellation).ConfigureAwait(false);
         return planning;
     }

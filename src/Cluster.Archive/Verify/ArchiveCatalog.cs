@@ -194,7 +194,8 @@ public sealed class ArchiveCatalog
         return Leases.Any() && Leases.All(lease => lease.RenewedAt < headsDue);
     }
 
-    private static async Task<object> ReadOneAsync(
+    /// <summary>The parsed content of a small object, or its error.</summary>
+    internal static async Task<object> ReadOneAsync(
         IObjectStore store, ArchiveRoot root, string name, RetryPolicy policy, CancellationToken cancellation)
     {
         try

@@ -17,4 +17,16 @@ internal sealed record Restorability(long CheckedAt, long? Through, string? Prob
 
     /// <summary>When the newest snapshot of any shard was made; 0 if there is none.</summary>
     public long NewestSnapshot { get; init; }
+
+    /// <summary>How many objects of tails are damaged.</summary>
+    public int DamagedTails { get; init; }
+
+    /// <inheritdoc cref="Verify.DamagedTails.Superseded"/>
+    public IReadOnlyList<string> Superseded { get; init; } = [];
+
+    /// <summary>The stored size of what a restore of each shard's latest state reads.</summary>
+    public IReadOnlyDictionary<int, long> LatestBytes { get; init; } = new Dictionary<int, long>();
+
+    /// <summary>The size of all listed objects.</summary>
+    public long StoredBytes { get; init; }
 }

@@ -35,6 +35,7 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             },
             cancellation,
             policy.AttemptTimeout + policy.SlowestUpload(content.Length)).ConfigureAwait(false);
+        Requests.CountPut(content.Length);
         if (result.Written || !failed || condition == PutCondition.None)
             return result;
         return await IsStoredAsync(name, content, cancellation).ConfigureAwait(false) is { } stored
@@ -51,10 +52,10 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
     }
 
     public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default) =>
-        RunAsync("open", name, (token, _) => inner.OpenAsync(name, offset, token), cancellation);
+        RunAsync("open", name, (token, _) => CountedAsync(inner.OpenAsync(name, offset, token)), cancellation);
 
     public Task<ObjectDownload> OpenRangeAsync(string name, long offset, long count, CancellationToken cancellation = default) =>
-        RunAsync("open", name, (token, _) => inner.OpenRangeAsync(name, offset, count, token), cancellation);
+        RunAsync("open", name, (token, _) => CountedAsync(inner.OpenRangeAsync(name, offset, count, token)), cancellation);
 
     public string? LocalPath(string name) => inner.LocalPath(name);
 
@@ -119,6 +120,13 @@ public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) 
             return items;
         },
         cancellation);
+
+    private async Task<ObjectDownload> CountedAsync(Task<ObjectDownload> opening)
+    {
+        var download = await opening.ConfigureAwait(false);
+        Requests.CountGet(download.Length);
+        return download;
+    }
 
     private async Task<StoredObject?> IsStoredAsync(string name, ObjectContent content, CancellationToken cancellation)
     {

@@ -47,11 +47,11 @@ export const moveProgress = ({ move }) => move && card('Resharding',
 
 /** @param {Overview} overview */
 export const backupCard = ({ backup }) => backup && card('Backup',
-  backup.checkedAt ? `read back from the store at ${moment(backup.checkedAt)}` : 'not checked yet',
+  backup.checkedAt ? `checked by a listing of the store at ${moment(backup.checkedAt)}` : 'not checked yet',
   facts([
     [backup.isOutdated ? 'Restorable before the store failed' : 'Restorable to',
       backup.restorableTo ? moment(backup.restorableTo) : backup.checkedAt ? badge('no moment', 'bad') : '–'],
-    ['Contents verified', backup.verifiedAt ? moment(backup.verifiedAt) : 'unverified'],
+    ['Hashes verified', backup.verifiedAt ? moment(backup.verifiedAt) : 'unverified'],
     ['Test restore', backup.testRestoredAt ? moment(backup.testRestoredAt) : 'none'],
   ]));
 

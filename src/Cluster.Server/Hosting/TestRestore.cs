@@ -4,6 +4,7 @@ using Cluster.Node.Configuration;
 using Cluster.Server.Http;
 using Cluster.Server.Resources;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
@@ -14,8 +15,8 @@ namespace Cluster.Server.Hosting;
 
 /// <summary>
 /// Periodically restores the latest archived state and deletes it again, to prove that the archive is usable. The meta shard's leader runs
-/// it. For an encrypted archive without an identity it checks only hashes and the digest chain. The next run deletes what a crash leaves,
-/// and no node can start on it.
+/// it. For an encrypted archive without an identity it checks only hashes and the digest chain, which counts as no restore. The leases
+/// store when a test has passed, and the damage that one has found. The next run deletes what a crash leaves, and no node can start on it.
 /// </summary>
 internal sealed class TestRestore : IMonitored, IAsyncDisposable
 {
@@ -44,6 +45,10 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
+    /// <summary>A node that can decrypt the archive does not count a test of only the hashes.</summary>
+    private bool IsDue => _archive.Checks.IsDue(
+        _target.Settings.TestsOnlyHashes ? _archive.Checks.TestedAt : _archive.Checks.RestoredAt, _target.TestRestoreInterval);
+
     /// <summary>Returns null if test restores are disabled.</summary>
     public static TestRestore? Start(
         ArchiveTarget target, ArchiveRoot root, ArchiveContext archive, string dataFolder, Func<bool> isOurs, ILogger log) =>
@@ -52,8 +57,8 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
     public void WriteMetrics(MetricWriter to)
     {
         to.RenamedGauge("cluster_archive_test_restore_timestamp_seconds", "cluster_archive_test_restore_time",
-            "When a test restore last succeeded on this node; 0: not since its start.",
-            gauge => gauge.Sample(_archive.TestRestoredAt / 1_000_000));
+            "When a test last passed, also one of only the hashes; 0: this node knows of none.",
+            gauge => gauge.Sample(_archive.Checks.TestedAt / 1_000_000));
         to.RenamedGauge("cluster_archive_test_restore_duration_seconds", "cluster_archive_test_restore_seconds",
             "Duration of the last successful test restore.",
             gauge => gauge.Sample(Volatile.Read(ref _millis) / 1000.0));
@@ -70,9 +75,8 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
     private async Task RunAsync()
     {
         using var timer = new PeriodicTimer(LookInterval);
-
-        // Run the first test soon after startup.
-        long due = TimeProvider.System.GetTimestamp(), snapshot = 0;
+        var retryAfter = _target.TestRestoreInterval < RetryAfter ? _target.TestRestoreInterval : RetryAfter;
+        long triedAt = 0, snapshot = 0, damagedTails = 0;
         bool isSuspected = false;
         try
         {
@@ -80,23 +84,25 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
             {
                 // A node whose test has failed repeats it until it passes, whoever leads by then.
                 var (report, hasFailed) = (_archive.Report, _archive.TestRestoreFailure is not null);
-                bool isDue = TimeProvider.System.GetTimestamp() >= due || (hasFailed && report.Restorable?.NewestSnapshot > snapshot);
-                if (!isDue || !(hasFailed || (_isOurs() && report is { Restorable: not null, IsInDoubt: false }))) continue;
+                bool isMended = report.Restorable?.NewestSnapshot > snapshot || report.Restorable?.DamagedTails < damagedTails;
+                damagedTails = report.Restorable?.DamagedTails ?? 0;
+                bool runs = hasFailed
+                    ? isMended || TimeProvider.System.GetElapsedTime(triedAt) >= retryAfter
+                    : IsDue && _isOurs() && report is { Restorable: not null, IsInDoubt: false };
+                if (!runs) continue;
                 snapshot = report.Restorable?.NewestSnapshot ?? 0;
-                string? failure = await TryAsync(_ending.Token).ConfigureAwait(false);
+                string? failure = await TryAsync(isRepeated: hasFailed, _ending.Token).ConfigureAwait(false);
 
                 // A change of leader leaves an archive incomplete for a moment, so a first failure needs the next look to confirm it.
                 isSuspected = failure is not null && !hasFailed && !isSuspected;
                 if (isSuspected)
                 {
                     _log.LogInformation("the test restore is repeated: {Cause}", failure);
-                    _archive.Contents.Want(_archive.Archiver.Now);
                     continue;
                 }
 
                 Report(failure);
-                var next = failure is null || _target.TestRestoreInterval < RetryAfter ? _target.TestRestoreInterval : RetryAfter;
-                due = TimeProvider.System.GetTimestamp() + (long)(next.TotalSeconds * TimeProvider.System.TimestampFrequency);
+                triedAt = TimeProvider.System.GetTimestamp();
             }
         }
         catch (OperationCanceledException)
@@ -115,23 +121,27 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
             _target.Address.Text);
     }
 
-    /// <summary>Returns why it has failed, or null.</summary>
-    private async Task<string?> TryAsync(CancellationToken cancellation)
+    /// <summary>Returns why it has failed. Null if it has passed, or another node's has meanwhile.</summary>
+    private async Task<string?> TryAsync(bool isRepeated, CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
         try
         {
+            await _archive.Archiver.LearnChecksAsync(cancellation).ConfigureAwait(false);
+            if (!isRepeated && !IsDue) return null;
             Delete();
             string what = await RestoreAsync(cancellation).ConfigureAwait(false);
             Delete();
             var took = TimeProvider.System.GetElapsedTime(began);
             Volatile.Write(ref _millis, (long)took.TotalMilliseconds);
-            _archive.TestRestoredAt = _archive.Archiver.Now;
+            _archive.Checks.Tested(_archive.Archiver.Now, hasRestored: !_target.Settings.TestsOnlyHashes);
             _log.LogInformation("test restore: {What} in {Seconds:F1} s", what, took.TotalSeconds);
             return null;
         }
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException)
         {
+            if (e is RestoreRefusedException refused) Suspect(refused.Damage);
+            if (e is ArchiveException damaged) _archive.Suspect([damaged.Name]);
             return e.Message;
         }
     }
@@ -142,10 +152,11 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
         var store = _target.OpenForReading(retries);
         await using (store.ConfigureAwait(false))
         {
-            if (_target.Recipients.Count > 0 && _target.TestRestoreIdentities.Count == 0)
+            if (_target.Settings.TestsOnlyHashes)
             {
                 var found = await ArchiveVerifier.VerifyAsync(store, _root, new ArchiveVerifyOptions { Retries = retries, Parallel = 1 },
                     cancellation).ConfigureAwait(false);
+                Suspect(found.Findings);
                 return found.IsSound
                     ? $"hashes only, {found.Objects} objects are intact"
                     : throw new TestRestoreException(found.Findings.First(static finding => !finding.IsNotice).ToString());
@@ -161,9 +172,16 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
                 },
                 RestoreRequest.Latest,
                 cancellation).ConfigureAwait(false);
+            Suspect(report.Damage);
             return report.Damage.Count == 0 ? $"{report.Shards.Count} shards match the archive" : throw new TestRestoreException(
                 $"the restore had to skip {report.Damage[0].Name}: {report.Damage[0].Text}");
         }
+    }
+
+    private void Suspect(IEnumerable<ArchiveFinding> findings)
+    {
+        if (findings.Where(static finding => !finding.IsNotice).Select(static finding => finding.Name).ToList() is [_, ..] names)
+            _archive.Suspect(names);
     }
 
     private void Delete()

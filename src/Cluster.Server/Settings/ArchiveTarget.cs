@@ -76,6 +76,8 @@ public sealed record ArchiveTarget
                 SnapshotInterval = reader.Get(ArchiveSection.SnapshotInterval),
                 CheckInterval = reader.Get(ArchiveSection.CheckInterval),
                 VerifyInterval = reader.Get(ArchiveSection.VerifyInterval),
+                TestInterval = reader.Get(ArchiveSection.TestRestoreInterval),
+                TestsOnlyHashes = reader.Get(ArchiveSection.Recipients).Count > 0 && reader.Get(ArchiveSection.TestRestoreIdentity) is [],
                 HeartbeatUrl = reader.Get(ArchiveSection.HeartbeatUrl),
                 HeartbeatInterval = reader.Get(ArchiveSection.HeartbeatInterval),
             },

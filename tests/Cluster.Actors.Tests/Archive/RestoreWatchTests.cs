@@ -52,4 +52,18 @@ public sealed class RestoreWatchTests
             month = forecast.Next(new StoreRequests(5000 + 2 * second + 50 * Math.Min(second, 3000), 0, second, 0), second * Second);
         Assert.Equal(new StoreRequests(5_184_000, 0, 2_592_000, 0), month);
     }
+
+    [Theory]
+    [InlineData(false, false, 3000)]
+    [InlineData(true, false, 3000 + 3 * 150)]
+    [InlineData(true, true, 3000 + 3 * 900)]
+    public void The_forecast_counts_the_checks_of_30_days_at_the_size_of_what_they_read(bool tests, bool onlyHashes, long bytes)
+    {
+        var settings = new ArchiveSettings
+        {
+            VerifyInterval = TimeSpan.FromDays(1), TestInterval = TimeSpan.FromDays(10), TestsOnlyHashes = onlyHashes,
+        };
+        var check = Sound with { LatestBytes = new Dictionary<int, long> { [0] = 100, [1] = 50 }, StoredBytes = 900 };
+        Assert.Equal(bytes, RequestForecast.CheckBytes(settings, check, led: [0], tests));
+    }
 }

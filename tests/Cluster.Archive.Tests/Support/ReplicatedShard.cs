@@ -62,6 +62,15 @@ internal sealed class ReplicatedShard : IFeatures, IDisposable
         Commit();
     }
 
+    public void WriteLarge(int count, int bytes)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            Store.AppendPut(_term, Now, session: default, StoreHarness.Bytes("large"), new byte[bytes], 0);
+            Commit();
+        }
+    }
+
     /// <summary>That much time passes without a record, and the leader proves it. Returns the time, µs.</summary>
     public long Rest(TimeSpan time)
     {

@@ -42,7 +42,7 @@ public sealed class ArchiveAuditTests
             }
 
             archive.Finish();
-            var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new SpoiledFiles());
+            var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new CheckHistory(TimeProvider.System));
             Assert.Equal((archive.Now, null), await audit.CheckAsync(0, default) is var sound ? (sound.Through, sound.Problem) : default);
 
             var name = store.Apply(change, random);
@@ -51,6 +51,8 @@ public sealed class ArchiveAuditTests
             }
 
             var found = await audit.CheckAsync(0, default);
+            foreach (var superseded in found.Superseded)
+                await store.DeleteAsync(RealArchive.Root.Path + superseded, default);
             Assert.True(change != Change.Foreign || (found.Problem, found.Through) == (null, archive.Now));
             if (found.Through is { } moment)
                 Assert.True(models[moment] == await RestoreAsync(archive, RestoreRequest.AtTime(moment), "named"), $"seed {seed}: {name}");
@@ -73,7 +75,7 @@ public sealed class ArchiveAuditTests
 
         await archive.LayerAsync(0);
         archive.Finish();
-        var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new SpoiledFiles());
+        var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new CheckHistory(TimeProvider.System));
         if (wasWatched)
             Assert.Null((await audit.CheckAsync(0, default)).Problem);
 
@@ -84,6 +86,27 @@ public sealed class ArchiveAuditTests
         store.Apply(Change.Truncated, random, name => name == oldest);
 
         Assert.NotNull((await audit.CheckAsync(0, default)).Problem);
+    }
+
+    [Theory, InlineData(0), InlineData(1), InlineData(2)]
+    public async Task A_damaged_tail_with_the_only_copy_of_its_records_is_not_superseded(int tail)
+    {
+        var (random, store) = (new Random(1), new FreezingStore());
+        using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);
+        for (var round = 0; round < 3; round++)
+        {
+            archive.Random(random, 20);
+            archive.Tick();
+            archive.Upload(asTail: true);
+        }
+
+        archive.Finish();
+        var sides = await store.ListAsync(RealArchive.Root.Path + "tails/", default).Select(static item => item.Name)
+            .Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side).ToListAsync();
+        store.Apply(Change.Truncated, random, name => name == sides[tail]);
+
+        var found = await new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new(TimeProvider.System)).CheckAsync(0, default);
+        Assert.Equal((1, 0), (found.DamagedTails, found.Superseded.Count));
     }
 
     [Fact]
@@ -102,7 +125,7 @@ public sealed class ArchiveAuditTests
                 opened.AddRange(operation == "open" ? [ArchiveNames.KindOf(name)] : []);
             return default;
         };
-        var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new SpoiledFiles());
+        var audit = new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new CheckHistory(TimeProvider.System));
         await audit.CheckAsync(0, default);
         await audit.CheckAsync(0, default);
         Assert.Equal("Side Side Lease Lease Info", string.Join(' ', opened.Order()));

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Cluster.ObjectStores.Stores;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Http.Documents;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Layout;
 
@@ -94,6 +95,20 @@ internal static class ArchiveStatusVerb
         return AdminClient.AskAsync<ArchiveDocument>(url, method, path, Patience, cancellation);
     }
 
+    private static void WriteForecast(ArchiveDocument status, TextWriter output)
+    {
+        if (status.Nodes.Select(node => node.MonthlyRequests).OfType<StoreRequests>().ToList() is [_, ..] all)
+        {
+            output.WriteLine($"requests in 30 days, at the rate of the last hour: {all.Sum(one => one.Puts):N0} PUT, "
+                + $"{all.Sum(one => one.Lists):N0} LIST, {all.Sum(one => one.Gets):N0} GET, {all.Sum(one => one.Deletes):N0} DELETE");
+            output.WriteLine($"bytes in 30 days, at that rate: {MoveCost.SizeText(all.Sum(one => one.PutBytes))} uploaded, "
+                + $"{MoveCost.SizeText(all.Sum(one => one.GetBytes))} downloaded");
+        }
+
+        if (status.Nodes.Sum(node => node.MonthlyCheckBytes) is > 0 and var bytes)
+            output.WriteLine($"verifications and test restores in 30 days, at the present size: {MoveCost.SizeText(bytes)} downloaded");
+    }
+
     private static void Write(ArchiveDocument status, TextWriter output)
     {
         foreach (var node in status.Nodes)
@@ -104,9 +119,7 @@ internal static class ArchiveStatusVerb
         }
 
         if (BackupStatus.Join(status.Nodes.Select(node => node.Backup)) is { } backup) output.WriteLine($"backup: {backup}");
-        if (status.Nodes.Select(node => node.MonthlyRequests).OfType<StoreRequests>().ToList() is [_, ..] all)
-            output.WriteLine($"requests in 30 days, at the rate of the last hour: {all.Sum(one => one.Puts):N0} PUT, "
-                + $"{all.Sum(one => one.Lists):N0} LIST, {all.Sum(one => one.Gets):N0} GET, {all.Sum(one => one.Deletes):N0} DELETE");
+        WriteForecast(status, output);
         output.WriteLine();
         output.WriteLine($"{"shard",-10} {"node",-12} {"state",-15} {"archived",12} {"behind",10} {"MiB",8} {"seconds",8} "
             + $"{"whole files",12} newest snapshot");

@@ -17,11 +17,13 @@ internal static class ArchiveMetrics
         if (report.Restorable is { } check) restorable.Sample((check.Through ?? 0) / 1e6);
         var verified = to.Gauge("cluster_archive_verified_timestamp_seconds",
             "When the contents of the shards that this node leads were last read back; 0: not all have been.");
-        if (report.Shards.Count > 0) verified.Sample((archive.Contents.OldestOf(report.Shards) ?? 0) / 1e6);
+        if (report.Shards.Count > 0) verified.Sample(archive.VerifiedAt / 1e6);
         var requests = to.Counter("cluster_archive_requests_total", "The archiver's requests to the store.");
         var (puts, lists, gets, deletes) = archive.Archiver.Requests;
         foreach (var (kind, count) in new[] { ("put", puts), ("list", lists), ("get", gets), ("delete", deletes) })
             requests.Sample("kind", kind, count);
+        to.Counter("cluster_archive_verified_bytes_total", "Bytes that this node has downloaded to compare their hashes.")
+            .Sample(archive.Archiver.VerifiedBytes);
         Shards(to, report, "cluster_archive_lsn", "Newest record in the archive.", static shard => shard.Archived.Value);
         Shards(to, report, "cluster_archive_segments_lsn", "Newest record that is archived in a whole segment.",
             static shard => shard.Segments.Value);

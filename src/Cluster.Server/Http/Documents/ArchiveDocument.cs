@@ -19,7 +19,8 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
     public sealed record NodeRow(
         string Node, string State, string? Address = null, double? LastLagSeconds = null, long? Tails = null, long? MergedTails = null,
         long? Segments = null, long? Snapshots = null, long? Bytes = null, long? Failures = null, long? UploadBytesPerSecond = null,
-        string[]? Problems = null, ShardRow[]? Shards = null, BackupStatus? Backup = null, StoreRequests? MonthlyRequests = null)
+        string[]? Problems = null, ShardRow[]? Shards = null, BackupStatus? Backup = null, StoreRequests? MonthlyRequests = null,
+        long? MonthlyCheckBytes = null)
         : IWritesNulls
     {
         public bool WritesNull(string field) => field == "address" && State != Silent;
@@ -40,7 +41,8 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
         return new(
             node, StateOf(archive, report), report.Address, counters?.LastLag.TotalSeconds, counters?.Tails, counters?.MergedTails,
             counters?.Segments, counters?.Snapshots, counters?.Bytes, counters?.Failures, archive?.Archiver.UploadBytesPerSecond,
-            [.. report.Failures, .. ObstaclesOf(archive, report)], [.. shards], BackupStatus.Of(archive), report.MonthlyRequests);
+            [.. report.Failures, .. ObstaclesOf(archive, report)], [.. shards], BackupStatus.Of(archive), report.MonthlyRequests,
+            report.MonthlyCheckBytes);
     }
 
     /// <summary>A node is behind while a shard is finding its position, needs a snapshot or has a problem.</summary>

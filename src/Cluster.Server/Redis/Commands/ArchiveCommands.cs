@@ -2,7 +2,7 @@ using Cluster.Server.Http.Documents;
 
 namespace Cluster.Server.Redis.Commands;
 
-/// <summary>CLUSTER ARCHIVE STATUS | SNAPSHOT, for the shards that this node leads. `cluster archive status` covers all nodes.</summary>
+/// <summary>CLUSTER ARCHIVE STATUS, for the shards that this node leads, and CLUSTER ARCHIVE SNAPSHOT, for all.</summary>
 internal static class ArchiveCommands
 {
     public static void Archive(CommandRouter router, CommandArguments arguments)
@@ -29,8 +29,11 @@ internal static class ArchiveCommands
         }
         else
         {
+            // The stored order outlasts a change of leader. This node's shards do not wait for the meta shard.
             archive.WantSnapshots();
-            router.Ok();
+            bool isStored = router.Services.Topology.Features.Allows(Feature.SnapshotOrders);
+            if (isStored) TopologyCommands.Give(router, AdminOperation.Snapshot, Guid.Empty, 0);
+            else router.Ok();
         }
     }
 }

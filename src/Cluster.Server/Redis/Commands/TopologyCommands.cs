@@ -96,7 +96,7 @@ internal static class TopologyCommands
         return node is not null;
     }
 
-    private static void Give(CommandRouter router, AdminOperation verb, Guid node, int argument)
+    public static void Give(CommandRouter router, AdminOperation verb, Guid node, int argument)
     {
         if (router.Backend is null)
         {

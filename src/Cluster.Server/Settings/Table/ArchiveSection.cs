@@ -94,8 +94,8 @@ internal static class ArchiveSection
 
     public static readonly Setting<TimeSpan> VerifyInterval = ArchiveGroup.Add(
         "verify-interval", "0s", Stored, Duration("0s", "3650d", BareDurations.IsBelowSecond), """
-    How often each leader downloads what a restore of its shards would read, and compares it with its hashes. A new leader does so at
-    once, unless it has within this time. It needs no identity and no disk. Damage is replaced. 0 = never. Unit: duration.
+    How often each leader downloads what a restore of its shards would read, and compares it with its hashes. Restarts and new leaders
+    keep this schedule. It needs no identity and no disk. Damage is replaced. 0 = never. Unit: duration.
     """);
 
     public static readonly Setting<TimeSpan> TestRestoreInterval = ArchiveGroup.Add(

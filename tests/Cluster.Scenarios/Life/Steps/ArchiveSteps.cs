@@ -29,6 +29,21 @@ internal static class ArchiveSteps
         await world.Fleet.RunAsync("archive", "verify", "--from", world.Site.Archive);
     }
 
+    /// <summary>A tail that an earlier process has left is cut short. The check after an order of snapshots must delete it.</summary>
+    public static async Task DamageTailAsync(World world, Step step)
+    {
+        if (world.Report.IsOnLastRelease) return; // It would keep the tail, and restore nothing.
+        string tails = Directory.GetDirectories(world.Site.Archive, "tails", SearchOption.AllDirectories).MaxBy(Directory.GetCreationTime)!;
+        long sequence = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        string tail = Path.Combine(Directory.GetDirectories(tails)[0], $"{sequence:x16}.tail.lz4.age.side");
+        await File.WriteAllTextAsync(tail, """{"format":"cluster-archive-side","vers""");
+        await world.Fleet.RunAsync("archive", "snapshot");
+        await Poll.UntilAsync("the damaged tail is deleted", () => !File.Exists(tail));
+        await Poll.UntilAsync("the archive is sound", async () =>
+            await world.Fleet.TryAsync("archive", "verify", "--from", world.Site.Archive) is { Code: not 0 } found ? found.Errors : null,
+            Poll.ByProcess);
+    }
+
     /// <summary>Everything in the archive is deleted. The operator does what the alarm says.</summary>
     public static async Task LoseAsync(World world, Step step)
     {

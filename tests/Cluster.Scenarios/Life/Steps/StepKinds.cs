@@ -53,6 +53,7 @@ internal static class StepKinds
         },
         new("undo", ArchiveSteps.UndoAsync) { Seconds = 8, Uses = "archive" },
         new("snapshot", ArchiveSteps.SnapshotAsync) { Seconds = 6, IsPlanned = true, Verbs = ["archive snapshot", "archive retention"] },
+        new("damage-tail", ArchiveSteps.DamageTailAsync) { Seconds = 20, Uses = "archive" },
         new("lose-archive", ArchiveSteps.LoseAsync) { Seconds = 12, Uses = "archive" },
         new("import-sql", DataSteps.SqlAsync) { Seconds = 8, Weight = 2, Verbs = ["sqlite create", "sqlite import", "sqlite delete"] },
         new("import-documents", DataSteps.DocumentsAsync)

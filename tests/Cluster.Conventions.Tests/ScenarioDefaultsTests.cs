@@ -23,7 +23,7 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
         "RestorableScenarios", // nodes with different archives
         "AlarmScenarios", // nodes of older releases, and nodes whose settings differ
         "FailoverScenarios", // a node without a majority that keeps its clients
-        "ReaderScenarios", "VerdictScenarios", // nodes that serve after a start without the meta shard
+        "ReaderScenarios", "VerdictScenarios", "LostDiskScenarios", // nodes that serve after a start without the meta shard
         "TelemetryScenarios", // the routes that adopt the set
     ];
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Actors.Membership;
 using Cluster.Server.Resources;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log.Sharing;
@@ -64,6 +65,7 @@ internal sealed class DepartureMark(string folder)
             Directory.Delete(path, recursive: true);
         File.Delete(Path.Combine(folder, NodeStateFile.FileName));
         File.Delete(Path.Combine(folder, BootstrapFile.FileName));
+        File.Delete(Path.Combine(folder, BootstrapDeltas.FileName));
         CurrentPlatform.Files.SyncFolder(folder);
         Rename(_left, _rejoining);
     }

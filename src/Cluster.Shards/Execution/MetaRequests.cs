@@ -1,13 +1,18 @@
 using Cluster.Actors.Topology;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Levels;
+using Cluster.Storage.Records;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;
 
 /// <summary>The meta shard's requests: topology proposals, leadership checks and subscriptions. They are rare and may allocate.</summary>
-internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) : ReplicaPart
+internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings, IFeatures features) : ReplicaPart
 {
+    /// <summary>A topology is logged whole after one delta for this many of its bytes. That bounds the work of opening the store.</summary>
+    private const int BytesPerDelta = 256;
+
     private readonly ReleaseQueue<Waiter> _release = new();
     private readonly List<Waiter> _waiting = [];
     private readonly HashSet<IShardMailbox> _subscribers = [];
@@ -17,6 +22,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) :
     private Term _term;
     private bool _leading;
     private Lsn _published;
+    private int _deltas;
 
     private sealed class Waiter
     {
@@ -71,7 +77,9 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) :
 
         try
         {
-            var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), proposal.Payload.Span);
+            byte[]? delta = DeltaTo(proposal.Payload.Span);
+            var lsn = _store.AppendTopology(_term, _store.Stamp(hybrid), delta ?? proposal.Payload.Span);
+            _deltas = delta is null ? 0 : _deltas + 1;
             Add(new Waiter { ReplyTo = from, Tag = proposal.Tag, ExpiresAt = now + _timeoutMicros, Lsn = lsn },
                 ReplyDependency.BlindWrite(lsn, CommitPolicy.Quorum));
         }
@@ -141,6 +149,13 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) :
             _waiting.RemoveAt(0);
         }
     }
+
+    /// <summary>A term's first record is whole, so no delta depends on what an earlier leader or a repair has left.</summary>
+    private byte[]? DeltaTo(ReadOnlySpan<byte> topology) =>
+        features.Allows(Feature.TopologyDeltas) && _deltas < topology.Length / BytesPerDelta
+        && _store!.LastTopology is { } last && last.Term == _term
+            ? ByteDelta.Between(last.Payload.Span, topology)
+            : null;
 
     private void Add(Waiter waiter, in ReplyDependency dependency)
     {

@@ -16,7 +16,7 @@ internal sealed class ControlHistory(RecordKind kind)
     public ControlRecord? Committed { get; private set; }
 
     /// <summary>Takes effect when it is appended, not when it commits (R9).</summary>
-    public ControlRecord? Last => _pending.Count > 0 ? _pending[^1] : Committed;
+    public ControlRecord? Last => WholeAt(_pending.Count - 1);
 
     public void Add(in RecordView record)
     {
@@ -30,10 +30,15 @@ internal sealed class ControlHistory(RecordKind kind)
     {
         var count = 0;
         while (count < _pending.Count && _pending[count].Lsn <= commit)
+            count++;
+
+        // A store that opens commits thousands at once. Only those that stay are made whole.
+        for (int first = Math.Max(0, count - OlderMax - 2), next = first; next < count; next++)
         {
+            var whole = next == first ? WholeAt(first) : _pending[next].After(Committed);
             if (Committed is not null)
                 _older.Add(Committed);
-            Committed = _pending[count++];
+            Committed = whole;
         }
 
         if (count > 0)
@@ -51,5 +56,17 @@ internal sealed class ControlHistory(RecordKind kind)
     {
         while (_pending.Count > 0 && _pending[^1].Lsn > keep)
             _pending.RemoveAt(_pending.Count - 1);
+    }
+
+    /// <summary>The pending record of that index, or for -1 the committed one.</summary>
+    private ControlRecord? WholeAt(int index)
+    {
+        var start = index;
+        while (start >= 0 && _pending[start].IsDelta)
+            start--;
+        var whole = start >= 0 ? _pending[start] : Committed;
+        while (start < index)
+            whole = _pending[++start].After(whole);
+        return whole;
     }
 }

@@ -192,4 +192,7 @@ internal enum Feature
 
     /// <summary>A slot asks for edits, and notes then describe large strings and removals by value.</summary>
     EditSlots = 1000,
+
+    /// <summary>A topology record may be a delta, and a node stores changes of users and settings as deltas.</summary>
+    TopologyDeltas,
 }

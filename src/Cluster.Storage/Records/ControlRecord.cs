@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Records;
 
 namespace Cluster.Storage;
 
@@ -8,6 +9,17 @@ public sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Tim
 {
     /// <summary>Shard manifests and snapshot manifests store a head of this length before the payload.</summary>
     internal const int HeadBytes = 32;
+
+    /// <summary>Only the log and its hints have those. What a store shows or keeps in a manifest is whole.</summary>
+    internal bool IsDelta => Kind == RecordKind.Topology && ByteDelta.Is(Payload.Span);
+
+    /// <summary>
+    /// This record as a whole one. A delta whose predecessor is lost stays as it is, and is reported as an unreadable topology.
+    /// </summary>
+    internal ControlRecord After(ControlRecord? previous) =>
+        IsDelta && previous is not null && ByteDelta.Apply(previous.Payload.Span, Payload.Span) is { } whole
+            ? this with { Payload = whole }
+            : this;
 
     internal static ControlRecord Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> payload) => new(
         (RecordKind)head[0],

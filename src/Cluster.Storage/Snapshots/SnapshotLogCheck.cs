@@ -129,7 +129,7 @@ internal sealed class SnapshotLogCheck(SnapshotManifest manifest, ShardManifest?
         if (record.Kind == RecordKind.Configuration)
             _configuration = _configuration?.Lsn > control.Lsn ? _configuration : control;
         else
-            _topology = _topology?.Lsn > control.Lsn ? _topology : control;
+            _topology = _topology?.Lsn >= control.Lsn ? _topology : control.After(_topology);
     }
 
     private bool SameTimeline()

@@ -2,6 +2,7 @@ using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -257,7 +258,8 @@ internal sealed class ReplicaBench(LogBench bench) : IDisposable
                 Store.AppendConfiguration(term, now, key);
                 break;
             case 2:
-                Store.AppendTopology(term, now, key);
+                byte[] topology = [1, .. new byte[200], .. key];
+                Store.AppendTopology(term, now, ByteDelta.Between((Store.LastTopology?.Payload ?? default).Span, topology) ?? topology);
                 break;
             case 3:
                 Store.AppendNoOp(term, now);

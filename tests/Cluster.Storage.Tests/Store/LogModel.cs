@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Records;
 
 namespace Cluster.Storage.Tests.Store;
 
@@ -87,6 +88,11 @@ internal sealed class LogModel
 
         return null;
     }
+
+    /// <summary>The newest topology record, with its whole payload.</summary>
+    public ModelRecord? TopologyAt(Lsn upTo) => NewestOf(RecordKind.Topology, upTo) is { } newest && ByteDelta.Is(newest.Payload)
+        ? newest with { Payload = ByteDelta.Apply(TopologyAt(new Lsn(newest.Lsn.Value - 1))!.Payload, newest.Payload)! }
+        : NewestOf(RecordKind.Topology, upTo);
 
     /// <summary>The newest uncommitted record that changes keys.</summary>
     public Lsn LastPending

@@ -35,8 +35,8 @@ internal static class StoreComparison
         Expiry(store, model);
         Control(model.NewestOf(RecordKind.Configuration, model.Last), store.LastConfiguration);
         Control(model.NewestOf(RecordKind.Configuration, model.Commit), store.CommittedConfiguration);
-        Control(model.NewestOf(RecordKind.Topology, model.Last), store.LastTopology);
-        Control(model.NewestOf(RecordKind.Topology, model.Commit), store.CommittedTopology);
+        Control(model.TopologyAt(model.Last), store.LastTopology);
+        Control(model.TopologyAt(model.Commit), store.CommittedTopology);
         Assert.Equal(model.NewestOf(RecordKind.Clock, model.Last) is { } clock ? ClockRecord.Read(clock.Payload) : null, store.LastClock);
         CommittedRecords(store, model);
     }

@@ -1,8 +1,9 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
-using Cluster.TestSupport.Storage;
 using Cluster.Storage.Time;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Store;
@@ -218,12 +219,22 @@ internal sealed partial class StoreLife
         }
     }
 
-    private static byte[] ControlPayload(RecordKind kind, Random random) => kind switch
+    private byte[] ControlPayload(RecordKind kind, Random random) => kind switch
     {
-        RecordKind.Configuration or RecordKind.Topology => BitConverter.GetBytes(random.Next()),
+        RecordKind.Configuration => BitConverter.GetBytes(random.Next()),
+        RecordKind.Topology => TopologyPayload(random),
         RecordKind.Clock => new ClockRecord { Epoch = random.Next(), ExpiryOffset = Leapt(0, random) }.Encode(),
         _ => [],
     };
+
+    /// <summary>Most are deltas.</summary>
+    private byte[] TopologyPayload(Random random)
+    {
+        var before = _model.TopologyAt(_model.Last)?.Payload;
+        byte[] after = [.. before ?? new byte[200]];
+        random.NextBytes(after.AsSpan(random.Next(1, 190), 4));
+        return before is not null && random.Next(5) > 0 ? ByteDelta.Between(before, after) ?? after : after;
+    }
 
     private static long Leapt(long time, Random random) => time + random.NextInt64(-3_600_000_000, 3_600_000_000);
 

@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
+using Cluster.Storage.Levels;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
 
 namespace Cluster.Actors.Membership;
@@ -10,6 +13,7 @@ namespace Cluster.Actors.Membership;
 /// The bootstrap.state file: a node's bootstrap state and latest topology (docs/formats/bootstrap-state.md).
 /// Layout, little-endian: u32 magic 'CLBS', u16 version, u16 0, u32 CRC32C of the rest, u32 length, body.
 /// It is replaced atomically (write, sync, rename, sync the folder). An unreadable file stops the node.
+/// A change of only the users and settings goes to the <see cref="BootstrapDeltas"/>, until those are as large as this file.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapStore
@@ -23,8 +27,12 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     private readonly string _path = Path.Combine(folder, FileName);
 
     private readonly Lock _gate = new();
+    private readonly BootstrapDeltas _deltas = new(files, folder);
     private BootstrapState? _stored;
     private bool _hasFailed;
+
+    /// <summary>What this object has saved last. Null if the files may hold anything else.</summary>
+    private BootstrapState? _written;
 
     /// <summary>Runs each write. A node gives it the reserve, because a topology may end a move or drop a shard.</summary>
     internal Action<Action> Writing { get; init; } = static write => write();
@@ -32,7 +40,11 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     /// <summary>After a failed save this is the state from before it: the file may show the new one, which a power loss can undo.</summary>
     public BootstrapState Load()
     {
-        lock (_gate) return _stored = (_hasFailed ? _stored : null) ?? WithGivenUpMark(Read());
+        lock (_gate)
+        {
+            _written = null;
+            return _stored = (_hasFailed ? _stored : null) ?? WithGivenUpMark(Read());
+        }
     }
 
     /// <summary>Saves the state that was loaded or saved last, if the file no longer has it. Any thread.</summary>
@@ -41,6 +53,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
         lock (_gate)
         {
             if (_stored is null || !StateFile.IsDamaged(Read)) return false;
+            _written = null;
             Save(_stored);
             return true;
         }
@@ -74,7 +87,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
             throw new NewerBuildException(_path, $"expected format version 1 to {BootstrapState.NewestFormat}, found {version}");
         try
         {
-            return BootstrapState.Decode(bytes.AsMemory(HeaderBytes), version);
+            return BootstrapState.Decode(_deltas.ApplyTo(bytes[HeaderBytes..]), version);
         }
         catch (WireFormatException damaged)
         {
@@ -85,18 +98,14 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     public void Save(BootstrapState state)
     {
         var body = state.Encode();
-        var bytes = new byte[HeaderBytes + body.Length];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), state.Format);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), body.Length);
-        body.CopyTo(bytes.AsSpan(HeaderBytes));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Checksum(bytes));
         lock (_gate)
         {
-            _hasFailed = true;
+            byte[]? delta = DeltaTo(state, body);
+            (_written, _hasFailed) = (null, true);
             try
             {
-                Writing(() => StateFile.Replace(files, _path, bytes));
+                Writing(delta is null ? () => Replace(body, state.Format) : () => _deltas.Append(delta));
+                _written = state;
             }
             catch (StorageException) when (state.SupersededBy is { } newer)
             {
@@ -107,6 +116,27 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
 
             (_stored, _hasFailed) = (state, false);
         }
+    }
+
+    /// <summary>Null if the state must be written whole. The loss of a delta goes unnoticed, so none may hold a promise.</summary>
+    private byte[]? DeltaTo(BootstrapState state, byte[] body)
+    {
+        if (_written?.Committed is not { } before || state.Committed is not { } after) return null;
+        if (!before.Features.Allows(Feature.TopologyDeltas) || _deltas.Bytes >= body.Length || !files.FileExists(_path)) return null;
+        var expected = _written with { Committed = before with { Epoch = after.Epoch, SharedConfig = after.SharedConfig } };
+        return expected.Encode().AsSpan().SequenceEqual(body) ? ByteDelta.Between(_written.Encode(), body) : null;
+    }
+
+    private void Replace(byte[] body, ushort format)
+    {
+        var bytes = new byte[HeaderBytes + body.Length];
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), format);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), body.Length);
+        body.CopyTo(bytes.AsSpan(HeaderBytes));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Checksum(bytes));
+        StateFile.Replace(files, _path, bytes);
+        _deltas.Restart();
     }
 
     /// <summary>A mark no longer counts once the node has taken part in that recovery.</summary>

@@ -38,7 +38,8 @@ internal sealed class MergedState(List<TermStart> terms, ControlRecord?[] contro
         if (record.Kind == RecordKind.ReplicationSlots)
             slots = slots.Apply(record.Lsn, record.Timestamp, record.Payload);
         else if (record.Kind != RecordKind.Keys && Array.IndexOf(ControlKinds, record.Kind) is >= 0 and var kind)
-            controls[kind] = new ControlRecord(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray());
+            controls[kind] = new ControlRecord(record.Kind, record.Lsn, record.Term, record.Timestamp, record.Payload.ToArray())
+                .After(controls[kind]);
     }
 
     /// <summary>A manifest without files and positions.</summary>

@@ -44,6 +44,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
     private long _lastKey = Epoll.WakeKey;
     private int _isAsleep;
     private int _mustRenew;
+    private int _waitingTurns;
     private volatile bool _isStopping;
     private volatile bool _hasEnded;
 
@@ -81,6 +82,8 @@ public sealed class EventLoop : WorkLoop, IDisposable
     }
 
     public override bool HasOtherWork => _clients.Count > 0 || !_posted.IsEmpty;
+
+    internal override bool HasWaitingTurn => Volatile.Read(ref _waitingTurns) > 0;
 
     internal bool IsLate => Volatile.Read(ref _running) != 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _runningSince)) >= LateAfter;
 
@@ -125,7 +128,11 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     public override void PostUrgent(IThreadPoolWorkItem work) => Post(work, Kind.Urgent);
 
-    public override void PostTurn(IThreadPoolWorkItem turn) => Post(turn, Kind.Turn);
+    public override void PostTurn(IThreadPoolWorkItem turn)
+    {
+        Interlocked.Increment(ref _waitingTurns);
+        Post(turn, Kind.Turn);
+    }
 
     public override void Defer(IThreadPoolWorkItem work) => Post(work, Kind.Deferred);
 
@@ -236,6 +243,7 @@ public sealed class EventLoop : WorkLoop, IDisposable
 
     private bool TryRunTurn(IThreadPoolWorkItem turn)
     {
+        Interlocked.Decrement(ref _waitingTurns);
         if (_turnTicks > TurnTicksMax)
         {
             NodePools.Shards.Post(turn);

@@ -40,7 +40,7 @@ public static class EventLoops
         {
             ObjectDisposedException.ThrowIf(Leases.Count == 0, typeof(EventLoops));
             if (_loops.Length >= Count) return _loops[_next++ % _loops.Length];
-            _loops = [.. _loops, new EventLoop()];
+            _loops = [.. _loops, new EventLoop { Number = _loops.Length }];
             return _loops[^1];
         }
     }

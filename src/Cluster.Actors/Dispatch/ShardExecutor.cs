@@ -5,8 +5,9 @@ using Cluster.Shards.Threads;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>
-/// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it. Disk threads and timers wake it on its home loop, because replies
-/// and frames follow. Work that is too large for a loop wakes it in the shards' pool.
+/// Runs a shard's turn on the <see cref="WorkLoop"/> that woke it, unless another turn waits there. A frame or pipeline for many shards
+/// thus spreads over their home loops, while a lone command wakes no thread. Disk threads and timers wake a shard on its home loop too,
+/// because replies and frames follow. Work that is too large for a loop wakes it in the shards' pool.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardExecutor(string id) : ExecutorService(id)
@@ -19,14 +20,20 @@ public sealed class ShardExecutor(string id) : ExecutorService(id)
 
     public override void Execute(IRunnable run)
     {
-        bool staysOffLoops = NodePools.Shards.IsCurrent || NodePools.Clients.IsCurrent || Thread.CurrentThread.IsThreadPoolThread;
-        if ((WorkLoop.Current ?? (staysOffLoops ? null : HomeOf(run))) is { } loop) loop.PostTurn(run);
+        if (LoopFor(run) is { } loop) loop.PostTurn(run);
         else NodePools.Shards.Post(run);
     }
 
     /// <summary>It owns no threads.</summary>
     public override void Shutdown()
     {
+    }
+
+    private WorkLoop? LoopFor(IRunnable mailbox)
+    {
+        if (WorkLoop.Current is { } current) return current.HasWaitingTurn ? HomeOf(mailbox) ?? current : current;
+        bool staysOffLoops = NodePools.Shards.IsCurrent || NodePools.Clients.IsCurrent || Thread.CurrentThread.IsThreadPoolThread;
+        return staysOffLoops ? null : HomeOf(mailbox);
     }
 
     private EventLoop? HomeOf(IRunnable mailbox) =>

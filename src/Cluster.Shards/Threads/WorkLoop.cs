@@ -19,6 +19,12 @@ public abstract class WorkLoop
     /// <summary>The loop that the calling thread runs.</summary>
     public static WorkLoop? Current { get => _current; protected set => _current = value; }
 
+    /// <summary>Counts the loops of a process from 0.</summary>
+    internal int Number { get; init; }
+
+    /// <summary>A turn that was posted has not begun yet.</summary>
+    internal virtual bool HasWaitingTurn => false;
+
     /// <summary>A hint for the running work: that of other clients waits behind it.</summary>
     public abstract bool HasOtherWork { get; }
 

@@ -19,7 +19,8 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         var writes = new List<Write>();
         // With small files, leaders die between a segment and its side object, and between a tail and its successor.
         using var cluster = new ThreeNodes(
-            $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=4");
+            $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms", "cluster.segment-bytes=64KiB", "cluster.shards=4",
+            "cluster.identity=cluster");
         try
         {
             await cluster.StartAsync();

@@ -104,7 +104,8 @@ public class CertificateScenarios(ITestOutputHelper output)
         Certificates.Issue(at, days: 90);
         File.Copy($"{at}/node.pem", $"{at}/third.pem");
         using var cluster = new EncryptedNodes(at, 3, $"cluster.tls.certificate={at}/third.pem");
-        foreach (var node in cluster.All) node.OwnDefinitions.Add("cluster.shards=3"); // so that the third leads one
+        // So that the third leads a shard.
+        foreach (var node in cluster.All) node.OwnDefinitions.AddRange(["cluster.shards=3", "cluster.identity=cluster"]);
         var (second, third, sound) = (cluster.All[1], cluster.All[2], cluster.All[..2]);
         try
         {

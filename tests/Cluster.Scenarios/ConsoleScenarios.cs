@@ -16,7 +16,7 @@ public sealed class ConsoleScenarios
     {
         using var archive = new Folder();
         using var cluster = new ThreeNodes(
-            "cluster.shards=3", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
+            "cluster.shards=3", "cluster.identity=cluster", $"cluster.archive.url=\"{archive.Path}\"", "cluster.sqlite.databases=[ledger]");
         using var browser = await OpenAsync(cluster);
         await RunAsync(browser, "overview overview-3", "nodePage", "hostileText", "stores", "journals");
         await RunAsync(browser, "tree", "editString", "editElements", "shiftedList", "lostReply", "documents", "sql", "deleteKey");

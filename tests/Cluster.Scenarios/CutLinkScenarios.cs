@@ -12,7 +12,7 @@ public class CutLinkScenarios(ITestOutputHelper output)
     [Trait("Guarantee", "G28")]
     public async Task Leaders_move_to_the_node_that_reaches_both_ends_and_return_when_the_link_heals()
     {
-        using var cluster = new FaultyCluster(3, "cluster.shards=6", "cluster.balance-leaders-after=1s");
+        using var cluster = new FaultyCluster(3, "cluster.shards=6", "cluster.identity=cluster", "cluster.balance-leaders-after=1s");
         var (middle, ends) = (cluster.All[0], cluster.All[1..]);
         try
         {

@@ -18,7 +18,7 @@ public sealed class IdleArchiveScenarios(ITestOutputHelper output) : IDisposable
     public async Task Idle_shards_append_nothing_and_stay_parked_while_the_restorable_time_advances()
     {
         // A busy machine must not make a heartbeat late, which would wake the shards.
-        using var cluster = ThreeNodes.Patient($"cluster.archive.url={Url}", $"cluster.shards={Shards}");
+        using var cluster = ThreeNodes.Patient($"cluster.archive.url={Url}", $"cluster.shards={Shards}", "cluster.identity=cluster");
         try
         {
             await cluster.StartAsync();

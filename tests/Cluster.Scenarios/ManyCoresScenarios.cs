@@ -11,7 +11,7 @@ public class ManyCoresScenarios(ITestOutputHelper output)
     [Fact]
     public async Task Nodes_sized_for_sixteen_cores_keep_every_acknowledged_write_when_a_leader_is_killed()
     {
-        using var cluster = new ThreeNodes("cluster.shards=8");
+        using var cluster = new ThreeNodes("cluster.shards=8", "cluster.identity=cluster");
         foreach (var node in cluster.All) node.Variables["DOTNET_PROCESSOR_COUNT"] = "16";
         try
         {

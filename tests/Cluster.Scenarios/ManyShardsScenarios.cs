@@ -19,7 +19,7 @@ public class ManyShardsScenarios(ITestOutputHelper output)
     [Fact]
     public async Task A_cluster_with_many_shards_spreads_topology_changes_and_fails_over()
     {
-        using var cluster = new ThreeNodes($"cluster.shards={Shards}");
+        using var cluster = new ThreeNodes($"cluster.shards={Shards}", "cluster.identity=cluster");
         using var http = new HttpClient();
         try
         {

@@ -27,7 +27,12 @@ internal static class MoveAdmission
         MemoryReport? ReportOf(Guid other) => other == node.Contact.Self.Id ? own : members.LastReportOf(other)?.Memory;
         (ShardSize, int) ContentOf(int shard) =>
             ReportOf(members[shard].Leader!.Value) is { } report ? (report.SizeOf(shard), report.DatabasesOf(shard)) : default;
-        var cost = new MoveCost(planned, ContentOf, ReportOf);
+        var combined = content.Nodes.SelectMany(other => members.LastReportOf(other.Id)?.Combined ?? [])
+            .Concat(directory.Combined.Report(now));
+        var cost = new MoveCost(planned, ContentOf, ReportOf)
+        {
+            Warnings = MoveWarnings.Of(planned, combined, node.Membership.IsStandaloneIn(content)),
+        };
         return order.Verb == AdminOperation.PreviewMove ? ("", cost.ToString()) : (cost.Refusal, "");
     }
 }

@@ -476,7 +476,12 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     private NodeReport Report(long after, ImmutableArray<LedShard> shards) => new(
         _node.Contact.Self.Id, _node.Contact.ProcessId, _content.Epoch, after, _led.Version, shards, _node.Contact.Levels, _storedLevel,
         _penalties.Own, _penalties.Unheard, MemoryReport.Of(MemoryBudget.OfProcess, _directory, _node.SpareDiskBytes()),
-        _node.Shards?.SlotPolicies.Summary) { Replicas = _replicas, Settled = _node.Members.Settled.Leaderless(_content, Hears) };
+        _node.Shards?.SlotPolicies.Summary)
+    {
+        Replicas = _replicas,
+        Settled = _node.Members.Settled.Leaderless(_content, Hears),
+        Combined = _directory?.Combined.Report(_clock.Now),
+    };
 
     private void OnReport(NodeReport report)
     {

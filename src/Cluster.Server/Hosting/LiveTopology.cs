@@ -71,7 +71,7 @@ internal sealed class LiveTopology : ITopologyView
                 cell.HasLocalReplica ? [.. cell.Replicas] : ReportedReplicas(node, topology, shard))
             {
                 Life = routed[shard].Life,
-                Bytes = cell.Size.Bytes,
+                Bytes = cell.Size.AllBytes,
                 IsOverdue = RetiredShards.IsOverdue(topology.Content.Layout, shard, node.Membership.KeepRetired, node.Clocks.Hybrid.Now),
             });
         }

@@ -403,6 +403,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 ReplaceAfter = _settings.ReplaceAfter,
                 KeepRetired = _settings.Get(ReplicationSection.KeepRetiredShards),
                 MovesPerNode = _settings.MovesPerNode,
+                IsStandalone = _settings.Identity == Identity.Standalone,
+                GathersLeaders = _settings.BalanceLeadersAfter > TimeSpan.Zero,
                 AdminTimeout = _settings.WriteTimeout,
             },
             Secrets = _settings.Secret,

@@ -17,6 +17,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     private Permissions? _caller;
     private byte[] _encodedCaller = [];
     private ReviewedCommand _reviewed;
+    private Admission.KeyUse? _used;
 
     /// <summary>The script's client has a cache, so it must learn which keys are read.</summary>
     public bool ReportsReads { get; set; }
@@ -29,14 +30,16 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     /// <summary>The command was interrupted, because its script or function has not come from the first shard yet.</summary>
     public bool AwaitsCode { get; set; }
 
-    public bool IsReviewed => (staged.IsReadOnly ? Move?.Committed : Move?.Phase) == MovePhase.Moving;
-
     /// <summary>The running command needs those keys, which it may not have declared.</summary>
-    public void Review(KeyRange keys, ReadOnlySpan<byte> key, bool needsAll = true) =>
-        Move?.Review(ref _reviewed, keys, key, needsAll, staged.IsReadOnly);
+    public void Review(KeyRange keys, ReadOnlySpan<byte> key, bool needsAll = true)
+    {
+        if (Move is null) return;
+        if (needsAll) Move.Combinations.Note(_reviewed.Batch, _reviewed.Index, ref _used, keys);
+        Move.Review(ref _reviewed, keys, key, needsAll, staged.IsReadOnly);
+    }
 
     /// <summary>A client's command begins. Those in a transaction or script run in its shard, whatever their own keys are.</summary>
-    public void Begin(CommandBatch batch, int index) => _reviewed = new ReviewedCommand(batch, index);
+    public void Begin(CommandBatch batch, int index) => (_reviewed, _used) = (new ReviewedCommand(batch, index), null);
 
     /// <summary>Empty permissions allow everything. Those of the last call are kept, so that a busy user's are decoded once.</summary>
     public void RunFor(CommandBatch batch, int index)

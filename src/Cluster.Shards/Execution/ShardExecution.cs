@@ -25,6 +25,8 @@ internal sealed class ShardExecution : ReplicaPart
         MoveGate = new MoveGate(context.Shard, context.Store, services.Router, services.Features)
         {
             AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
+            Combinations = new CombinationWatch(
+                context.Shard == ShardId.Meta ? default : services.Router.Map[context.Shard].Keys, services.Directory.Combined),
         };
         Appender = NewAppender(services);
         Policies = new PolicyCheck(context);

@@ -324,6 +324,8 @@ public sealed class ShardDirectory
 
     internal ShardShares Shares { get; }
 
+    internal CombinedCommands Combined { get; } = new();
+
     public ShardCell this[int shard] => _cells[shard + 2];
 
     /// <summary>One caller at a time, and before <see cref="ShardRouter.Adopt"/>.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Actors.Topology;
+
 namespace Cluster.Actors;
 
 /// <summary>Timeouts and limits for membership changes.</summary>
@@ -21,4 +23,13 @@ public sealed record MembershipSettings
 
     /// <summary>The heartbeat interval of peer links: a third of the election timeout.</summary>
     public TimeSpan LinkHeartbeat { get; init; } = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>This node's `cluster.identity`.</summary>
+    internal bool IsStandalone { get; init; }
+
+    /// <summary>False if `cluster.balance-leaders-after` leaves the leaders where elections and operators have put them.</summary>
+    internal bool GathersLeaders { get; init; } = true;
+
+    /// <summary>Clients see one Redis.</summary>
+    internal bool IsStandaloneIn(TopologyContent content) => content.IsStandalone ?? IsStandalone;
 }

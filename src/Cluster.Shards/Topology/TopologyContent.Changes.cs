@@ -28,6 +28,9 @@ public sealed partial record TopologyContent
     /// <summary>Whether the node may get replicas that vote.</summary>
     internal bool TakesVoters(Guid node) => MarkOf(node).Duty == NodeDuty.Serving && !IsReader(node);
 
+    /// <summary>Or will have, once the placement is at rest.</summary>
+    internal bool HasAllShardsOnAllNodes() => Nodes.Count(node => TakesVoters(node.Id)) <= Replicas;
+
     /// <summary>The shard's voters at bootstrap.</summary>
     public ImmutableArray<Guid> BirthOf(int shard) => Life?.BirthOf(shard) ?? PlacementOf(shard);
 

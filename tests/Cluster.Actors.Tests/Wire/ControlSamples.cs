@@ -3,6 +3,7 @@ using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Tests.Wire;
 
@@ -38,7 +39,10 @@ internal static class ControlSamples
         new GrantAnswer(Guid.NewGuid(), true, "there"),
         new NodeReport(Node.Id, 1, 2, 3, 4, [new LedShard(5, 6, true, [Node.Id], [Guid.NewGuid()])], Penalty: 2, Unheard: [Node.Id],
             Memory: new MemoryReport(7, -8, 9, 10, [1, 2, 3, 4, 5], 6, [65_538]),
-            Slots: new SlotSummary(11, new SlotDefaults(new(1, 2, 3), SlotLimitsOrigin.Journal))) { Settled = [-1, 12] },
+            Slots: new SlotSummary(11, new SlotDefaults(new(1, 2, 3), SlotLimitsOrigin.Journal)))
+        {
+            Settled = [-1, 12], Combined = [new CombinedCommand("mset", 1, 2, 3, 4, HasOneSlot: true, 5)],
+        },
         new NodeReportRequest(),
         new AdminRequest(1, AdminOperation.Drain, Node.Id, 2, new SetSlotLimits(3, 4, 5), new SharedConfig("{}"),
             new MoveWish(MoveGoal.Split, 6, IsForced: true, 7), "a reason"),

@@ -22,6 +22,17 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         """);
 
     [Fact]
+    public Task Growing_to_five_nodes_with_four_shards_and_shrinking_again_outlive_kills_during_the_moves() => LiveAsync("""
+        found 13
+        join
+        join + kill follower 2s
+        reshard 4 + kill leader 2s
+        reshard --standalone + kill leader 2s
+        retire oldest + kill follower 2s
+        retire leader
+        """);
+
+    [Fact]
     public Task A_shard_goes_on_among_two_of_five_nodes_that_have_its_majority() => LiveAsync("""
         found 3
         join

@@ -35,7 +35,8 @@ internal sealed class ReshardVerb
     private readonly Option<bool> _standalone = Flag(
         "--standalone", "Acts like one Redis: joins all shards, then sets the standalone identity. Cluster clients must become plain.");
 
-    private readonly Option<bool> _dryRun = Flag("--dry-run", "Only shows what would move, and the disk and memory that each node needs.");
+    private readonly Option<bool> _dryRun = Flag(
+        "--dry-run", "Only shows what would move, the room that it needs, and what it would break.");
     private readonly Option<bool> _force = Flag("--force", "Goes on although a running application would then get CROSSSLOT.");
     private readonly Option<bool> _cancel = Flag("--cancel", "Cancels the move under way, unless it is sealed already.");
     private readonly Option<string> _at = SharedOptions.At();
@@ -76,6 +77,13 @@ internal sealed class ReshardVerb
             output.WriteLine(line == shown ? $"{line}; if that lasts, `cluster status` shows missing nodes and a lagging archive" : line);
             (shown, shownAt) = (line, time.GetTimestamp());
         }
+    }
+
+    private static async Task WarnAsync(AnyNode nodes, string[] dryRun, TextWriter output, CancellationToken cancellation)
+    {
+        string preview = await nodes.CallAsync(dryRun, cancellation).ConfigureAwait(false);
+        foreach (string line in preview.Split("\r\n"))
+            if (line.StartsWith(MoveWarnings.Prefix, StringComparison.Ordinal)) output.WriteLine(line);
     }
 
     /// <summary>The words after CLUSTER RESHARD. None if the verb only lists.</summary>
@@ -119,6 +127,8 @@ internal sealed class ReshardVerb
         bool setsIdentity = parsed.GetValue(_standalone) && !parsed.GetValue(_dryRun);
         string goesOn = "A move that has begun goes on: `cluster reshard` shows it, and `cluster reshard --cancel` ends it"
             + (setsIdentity ? ". Repeat this command to set the identity" : "");
+        if (parsed.GetValue(_standalone))
+            output.WriteLine($"{MoveWarnings.Prefix}clients in cluster mode cannot connect afterwards: make them plain clients");
         try
         {
             string address = await AdminClient.FindClientPortAsync(parsed.GetValue(_at)!, "--at", cancellation).ConfigureAwait(false);
@@ -154,6 +164,8 @@ internal sealed class ReshardVerb
         bool cancels = words is ["CANCEL"];
         if (cancels && !status.IsMoving) throw new NodeRefusedException("no move is under way");
         int move = status.Newest.Move + (status.IsMoving ? 0 : 1);
+        string[] dryRun = ["CLUSTER", "RESHARD", .. words, "DRYRUN"];
+        if (!status.IsMoving && !words.Contains("DRYRUN")) await WarnAsync(nodes, dryRun, output, cancellation).ConfigureAwait(false);
         string reply = await nodes.CallAsync(["CLUSTER", "RESHARD", .. words, "MOVE", $"{move}"], cancellation).ConfigureAwait(false);
         if (reply != "OK")
         {
@@ -162,7 +174,6 @@ internal sealed class ReshardVerb
         }
 
         // A node that has replied knows of the move, but the next one may not. A dry run tells whether one was needed.
-        string[] dryRun = ["CLUSTER", "RESHARD", .. words, "DRYRUN"];
         if (!cancels && (await StatusAsync(nodes, cancellation).ConfigureAwait(false)).Newest.Move < move
             && await nodes.CallAsync(dryRun, cancellation).ConfigureAwait(false) is MoveAdmission.Unneeded)
         {

@@ -117,7 +117,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
                 Error = members.Leader is { } leader ? admissions.GetValueOrDefault(leader)?.Errors?.GetValueOrDefault(shard) : null,
                 IsPinned = content.IsPinned(shard),
                 CommitLsn = view?.CommitLsn ?? cell.CommitLsn,
-                Bytes = cell.Size.Bytes,
+                Bytes = cell.Size.AllBytes,
             };
 
             ReplicaFacts ReplicaOf(Guid id)

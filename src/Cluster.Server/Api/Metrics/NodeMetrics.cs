@@ -25,7 +25,7 @@ internal sealed class NodeMetrics(NodeHandle node, string version, NodeHealth he
             if (backend.Archive is { } archive) ArchiveMetrics.Write(to, archive);
         }
 
-        Topology(to, node.Topology.Current);
+        Topology(to, node.Topology.Current, node.Backend?.Directory);
         Process(to);
         foreach (var part in health.Monitored) part.WriteMetrics(to);
     }
@@ -100,15 +100,17 @@ internal sealed class NodeMetrics(NodeHandle node, string version, NodeHealth he
             if (directory[i].Storage is { } status) failed.Sample("shard", i, status.Failure is null ? 0 : 1);
     }
 
-    private static void Topology(MetricWriter to, TopologyView topology)
+    private static void Topology(MetricWriter to, TopologyView topology, ShardDirectory? directory)
     {
         to.Gauge("cluster_topology_epoch", "Version of the cluster map on this node.").Sample(topology.Epoch);
         to.Gauge("cluster_feature_level",
             "The cluster's feature level, which decides the formats and messages in use.").Sample(topology.Level);
         var move = topology.Move is { Children.IsEmpty: false } underWay ? underWay : null;
         to.Gauge("cluster_reshard_move", "Number of the move that is under way, or 0.").Sample(move?.Move ?? 0);
-        to.Gauge("cluster_reshard_copied_bytes", "Live data of the current move's new shards.").Sample(move?.CopiedBytes ?? 0);
-        to.Gauge("cluster_reshard_source_bytes", "Live data of the current move's old shards.").Sample(move?.TotalBytes ?? 0);
+        long source = move?.Parents.Sum(shard => directory?[shard].Size.Bytes) ?? 0;
+        long copied = Math.Min(source, move?.Children.Sum(shard => directory?[shard].Size.Bytes) ?? 0);
+        to.Gauge("cluster_reshard_copied_bytes", "Data of the current move's new shards, as maxmemory counts it.").Sample(copied);
+        to.Gauge("cluster_reshard_source_bytes", "Data of the current move's old shards, as maxmemory counts it.").Sample(source);
         var nodes = to.Gauge("cluster_nodes", "Nodes of the cluster by status.");
         foreach (var status in Enum.GetValues<NodeStatus>())
         {

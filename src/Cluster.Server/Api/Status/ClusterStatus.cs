@@ -50,8 +50,7 @@ internal sealed record ClusterStatus(
         [
             .. answers.SelectMany(answer => answer.Advice ?? []).Distinct().Order(StringComparer.Ordinal),
             .. RegionVerdict.Advice(health),
-            .. CrossShardRefusals.Advice(answers.SelectMany(answer => answer.CrossShard ?? [])),
-            .. ReshardAdvice.Of(topology, operations ?? (static _ => 0)),
+            .. ReshardAdvice.Of(topology, operations ?? (static _ => 0), answers.SelectMany(answer => answer.CrossShard ?? [])),
         ];
         return new ClusterStatus(
             [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health, answers))], [.. health.Serving.Select(RowOf)],

@@ -1,3 +1,5 @@
+using Cluster.Server.Redis.Diagnostics;
+
 namespace Cluster.Server.Api.Status;
 
 /// <summary>What would help the shards (docs/operations/resharding.md). A line is a finding, a colon, and the remedy.</summary>
@@ -10,31 +12,37 @@ internal static class ReshardAdvice
     private const long BytesMin = 256 << 20, OperationsMin = 5_000;
 
     /// <param name="operations">Per second, by shard.</param>
-    public static string[] Of(TopologyView topology, Func<int, double> operations)
+    /// <param name="refusals">From all nodes. Their remedy is one shard, so no advice then asks for more.</param>
+    public static string[] Of(TopologyView topology, Func<int, double> operations, IEnumerable<CrossShardRefusals> refusals)
     {
-        if (topology.Move is { Children.IsEmpty: false }) return [];
-        ShardView[] shards = [.. topology.Serving];
-        string first = !Features.At(topology.Level).Allows(Feature.Moves) ? "after `cluster level raise`, " : "";
-        List<string> advice = [];
-        int nodes = topology.Placement.Nodes.Count(node =>
-            node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 } && topology.Find(node.Node)?.IsReader != true);
-        // One shard under the standalone identity is a choice, and spreading it would break the software that it was made for.
-        if (shards.Length > (topology.IsStandalone ? 1 : 0) && nodes > shards.Length)
-        {
-            int ranges = shards.Count(shard => topology.KeysOf(shard).Spread != 0), idle = nodes - shards.Length;
-            advice.Add($"{idle} of {nodes} nodes {(idle == 1 ? "leads" : "lead")} nothing: "
-                + $"{first}`cluster reshard {Math.Max(1, ranges) + idle}` gives each a shard"
-                + (ranges == 0 ? ", but a command in database 0 can then combine only the keys of one shard" : ""));
-        }
-
-        if (Outlier(shards, shard => shard.Bytes, BytesMin) is { } large)
-            advice.Add($"shard {large.Shard} is much larger than the others: {first}{Remedy(large.Shard, topology.KeysOf(large))}");
-        if (Outlier(shards, shard => operations(shard.Shard), OperationsMin) is { } hot)
-            advice.Add($"shard {hot.Shard} is much busier than the others: {first}{Remedy(hot.Shard, topology.KeysOf(hot))}");
+        List<string> advice = [.. CrossShardRefusals.Advice(refusals)];
+        if (topology.Move is { Children.IsEmpty: false }) return [.. advice];
+        if (advice is []) advice.AddRange(MoreShards(topology, operations));
         if (topology.Shards.Where(static shard => shard.IsOverdue).ToArray() is [_, ..] overdue)
             advice.Add($"{overdue.Length} retired {(overdue.Length == 1 ? "shard still takes" : "shards still take")} disk and memory: "
                 + RemedyOfOverdue(overdue[0]));
         return [.. advice];
+    }
+
+    private static IEnumerable<string> MoreShards(TopologyView topology, Func<int, double> operations)
+    {
+        ShardView[] shards = [.. topology.Serving];
+        string first = !Features.At(topology.Level).Allows(Feature.Moves) ? "after `cluster level raise`, " : "";
+        int nodes = topology.Placement.Nodes.Count(node =>
+            node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 } && topology.Find(node.Node)?.IsReader != true);
+
+        // Clients that see one Redis all use one node, and no leader elsewhere relieves it. Further nodes can only take data.
+        if (topology.IsStandalone && shards.All(shard => shard.Replicas.Length >= nodes)) yield break;
+        if (Outlier(shards, shard => shard.Bytes, BytesMin) is { } large)
+            yield return $"shard {large.Shard} is much larger than the others: {first}{Remedy(large.Shard, topology.KeysOf(large))}";
+        if (topology.IsStandalone) yield break;
+        if (Outlier(shards, shard => operations(shard.Shard), OperationsMin) is { } hot)
+            yield return $"shard {hot.Shard} is much busier than the others: {first}{Remedy(hot.Shard, topology.KeysOf(hot))}";
+        if (shards is [] || nodes <= shards.Length) yield break;
+        int ranges = shards.Count(shard => topology.KeysOf(shard).Spread != 0), idle = nodes - shards.Length;
+        yield return $"{idle} of {nodes} nodes {(idle == 1 ? "leads" : "lead")} nothing: "
+            + $"{first}`cluster reshard {Math.Max(1, ranges) + idle}` gives each a shard"
+            + (ranges == 0 ? ", but a command in database 0 can then combine only the keys of one shard" : "");
     }
 
     private static ShardView? Outlier(ShardView[] shards, Func<ShardView, double> of, double least) =>

@@ -35,6 +35,14 @@ internal static class CommandHome
         return OfKeys(batch, index, map: null, ref databases);
     }
 
+    /// <summary>False for most commands, and cheap.</summary>
+    public static bool MayHaveSeveralKeys(CommandBatch batch, int index) => batch[index].Kind switch
+    {
+        CommandKind.SetMany or CommandKind.Transaction => true,
+        CommandKind.Call => batch.CallArguments(index) is { Count: > 2 } call && DataCommands.Find(call[0]) is { Keys.IsSingle: false },
+        _ => false,
+    };
+
     /// <summary>Some of the keys that it declares.</summary>
     public static SampleKey[] SampleOf(CommandBatch batch, int index, ShardMap map)
     {
@@ -56,10 +64,10 @@ internal static class CommandHome
     /// <summary>The name of a command that fails if its keys are in several shards. Null if its sender copes with that.</summary>
     public static string? NameOf(CommandBatch batch, int index) => batch[index].Kind switch
     {
-        CommandKind.SetMany => "MSET",
-        CommandKind.Transaction => IsCount(batch, index) ? null : "MULTI",
+        CommandKind.SetMany => "mset",
+        CommandKind.Transaction => IsCount(batch, index) ? null : "multi",
         _ => DataCommands.Find(batch.CallArguments(index)[0]) is { Group: not (CommandGroup.Journal or CommandGroup.Import) } command
-            ? command.Name.ToUpperInvariant()
+            ? command.Name
             : null,
     };
 

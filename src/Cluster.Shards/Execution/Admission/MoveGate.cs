@@ -61,6 +61,8 @@ internal sealed class MoveGate
     /// <summary>False in a forced move, and without a leader, because the next one begins its review again.</summary>
     public required Func<bool> AsksLeader { get; init; }
 
+    public required CombinationWatch Combinations { get; init; }
+
     public bool Serves => IsServing(Phase);
 
     public bool ServesCommitted => IsServing(Committed);
@@ -114,6 +116,7 @@ internal sealed class MoveGate
     /// <summary>Looks for commands whose keys the move would part.</summary>
     public void Review(CommandBatch batch)
     {
+        Combinations.Note(batch);
         if (MapToReview() is { } map && ObjectionTo(batch, map) is { } objection) Objection = objection;
     }
 
@@ -134,7 +137,7 @@ internal sealed class MoveGate
         if (use.Shard is not { } shard) return;
         if ((needsAll ? shard.Contains(keys) : shard.Overlaps(keys)) && !NeedsLuck(use.Slot, use.Databases, map)) return;
         if (isReadOnly) throw new CommandInterruptedException();
-        Objection = $"a client's {CommandHome.NameOf(batch, index)} has used {keys}, which need not be in its shard"
+        Objection = $"a client's {CommandHome.NameOf(batch, index)?.ToUpperInvariant()} has used {keys}, which need not be in its shard"
             + Details(batch, index, map, key);
     }
 
@@ -154,7 +157,7 @@ internal sealed class MoveGate
                 : spreadsWhole && CommandHome.SlotOf(batch, i, out int databases) is var slot && NeedsLuck(slot, databases, map)
                     ? (slot < 0 ? "keys of different hash slots" : "keys of different databases")
                 : null;
-            if (keys is not null && CommandHome.NameOf(batch, i) is { } name)
+            if (keys is not null && CommandHome.NameOf(batch, i)?.ToUpperInvariant() is { } name)
                 return $"a client has sent {name} with {keys} (database {CommandHome.DatabaseOf(batch, i)}){Details(batch, i, map)}";
         }
 

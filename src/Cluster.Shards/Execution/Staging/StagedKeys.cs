@@ -240,10 +240,20 @@ internal sealed class StagedKeys : IStagedKeys
         return new CommandInterruptedException();
     }
 
-    public bool Owns(ReadOnlySpan<byte> key) =>
-        !Command.IsReserved(key) && (Nested.IsReviewed ? Covers(KeyRange.OfKey(_database, key), key) : Range.Owns(_database, key));
+    public bool Owns(ReadOnlySpan<byte> key)
+    {
+        var keys = KeyRange.OfKey(_database, key);
+        if (Command.IsReserved(key) || !Range.Owns(_database, keys.First)) return false;
+        Nested.Review(keys, key);
+        return true;
+    }
 
-    public bool Covers(KeyRange keys) => Covers(keys, key: default);
+    public bool Covers(KeyRange keys)
+    {
+        bool isCovered = Range.Contains(keys);
+        if (isCovered) Nested.Review(keys, key: default);
+        return isCovered;
+    }
 
     public StoredKey Find(ReadOnlySpan<byte> key)
     {
@@ -453,13 +463,6 @@ internal sealed class StagedKeys : IStagedKeys
             : ReadFromMemory(key, location, offset, to, hash, isNewest: _view == KeyView.Newest && !mayBeOld);
         if (outcome is ValueReadOutcome.Copied or ValueReadOutcome.AnotherKey) return outcome == ValueReadOutcome.Copied;
         throw Missing(key, location, offset, to.Length);
-    }
-
-    private bool Covers(KeyRange keys, ReadOnlySpan<byte> key)
-    {
-        bool isCovered = Range.Contains(keys);
-        if (isCovered) Nested.Review(keys, key);
-        return isCovered;
     }
 
     private void NotifyStored(KeyEvent kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)

@@ -35,13 +35,16 @@ internal sealed class MoveCost
             let report = reportOf(node.Id)
             orderby node.Name
             select new NodeCost(
-                node.Name, Need(children, static size => size.Bytes), report?.DiskRoom ?? long.MaxValue,
+                node.Name, DiskNeed(children), report?.DiskRoom ?? long.MaxValue,
                 Need(children, static size => size.KeyBytes) + (children.Length * ReplicaBytes),
                 report?.SpareKeyBytes() ?? long.MaxValue, children.Length),
         ];
     }
 
     private sealed record NodeCost(string Name, long Disk, long DiskRoom, long Memory, long MemoryRoom, int Shards);
+
+    /// <summary>They come before the verdict of a dry run.</summary>
+    public IEnumerable<string> Warnings { get; init; } = [];
 
     /// <summary>Empty if it fits.</summary>
     public string Refusal =>
@@ -63,11 +66,12 @@ internal sealed class MoveCost
     public override string ToString()
     {
         var (map, text) = (_planned.Map, new StringBuilder());
-        foreach (int parent in map.Parents) Line($"retires shard {parent}: {map[parent].Keys}; {SizeText(_contentOf(parent).Size.Bytes)}");
+        foreach (int parent in map.Parents)
+            Line($"retires shard {parent}: {map[parent].Keys}; {SizeText(_contentOf(parent).Size.AllBytes)}");
         foreach (int child in map.Children)
         {
             string nodes = string.Join(", ", _planned.Placements[child].Select(node => _planned.Find(node)!.Name));
-            Line($"creates shard {child}: {map[child].Keys}; up to {SizeText(Need([child], static size => size.Bytes))} on {nodes}");
+            Line($"creates shard {child}: {map[child].Keys}; up to {SizeText(DiskNeed([child]))} on {nodes}");
         }
 
         foreach (int shard in map.Serving.Except(map.Parents)) Line($"keeps shard {shard}: {map[shard].Keys}");
@@ -76,6 +80,7 @@ internal sealed class MoveCost
                 + $"and {SizeText(node.Memory)} of memory ({SizeText(node.MemoryRoom)} to spare)");
         foreach (var node in _nodes.Where(static node => node.Memory + (node.Shards * BusyBytes) > node.MemoryRoom))
             Line($"{node.Name} may lack memory if its new shards are all busy: that takes {SizeText(node.Shards * BusyBytes)} more");
+        foreach (string warning in Warnings) Line(warning);
         Line(Refusal.Length == 0 ? Fits : Refusal["ERR ".Length..]);
         return text.ToString();
 
@@ -85,6 +90,14 @@ internal sealed class MoveCost
     private static string Lacks(string node, string what, long need, long room) =>
         $"ERR {DoesNotFit}: {node} needs up to {SizeText(need)} of {what} for the copy, and has {SizeText(room)} to spare. "
         + "Add nodes or room, or split one shard at a time";
+
+    /// <summary>A SQLite database or bucket follows one hash slot of database 0, so any such child may get them all.</summary>
+    private long DiskNeed(int[] children)
+    {
+        var map = _planned.Map;
+        var reached = map.Parents.Where(parent => children.Any(child => map[child].Keys.Overlaps(map[parent].Keys, database: 0)));
+        return Need(children, static size => size.Bytes) + reached.Sum(parent => _contentOf(parent).Size.SystemBytes);
+    }
 
     /// <summary>
     /// A size does not show how it is divided among a shard's databases. So it counts as that of the database of which those children get

@@ -23,7 +23,8 @@ internal sealed record MoveProgress(
             : routed.Stage > map.Stage && routed.Is(map.Children[0], ShardLife.Serving) ? "sealed"
             : layout.Cancellation.Length > 0 ? "cancelling"
             : "copying";
-        long total = map.Parents.Sum(shard => directory[shard].Size.Bytes), copied = map.Children.Sum(shard => directory[shard].Size.Bytes);
+        long total = map.Parents.Sum(shard => directory[shard].Size.AllBytes);
+        long copied = map.Children.Sum(shard => directory[shard].Size.AllBytes);
         return new(map.Moves, state, map.Parents, map.Children, Math.Min(copied, total), total, layout.BytesPerSecond, layout.Cancellation);
     }
 

@@ -29,7 +29,8 @@ public static class PlacementPlanner
         Shrink(draft);
         Spread(draft);
         Balance(draft);
-        LeaderBalance.Run(draft);
+        if (input.LeadingShard is { } first) GatherLeaders(draft, first);
+        else LeaderBalance.Run(draft);
         return draft.Relocations();
     }
 
@@ -55,6 +56,15 @@ public static class PlacementPlanner
                     best = node;
             if (best >= 0) draft.Prefer(shard, best);
         }
+    }
+
+    /// <summary>They follow the first shard's actual leader, which has the clients, also after a failover or a transfer by hand.</summary>
+    private static void GatherLeaders(PlacementDraft draft, int first)
+    {
+        int leader = Array.Find(draft.Shards, shard => shard.Shard == first)?.Leader ?? -1;
+        if (leader < 0 || draft.Standings[leader] != NodeAvailability.Serving) return;
+        foreach (var shard in draft.Shards)
+            if (shard.Shard != first && shard.IsLoad && shard.MayRelocate && shard.Desired.IndexOf(leader) > 0) draft.Prefer(shard, leader);
     }
 
     /// <summary>P1's exception.</summary>

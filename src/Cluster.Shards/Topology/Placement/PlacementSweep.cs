@@ -102,7 +102,13 @@ internal sealed class PlacementSweep(MembershipSettings settings)
         {
             SpareKeyBytes = SpareOf(node.Id, members),
         });
-        return new PlannerInput([.. nodes], shards.MoveToImmutable(), content.Replicas, settings.MovesPerNode);
+        return new PlannerInput([.. nodes], shards.MoveToImmutable(), content.Replicas, settings.MovesPerNode)
+        {
+            // Such clients all use one node. It would forward their commands to other leaders, which costs it more than running them.
+            LeadingShard = settings.GathersLeaders && settings.IsStandaloneIn(content) && content.HasAllShardsOnAllNodes()
+                ? content.Map.Serving[0]
+                : null,
+        };
     }
 
     private NodeAvailability StandingOf(TopologyContent content, Guid node, ShardMembersMap members, long now, long time)

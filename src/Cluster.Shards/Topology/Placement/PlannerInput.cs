@@ -64,7 +64,11 @@ public sealed record PlannedShard(
 /// <param name="Replicas">`cluster.replicas`, which the node count caps.</param>
 /// <param name="MovesPerNode">The maximum number of concurrent moves to or from one node.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, ImmutableArray<PlannedShard> Shards, int Replicas, int MovesPerNode);
+public sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, ImmutableArray<PlannedShard> Shards, int Replicas, int MovesPerNode)
+{
+    /// <summary>If set, all shards are to have the leader of this one. Otherwise the leaders are spread.</summary>
+    internal int? LeadingShard { get; init; }
+}
 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MoveReason : byte

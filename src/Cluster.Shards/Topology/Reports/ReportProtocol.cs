@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Status;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Topology;
@@ -40,6 +41,10 @@ public sealed record NodeReport(
     /// <summary>See <see cref="SettledShards.Leaderless"/>.</summary>
     [AddedField]
     internal ImmutableArray<int>? Settled { get; init; }
+
+    /// <summary>Null if there are none, or the build does not remember them.</summary>
+    [AddedField]
+    internal ImmutableArray<CombinedCommand>? Combined { get; init => field = value is { IsEmpty: false } ? value : null; }
 
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 

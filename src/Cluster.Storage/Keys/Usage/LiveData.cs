@@ -19,6 +19,9 @@ internal sealed class LiveData(EpochDomain epochs)
     /// <summary>All entries but the system keys, whether live or not.</summary>
     public long Entries { get; private set; }
 
+    /// <summary>Of the system keys, such as the logs of SQLite databases and buckets. No other measure here counts them.</summary>
+    public long SystemBytes { get; private set; }
+
     /// <summary>While a flushed database still has heads, no page counts, because any may be theirs.</summary>
     public DataSize Measure(DatabaseTable databases, bool hasFlushedHeads = false)
     {
@@ -45,6 +48,8 @@ internal sealed class LiveData(EpochDomain epochs)
     public void Change(in KeyHash hash, ValueLocation before, ValueLocation after)
     {
         Replaced.Add(hash, before);
+        if (hash.IsSystem)
+            SystemBytes += after.Length - before.Length;
         if (hash.IsSystem || (before.Length == after.Length && before.Tag == after.Tag && before.HasExpiry == after.HasExpiry))
             return;
         var growth = DataSize.Of(hash, after) - DataSize.Of(hash, before);
@@ -65,7 +70,7 @@ internal sealed class LiveData(EpochDomain epochs)
         Array.Clear(_spaces);
         Owners.Clear();
         Replaced.Clear();
-        (_pages, Entries) = (default, 0);
+        (_pages, Entries, SystemBytes) = (default, 0, 0);
     }
 
     private static ValueLocation Pack(in DataSize pages, bool isLive) =>

@@ -1,7 +1,9 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Cluster.Node.Tests.Support;
 using Cluster.Node.Verbs.Administration;
+using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Status;
 using Cluster.TestSupport;
 using Xunit;
@@ -39,6 +41,54 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Equal(0, await slow.WaitAsync(Patience));
         Assert.Matches(@"0 +retired.*\n3 +serving.*slots 0-8191.*\n4 +serving", await RunAsync(0, at, ""));
         Assert.Equal(":500", await client.CallAsync("DBSIZE"));
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task Each_goal_warns_of_the_commands_that_have_lately_combined_what_it_would_part()
+    {
+        using var node = NodeProcess.StartNode(_folder.Path, "cluster.shards=1");
+        var at = (await node.ReadyAsync()).Resp;
+        (await FillAsync(at)).Dispose();
+        using var client = RespClient.Connect(at.Port);
+        await SendAsync(
+            "MGET a b", "DEL x y", "EXISTS a b", "KEYS z*", "DBSIZE", "SCAN 0", "RANDOMKEY", "HSET h f v", "SUNION {t}a {t}b", "SORT none",
+            "EVAL return(redis.call('GET','{a}x')) 1 a", "SELECT 3", "FLUSHDB", "SELECT 0");
+        Assert.Empty(await WarnedOfAsync("2 --dry-run"));
+
+        await SendAsync(
+            "MSET x 1 y 2", "MULTI", "INCR x", "INCR y", "EXEC", "EVAL return(redis.call('GET','y')) 1 x", "MOVE x 1", "SELECT 2",
+            "SINTER p q");
+        Assert.Equal(["MOVE"], await WarnedOfAsync("--separate 1 --dry-run"));
+        Assert.Empty(await WarnedOfAsync("--separate 2 --dry-run"));
+        Assert.Equal(["EVAL", "MOVE", "MSET", "MULTI"], await WarnedOfAsync("2 --dry-run"));
+        Assert.Equal(["EVAL", "MOVE", "MSET", "MULTI"], await WarnedOfAsync("2"));
+        Assert.Equal(["SINTER"], await WarnedOfAsync("--spread 2 --dry-run"));
+        Assert.Contains("warning: clients in cluster mode", await RunAsync(0, at, "--standalone --dry-run"));
+
+        async Task SendAsync(params string[] commands)
+        {
+            foreach (string command in commands) Assert.NotEqual(ReplyKind.Error, (await client.CallAsync(command.Split(' '))).Kind);
+        }
+
+        async Task<IEnumerable<string>> WarnedOfAsync(string words) =>
+            Regex.Matches(await RunAsync(0, at, words), @"warning: (\S+) would get CROSSSLOT").Select(match => match.Groups[1].Value);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_dry_run_at_another_node_names_what_the_leader_has_seen_and_that_shards_add_no_capacity()
+    {
+        string[] settings = ["cluster.shards=1", "cluster.identity=standalone"];
+        using var first = NodeProcess.StartNode(Path.Combine(_folder.Path, "1"), settings);
+        var ready = await first.ReadyAsync();
+        using var client = await FillAsync(ready.Resp);
+        Assert.Equal("+OK", await client.CallAsync("MSET x 1 y 2"));
+        using var second = NodeProcess.StartNode(
+            Path.Combine(_folder.Path, "2"),
+            [.. settings, "cluster.node-name=node-2", $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{ready.Remoting}\"]"]);
+        using var other = RespClient.Connect((await second.ReadyAsync()).Resp.Port);
+        await Poll.UntilAsync("the leader has reported", async () =>
+            (await other.CallAsync("CLUSTER", "RESHARD", "2", "DRYRUN")).Text is var text
+            && Regex.IsMatch(text, "(?s)MSET would get CROSSSLOT.*shards add no capacity.*it fits") ? null : text);
     }
 
     [Fact, Trait("Tier", "2")]

@@ -128,9 +128,6 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>True if a verb has printed that word to the operator.</summary>
     public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.Ordinal));
 
-    /// <summary>The operator reads the help of a verb, before it overrides a refusal.</summary>
-    public Task ReadHelpAsync(string verb) => RunAsync("help", verb);
-
     private static async Task<Printed> RepeatAsync(string[] verb, Func<Task<Printed>> attempt)
     {
         Printed? printed = null;

@@ -29,7 +29,6 @@ internal static partial class ReshardStep
         if (end.Contains("would be in different shards", StringComparison.Ordinal))
         {
             // The manual says that a move cancels itself if it sees a command that it would break.
-            await world.Fleet.ReadHelpAsync("reshard");
             dryRun = await DryRunAsync(world, goal); // the next move's shards have other numbers
             end = await MoveAsync(world, [.. goal, "--force"]);
         }

@@ -53,7 +53,7 @@ public sealed class MovedShardsTests
     {
         var view = ViewOf(ShardMap.Initial(shards), nodes);
         view = view with { Shards = [.. view.Shards.Select(shard => shard with { Bytes = (shard.Shard == 1 ? mebibytes : 200) << 20 })] };
-        string[] advice = ReshardAdvice.Of(view, shard => shard == 1 ? operations : 1000);
+        string[] advice = ReshardAdvice.Of(view, shard => shard == 1 ? operations : 1000, []);
         if (expected is null) Assert.Empty(advice);
         else Assert.StartsWith(expected, Assert.Single(advice));
     }
@@ -64,10 +64,23 @@ public sealed class MovedShardsTests
     public void Advice_names_a_retired_shard_and_the_cause_only_once_it_is_overdue(bool isLed, string cause)
     {
         var view = ViewOf(Moving(ShardMap.Initial(1), MoveGoal.Count, 2).Finished, nodes: 1);
-        Assert.Empty(ReshardAdvice.Of(view, static _ => 0));
+        Assert.Empty(ReshardAdvice.Of(view, static _ => 0, []));
         view = view with { Shards = view.Shards.SetItem(0, view.Shards[0] with { IsOverdue = true, Leader = isLed ? Ids[0] : null }) };
-        Assert.StartsWith($"1 retired shard still takes disk and memory: {cause}", Assert.Single(ReshardAdvice.Of(view, static _ => 0)));
+        string advice = Assert.Single(ReshardAdvice.Of(view, static _ => 0, []));
+        Assert.StartsWith($"1 retired shard still takes disk and memory: {cause}", advice);
     }
+
+    [Fact]
+    public void No_advice_asks_for_more_shards_beside_one_that_asks_for_one_shard()
+    {
+        var view = ViewOf(ShardMap.Initial(3), nodes: 5);
+        string[] advice = ReshardAdvice.Of(view, static shard => shard * shard * 5000, [new("MSET", 2, "a client", [])]);
+        Assert.Contains("`cluster reshard --standalone`", Assert.Single(advice));
+    }
+
+    [Fact]
+    public void Clients_that_see_one_Redis_are_not_promised_capacity_from_idle_nodes_or_a_split() =>
+        Assert.Empty(ReshardAdvice.Of(ViewOf(ShardMap.Initial(3), nodes: 5) with { IsStandalone = true }, static at => at * at * 5000, []));
 
     [Theory]
     [InlineData("50MiB", 50L << 20)]

@@ -177,6 +177,17 @@ public sealed class MoveRulesTests
         Assert.Contains("creates shard 2: slots 8192-16383 of database 0; up to 600 MiB on n1", cost.ToString());
     }
 
+    [Fact]
+    public void Each_node_with_a_part_of_database_0_needs_room_for_all_SQLite_databases_and_buckets()
+    {
+        _content = ClusterOf(nodes: 2, shards: 1) with { Replicas = 1 };
+        Assert.Empty(Begin(1, new(MoveGoal.Count, 2)));
+        var size = new ShardSize(200 << 20, 0, 0, 0, SystemBytes: 1000 << 20);
+        var cost = new MoveCost(_content, _ => (size, 0), static _ => new MemoryReport(0, 1 << 30, 0, 0, DiskRoom: 1099 << 20));
+        Assert.Contains("needs up to 1100 MiB of disk space", cost.Refusal);
+        Assert.Contains("; 1200 MiB\r\n", cost.ToString());
+    }
+
     [Theory, InlineData(200, true), InlineData(400, false)]
     public void Empty_shards_need_memory_too(int shards, bool fits)
     {

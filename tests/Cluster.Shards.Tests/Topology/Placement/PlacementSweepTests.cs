@@ -49,6 +49,27 @@ public sealed class PlacementSweepTests
     }
 
     [Theory]
+    [InlineData(true, 4, 1)]
+    [InlineData(true, 3, 3)]
+    [InlineData(false, 4, 3)]
+    public void Leaders_are_together_only_if_clients_see_one_Redis_and_each_node_has_all(bool isStandalone, int replicas, int leaders)
+    {
+        _content = TopologyContent.Initial(_content.ClusterId, 3, replicas, _content.Nodes) with { IsStandalone = isStandalone };
+        Assert.Equal(leaders, After(20, []).Placements.DistinctBy(nodes => nodes[0]).Count());
+        Assert.Equal(_ids[0], _content.Placements[0][0]);
+        Assert.Equal(_content.Epoch, After(20, []).Epoch);
+    }
+
+    [Fact]
+    public void Leaders_that_are_together_follow_the_first_shard_through_a_failover_and_back()
+    {
+        _content = TopologyContent.Initial(_content.ClusterId, 3, 4, _content.Nodes) with { IsStandalone = true };
+        After(20, []);
+        Assert.Equal([_ids[0], _ids[1], _ids[1]], After(30, [0]).Placements.Select(nodes => nodes[0]));
+        Assert.All(After(40, []).Placements, nodes => Assert.Equal(_ids[0], nodes[0]));
+    }
+
+    [Theory]
     [InlineData(900)]
     [InlineData(-900)]
     public void A_mark_made_by_another_clock_neither_hastens_nor_delays_the_replacement(int error)

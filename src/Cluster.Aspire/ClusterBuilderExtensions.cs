@@ -49,6 +49,14 @@ public static class ClusterBuilderExtensions
         return cluster;
     }
 
+    /// <summary>Gives a project the connection string for AddClusterClient. WithReference gives the one for Redis clients.</summary>
+    /// <param name="connectionName">By default the cluster's name.</param>
+    public static IResourceBuilder<T> WithClusterClient<T>(
+        this IResourceBuilder<T> project, IResourceBuilder<ClusterResource> cluster, string? connectionName = null)
+        where T : IResourceWithEnvironment => project
+        .WithEnvironment($"ConnectionStrings__{connectionName ?? cluster.Resource.Name}", cluster.Resource.ClientConnectionString)
+        .WithReferenceRelationship(cluster);
+
     /// <summary>No endpoint has a proxy: nodes announce their own ports, and a client has to see that a node is down.</summary>
     private static void AddNode(IDistributedApplicationBuilder builder, ClusterResource cluster, int index, int? port) => builder
         .AddResource(cluster.Nodes[index])

@@ -23,6 +23,24 @@ public sealed class ClusterResource : Resource, IResourceWithConnectionString
     /// <summary>The nodes' HTTP ports as HOST:PORT, separated by commas. SQL and buckets are served there.</summary>
     public ReferenceExpression HttpAddresses => Addresses("http");
 
+    /// <summary>For a ClusterClient. WithClusterClient passes it to a project.</summary>
+    public ReferenceExpression ClientConnectionString
+    {
+        get
+        {
+            var text = new ReferenceExpressionBuilder();
+            foreach (var node in Nodes)
+            {
+                text.AppendLiteral(text.IsEmpty ? "Hosts=" : ",");
+                var (redis, http) = (node.GetEndpoint("redis"), node.GetEndpoint("http"));
+                text.Append($"{redis.Property(EndpointProperty.IPV4Host)}:{redis.Property(EndpointProperty.Port)}");
+                text.Append($":{http.Property(EndpointProperty.Port)}");
+            }
+
+            return text.Build();
+        }
+    }
+
     internal Dictionary<string, string> Settings { get; } = [];
 
     private ReferenceExpression Addresses(string endpoint)

@@ -20,6 +20,7 @@ public sealed class FeedClient : IDisposable
     private readonly TimeSpan _retryFor;
     private readonly HttpClient _http;
     private readonly bool _takesEdits;
+    private readonly bool _advisesDevelopers;
 
     /// <param name="slot">One name for each consumer.</param>
     /// <param name="nodes">The HTTP ports of some nodes, or of a load balancer.</param>
@@ -33,6 +34,8 @@ public sealed class FeedClient : IDisposable
         if (given is [] || !Array.TrueForAll(given, static node => node is { IsAbsoluteUri: true, Scheme: "http" or "https" }))
             throw new ArgumentException("Expected one or more addresses such as http://HOST:8379.", nameof(nodes));
         _takesEdits = options.TakesEdits;
+        _advisesDevelopers = options.AdvisesDevelopers;
+        _nodes.Moved += options.Moved;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
         _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = TimeSpan.FromSeconds(30) };
         if (options.Password is not { } password) return;
@@ -134,6 +137,25 @@ public sealed class FeedClient : IDisposable
 
     private async Task CallAsync(HttpMethod method, string target, CancellationToken cancellation)
     {
+        string name = method == HttpMethod.Post ? "create" : method == HttpMethod.Put ? "confirm" : "drop";
+        using var operation = Operation.Start("cluster.feed", _slot, name);
+        try
+        {
+            await RepeatAsync(method, target, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception error) when (operation is not null)
+        {
+            operation.Fail(error, (error as FeedException)?.Error.ToString());
+            throw;
+        }
+        finally
+        {
+            operation?.SetNode(_nodes.Current.IdnHost, _nodes.Current.Port);
+        }
+    }
+
+    private async Task RepeatAsync(HttpMethod method, string target, CancellationToken cancellation)
+    {
         for (var failover = BeginCall(); ;)
         {
             try
@@ -152,11 +174,17 @@ public sealed class FeedClient : IDisposable
     {
         using var request = new HttpRequestMessage(method, new Uri(node, target));
         var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
-        if (response.IsSuccessStatusCode) return response;
+        if (response.IsSuccessStatusCode)
+        {
+            _nodes.Served(node);
+            return response;
+        }
+
         using (response)
         {
             var body = response.Content.ReadAsStringAsync(cancellation);
-            throw RefusalOf(response.StatusCode, await body.WaitAsync(_http.Timeout, cancellation).ConfigureAwait(false));
+            string text = await body.WaitAsync(_http.Timeout, cancellation).ConfigureAwait(false);
+            throw RefusalOf(response.StatusCode, _advisesDevelopers ? Refusals.ForDevelopers((int)response.StatusCode, text) : text);
         }
     }
 
@@ -164,6 +192,8 @@ public sealed class FeedClient : IDisposable
 
     private static async Task FailOverAsync(Failover failover, Exception cause, CancellationToken cancellation)
     {
+        if (Refusals.IsOfCertificate(cause) && failover.Distrust())
+            throw new FeedException(FeedError.Refused, $"TLS failed: {failover.Node.Authority}: {cause.GetBaseException().Message}");
         if (!await failover.TryNextNodeAsync(cancellation).ConfigureAwait(false))
             throw new FeedException(FeedError.Unavailable, $"no node serves the feed, last {failover.Node.Authority}: {cause.Message}");
     }

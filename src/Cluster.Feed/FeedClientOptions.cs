@@ -19,6 +19,12 @@ public sealed class FeedClientOptions
 
     /// <summary>For a private certificate authority, for example. The client does not dispose it.</summary>
     public HttpMessageHandler? Handler { get; init; }
+
+    /// <summary>Gets the former and the present node.</summary>
+    internal Action<Uri, Uri>? Moved { get; init; }
+
+    /// <summary>The command line uses this client too, and wants a node's own advice.</summary>
+    internal bool AdvisesDevelopers { get; init; }
 }
 
 /// <summary>Where a reading begins and ends.</summary>

@@ -35,6 +35,8 @@ public sealed class ReplicatedPersistenceOptions
     /// <summary>Whether actors use these plugins unless they name others. By default only those of "replicated" are used so.</summary>
     public bool? IsDefaultPlugin { get; set; }
 
+    internal string? TlsAlias { get; set; }
+
     /// <summary>Takes the options from a section. A missing section, an unknown key or a value of the wrong shape is an error.</summary>
     public void Bind(IConfigurationSection section)
     {
@@ -50,7 +52,7 @@ public sealed class ReplicatedPersistenceOptions
         [
             ("endpoints", Endpoints.Count == 0 ? null : $"[{string.Join(',', Endpoints.Select(Quote))}]"),
             ("name", Quote(Name)), ("user", Quote(User)), ("password", Quote(Password)),
-            ("tls", Tls?.ToString().ToLowerInvariant()), ("tls-authority", Quote(TlsAuthority)),
+            ("tls", Tls?.ToString().ToLowerInvariant()), ("tls-authority", Quote(TlsAuthority)), ("tls-alias", Quote(TlsAlias)),
             ("timeout", Timeout is { } timeout ? $"{(long)timeout.TotalMilliseconds}ms" : null),
         ];
         var given = settings.Where(one => one.Value is not null);

@@ -65,6 +65,11 @@ public sealed class ClusterSqliteConnection : DbConnection
     /// <summary>Also in one that was begun with SQL.</summary>
     internal bool IsInTransaction => Transaction is not null || _session is { IsInTransaction: true };
 
+    /// <summary>A transaction that was left open must not keep the write lock.</summary>
+    internal bool KeepsSession => _database is { Settings.KeepsSessions: true } && !IsInTransaction;
+
+    internal bool HasTemporary => _session is { HasTemporary: true };
+
     protected override DbProviderFactory DbProviderFactory => ClusterSqliteFactory.Instance;
 
     public override void Open()

@@ -7,6 +7,8 @@ namespace Cluster.Sqlite.Client;
 /// <summary>An error of SQLite, with its usual codes, or a failure of the cluster.</summary>
 public sealed class ClusterSqliteException : SqliteException
 {
+    internal const string TimeoutAdvice = "Raise the command's CommandTimeout, or Default Timeout in the connection string.";
+
     internal ClusterSqliteException(string message, int extendedCode, bool isTransient = false)
         : base(message, extendedCode & 0xff, extendedCode) => IsTransient = isTransient;
 
@@ -36,6 +38,9 @@ public sealed class ClusterSqliteException : SqliteException
 
     /// <summary>The results of the statements before the one that failed. Null unless a statement failed.</summary>
     internal List<StatementResult>? Earlier { get; set; }
+
+    /// <summary>One of those may have committed.</summary>
+    internal bool FollowsCommit { get; set; }
 
     internal DbBatchCommand? FailedCommand { get; set; }
 

@@ -10,6 +10,7 @@ namespace Cluster.Sqlite.Client;
 internal sealed class Failover(NodeRing ring, Func<int, Uri?> nodeOf, TimeSpan retryFor, Func<int, TimeSpan> pauseAfter)
 {
     private long? _failedAt;
+    private HashSet<Uri>? _untrusted;
 
     /// <summary>The number of the present attempt, from 0.</summary>
     public int Attempt { get; private set; }
@@ -18,6 +19,13 @@ internal sealed class Failover(NodeRing ring, Func<int, Uri?> nodeOf, TimeSpan r
 
     /// <summary>Later attempts and calls go to another node.</summary>
     public void LeaveNode() => ring.Failed(Node);
+
+    /// <summary>The node's certificate was refused. True once that holds for every node, so that waiting is of no use.</summary>
+    public bool Distrust()
+    {
+        (_untrusted ??= []).Add(Node);
+        return _untrusted.Count >= ring.Count;
+    }
 
     /// <summary>The call has made progress, so the next failure counts as its first.</summary>
     public void ResetClock() => _failedAt = null;

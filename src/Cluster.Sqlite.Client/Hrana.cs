@@ -204,7 +204,9 @@ internal static class Hrana
     {
         int code = error.GetProperty("extended_code").GetInt32();
         bool isLost = error.Text("code") == "SNAPSHOT_LOST", isTransient = (code & 0xff) == SQLITE_BUSY && !isLost;
-        return new($"SQLite Error {code & 0xff}: '{error.Text("message")}'.", code, isTransient)
+        string? message = error.Text("message");
+        string advice = message == "the command's timeout is over" ? $" {ClusterSqliteException.TimeoutAdvice}" : "";
+        return new($"SQLite Error {code & 0xff}: '{message}'.{advice}", code, isTransient)
         {
             IsSnapshotLost = isLost, IsOfSilence = error.Text("code") == "CLIENT_SILENT",
         };

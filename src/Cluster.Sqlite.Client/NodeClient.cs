@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using static SQLitePCL.raw;
@@ -19,24 +18,20 @@ internal sealed class NodeClient(ConnectionSettings settings)
     /// <summary>A node has to watch the writer file for commits once it has told its path.</summary>
     public const string Status = "?path=false";
 
-    private const string ClusterCertificateName = "cluster.internal";
     private const int MemoryBytesMax = 32 << 20;
 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
-    private readonly SslClientAuthenticationOptions _tls = Tls(settings, Trust(settings));
+    private readonly NodeTrust _trust = TrustOf(settings);
     private readonly NodeRing _nodes = new(settings.Nodes);
 
     private HttpClient Shared =>
         field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
 
-    public SslClientAuthenticationOptions TlsFor(Uri node)
-    {
-        var options = Tls(settings, _tls.CertificateChainPolicy);
-        options.TargetHost = node.IdnHost;
-        return options;
-    }
+    public NodeRing Ring => _nodes;
+
+    public SslClientAuthenticationOptions TlsFor(Uri node) => _trust.OptionsFor(node.IdnHost);
 
     public SocketsHttpHandler NewHandler() => new()
     {
@@ -47,7 +42,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         // Shorter than a node's, which would otherwise close a connection under a request.
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
         PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-        SslOptions = _tls,
+        SslOptions = _trust.OptionsFor(host: null),
     };
 
     /// <param name="only">The node to ask. Null for the first that can be reached.</param>
@@ -77,6 +72,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
                     ? await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
                     : http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
                 if (response.StatusCode >= HttpStatusCode.InternalServerError) failover.LeaveNode();
+                else _nodes.Served(node);
                 var reply = await DownloadAsync(response, call, limit).ConfigureAwait(false);
                 return response.IsSuccessStatusCode ? request.Read(reply) : throw Refusal(node, response, reply, request.MayCommit);
             }
@@ -128,33 +124,16 @@ internal sealed class NodeClient(ConnectionSettings settings)
         }
     }
 
-    private static SslClientAuthenticationOptions Tls(ConnectionSettings settings, X509ChainPolicy? trust)
+    private static NodeTrust TrustOf(ConnectionSettings settings)
     {
-        return new SslClientAuthenticationOptions
+        var trust = new NodeTrust(settings.RootCertificate)
         {
-            CertificateChainPolicy = trust,
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-            {
-                if ((errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != SslPolicyErrors.None)
-                    throw new AuthenticationException("its certificate has expired or is not trusted; see Root Certificate");
-                return (errors == SslPolicyErrors.None && settings.CertificateName is null)
-                    || ((X509Certificate2)certificate!).MatchesHostname(settings.CertificateName ?? ClusterCertificateName)
-                    ? true
-                    : throw new AuthenticationException("its certificate is for another name; see Certificate Name");
-            },
+            Alias = settings.CertificateName ?? NodeTrust.ClusterName,
+            NeedsAlias = settings.CertificateName is not null,
+            AuthorityAdvice = "; see Root Certificate, or Authority for a ClusterClient",
+            NameAdvice = "; see Certificate Name, or Hosts for a ClusterClient",
         };
-    }
-
-    private static X509ChainPolicy? Trust(ConnectionSettings settings)
-    {
-        if (settings.RootCertificate is not { } file) return null;
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-        };
-        policy.CustomTrustStore.ImportFromPemFile(file);
-        return policy.CustomTrustStore.Count > 0 ? policy : throw new ArgumentException($"Root Certificate: {file} has none in PEM form.");
+        return trust.IsEmpty ? throw new ArgumentException($"Root Certificate: {settings.RootCertificate} has none in PEM form.") : trust;
     }
 
     /// <summary>Tells a slow statement from a node that is paused, has lost power or is cut off, which closes no connection.</summary>
@@ -195,6 +174,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         }
 
         int status = (int)response.StatusCode;
+        text = Refusals.ForDevelopers(status, text);
         string cause = $"{node.Authority} replied {status}: {text[..Math.Min(text.Length, 500)]}";
         return (status, code) switch
         {

@@ -10,6 +10,12 @@ internal sealed class NodeRing(Uri[] nodes)
 
     private readonly long[] _avoidUntil = new long[nodes.Length];
     private int _current;
+    private Uri? _served;
+
+    /// <summary>Another node than before has served a call. It gets the former and the present one.</summary>
+    public event Action<Uri, Uri>? Moved;
+
+    public int Count => nodes.Distinct().Count();
 
     public Uri Current => nodes[Volatile.Read(ref _current)];
 
@@ -25,6 +31,13 @@ internal sealed class NodeRing(Uri[] nodes)
     /// <summary>Attempts go to the current node, until that much time has passed since the first failure.</summary>
     /// <param name="pauseAfter">Gets the number of the attempt that has failed, from 0.</param>
     public Failover RetryFor(TimeSpan time, Func<int, TimeSpan> pauseAfter) => new(this, _ => Current, time, pauseAfter);
+
+    /// <summary>A late reply of a node that was left is no move.</summary>
+    public void Served(Uri node)
+    {
+        if (Moved is null || node != Current || node == Volatile.Read(ref _served)) return;
+        if (Interlocked.Exchange(ref _served, node) is { } former && former != node) Moved?.Invoke(former, node);
+    }
 
     /// <summary>Many requests may report the same node, and move the ring only once.</summary>
     public void Failed(Uri node)

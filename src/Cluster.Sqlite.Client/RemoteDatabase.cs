@@ -33,6 +33,8 @@ internal sealed class RemoteDatabase
 
     public ConnectionSettings Settings { get; }
 
+    public NodeRing Nodes => _nodes.Ring;
+
     public WriteLanes Lanes { get; }
 
     public Presence Presence { get; }

@@ -39,6 +39,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     public bool IsInTransaction => _state.IsInTransaction;
 
+    public bool HasTemporary => _state.HasTemporary;
+
     /// <summary>False if the last reply came from a writer of 0.3.0.</summary>
     public bool CanSwitchKeys { get; private set; }
 
@@ -126,7 +128,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Any thread. It does not wait.</summary>
     public void KeepStreamAlive()
     {
-        if (_isOpen && NeedsStream && Environment.TickCount64 - _sentAt >= KeepAlive.IntervalMillis && _turn.TryEnter()) _ = PingAsync();
+        bool isInUse = _isOpen || (Settings.KeepsSessions && !IsInTransaction);
+        if (isInUse && NeedsStream && Environment.TickCount64 - _sentAt >= KeepAlive.IntervalMillis && _turn.TryEnter()) _ = PingAsync();
     }
 
     private static Statement Pragma(string text) => SqlText.Split("PRAGMA " + text)[0];
@@ -191,6 +194,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     {
         if (statements.Length == 0) return [];
         await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
+        using var operation = SqlTelemetry.Start(Settings.Database, statements);
         bool hasLeftPool = false;
         try
         {
@@ -210,18 +214,27 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
                 call = call.Blocking(lane.Connection);
             }
 
-            return await RepeatAsync(statements, call).ConfigureAwait(false);
+            try
+            {
+                return await RepeatAsync(statements, call).ConfigureAwait(false);
+            }
+            catch (ClusterSqliteException error) when (MayContinue(error, call))
+            {
+                return await ContinueAsync(statements, error.Earlier!, call).ConfigureAwait(false);
+            }
         }
         catch (ClusterSqliteException error) when (error.IsTransient && statements is [{ Kind: StatementKind.Rollback }])
         {
             return [new([], [], Changes: 0)]; // A transaction without its stream can never commit.
         }
-        catch (ClusterSqliteException error) when (MayContinue(error, call))
+        catch (Exception error) when (operation is not null)
         {
-            return await ContinueAsync(statements, error.Earlier!, call).ConfigureAwait(false);
+            SqlTelemetry.Fail(operation, error);
+            throw;
         }
         finally
         {
+            operation?.SetNode(database.Nodes.Current.IdnHost, database.Nodes.Current.Port);
             if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
 
             // The application's code stays on that thread only until its transaction has ended.
@@ -305,6 +318,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);
+        if (mayHaveCommitted) _snapshot.Shared?.HasWritten = true;
         (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
         _snapshot.Follow(fields.Holds ? reply.Snapshot : null);
@@ -318,6 +332,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         {
             if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_INTERRUPT }) call.Cancellation.ThrowIfCancellationRequested();
             reply.Error?.Earlier = results;
+            reply.Error?.FollowsCommit = mayHaveCommitted;
             throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
                 ? error
                 : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");

@@ -13,9 +13,12 @@ internal sealed class SharedSnapshot(Session session, bool mayBeLocal) : IDispos
     /// <summary>It is that of an open reader under Strict Readers, so another attempt would fail alike.</summary>
     public bool IsInherited { get; set; }
 
+    /// <summary>An interceptor has committed a write during this attempt. Another attempt would commit it again.</summary>
+    public bool HasWritten { get; set; }
+
     public ReplicaConnection? Replica { get; set; }
 
-    public bool MayRepeatAfter(ClusterSqliteException error) => error.IsSnapshotLost && !IsInherited;
+    public bool MayRepeatAfter(ClusterSqliteException error) => error.IsSnapshotLost && !IsInherited && !HasWritten;
 
     public void Dispose()
     {

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Cluster.Sqlite.Client;
 
 /// <summary>Splits a command, because Hrana takes one statement at a time. SQLite's own parser would need the schema.</summary>
@@ -45,6 +47,23 @@ internal static class SqlText
         ['/', '*', ..] => After(sql, "*/", at + 2),
         _ => at,
     };
+
+    /// <summary>Each text, number and blob becomes a question mark, and comments are left out.</summary>
+    public static string WithoutLiterals(string sql)
+    {
+        var text = new StringBuilder(sql.Length);
+        for (int at = 0, end; at < sql.Length; at = end)
+        {
+            end = EndOfBlank(sql, at);
+            bool isBlank = end > at;
+            if (!isBlank) end = EndOfToken(sql, at);
+            if (isBlank) text.Append(text is [.., ' '] ? "" : " ");
+            else if (sql[at] == '\'' || char.IsAsciiDigit(sql[at])) text.Append(text is [.., '?'] ? "" : "?");
+            else text.Append(sql, at, end - at);
+        }
+
+        return text.ToString();
+    }
 
     // A doubled quote reads as two quoted tokens in a row, which does no harm here.
     private static int EndOfToken(string sql, int at)

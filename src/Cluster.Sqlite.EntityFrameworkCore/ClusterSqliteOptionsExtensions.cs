@@ -1,13 +1,13 @@
 using Cluster.Sqlite.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Query;
-using Microsoft.EntityFrameworkCore.Update;
 
 namespace Microsoft.EntityFrameworkCore;
 
 public static class ClusterSqliteOptionsExtensions
 {
     /// <summary>Takes the place of <c>UseSqlite</c>. The model, queries and migrations stay those of the SQLite provider.</summary>
-    /// <param name="connectionString">Such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.</param>
+    /// <param name="connectionString">
+    /// Such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>. With <c>Data Source=app.db</c>, this call is <c>UseSqlite</c>.
+    /// </param>
     public static DbContextOptionsBuilder UseClusterSqlite(
         this DbContextOptionsBuilder options, string? connectionString, Action<SqliteDbContextOptionsBuilder>? configure = null) =>
         Redirect(options).UseSqlite(connectionString, configure);
@@ -32,15 +32,7 @@ public static class ClusterSqliteOptionsExtensions
     private static T Redirect<T>(T options)
         where T : DbContextOptionsBuilder
     {
-        options.UseSqlite(sqlite => sqlite.ExecutionStrategy(dependencies => new FailoverStrategy(dependencies)))
-            .ReplaceService<IRelationalConnection, ContextConnection>()
-            .ReplaceService<IShapedQueryCompilingExpressionVisitorFactory, SplitQueryCompiler.Factory>()
-            .ReplaceService<IModificationCommandBatchFactory, SaveBatch.Factory>()
-            .ReplaceService<IBatchExecutor, SaveExecutor>()
-            .ReplaceService<IRelationalDatabaseCreator, DatabaseCreator>()
-            .ReplaceService<IHistoryRepository, MigrationHistory>()
-            .ReplaceService<IMigrationCommandExecutor, AtomicMigrationExecutor>()
-            .ReplaceService<IMigrator, RepeatingMigrator>();
+        Redirection.AddTo(options, keepsOwn: false);
         return options;
     }
 }

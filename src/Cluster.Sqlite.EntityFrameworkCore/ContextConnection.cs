@@ -75,7 +75,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         IsolationLevel isolationLevel, CancellationToken cancellationToken = default) =>
         MayBeginLater ? new(Client.BeginWithNextCommand()) : base.ConnectionBeginTransactionAsync(isolationLevel, cancellationToken);
 
-    /// <summary>A context that returns to its pool ends its session, as one that is disposed.</summary>
+    /// <summary>A context that returns to its pool ends its session as one that is disposed, unless it has Keep Sessions.</summary>
     protected override void ResetState(bool disposeDbConnection)
     {
         base.ResetState(disposeDbConnection);
@@ -91,6 +91,8 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     private void EndOwnSession()
     {
-        if (_own is { State: ConnectionState.Closed }) _own.EndSession();
+        if (_own is not { State: ConnectionState.Closed } || _own.KeepsSession) return;
+        if (_own.HasTemporary) Warnings.DroppedSession(Dependencies.ConnectionLogger);
+        _own.EndSession();
     }
 }

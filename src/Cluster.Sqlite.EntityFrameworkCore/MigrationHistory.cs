@@ -1,16 +1,47 @@
-using Microsoft.EntityFrameworkCore.Sqlite.Migrations.Internal;
-
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>The lock for migrations is their transaction's write lock. The SQLite provider's lock row would outlive its owner.</summary>
-internal sealed class MigrationHistory(HistoryRepositoryDependencies dependencies) : SqliteHistoryRepository(dependencies)
+/// <param name="table">The SQLite provider's, or the application's own.</param>
+internal sealed class MigrationHistory(IHistoryRepository table) : IHistoryRepository
 {
-    public override LockReleaseBehavior LockReleaseBehavior => LockReleaseBehavior.Transaction;
+    public LockReleaseBehavior LockReleaseBehavior => LockReleaseBehavior.Transaction;
 
-    public override IMigrationsDatabaseLock AcquireDatabaseLock() => new HeldByTransaction(this);
+    public IMigrationsDatabaseLock AcquireDatabaseLock() => new HeldByTransaction(this);
 
-    public override Task<IMigrationsDatabaseLock> AcquireDatabaseLockAsync(CancellationToken cancellationToken = default) =>
+    public Task<IMigrationsDatabaseLock> AcquireDatabaseLockAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(AcquireDatabaseLock());
+
+    public bool Exists() => table.Exists();
+
+    public Task<bool> ExistsAsync(CancellationToken cancellationToken = default) => table.ExistsAsync(cancellationToken);
+
+    public void Create() => table.Create();
+
+    public Task CreateAsync(CancellationToken cancellationToken = default) => table.CreateAsync(cancellationToken);
+
+    public bool CreateIfNotExists() => table.CreateIfNotExists();
+
+    public Task<bool> CreateIfNotExistsAsync(CancellationToken cancellationToken = default) =>
+        table.CreateIfNotExistsAsync(cancellationToken);
+
+    public IReadOnlyList<HistoryRow> GetAppliedMigrations() => table.GetAppliedMigrations();
+
+    public Task<IReadOnlyList<HistoryRow>> GetAppliedMigrationsAsync(CancellationToken cancellationToken = default) =>
+        table.GetAppliedMigrationsAsync(cancellationToken);
+
+    public string GetCreateScript() => table.GetCreateScript();
+
+    public string GetCreateIfNotExistsScript() => table.GetCreateIfNotExistsScript();
+
+    public string GetInsertScript(HistoryRow row) => table.GetInsertScript(row);
+
+    public string GetDeleteScript(string migrationId) => table.GetDeleteScript(migrationId);
+
+    public string GetBeginIfNotExistsScript(string migrationId) => table.GetBeginIfNotExistsScript(migrationId);
+
+    public string GetBeginIfExistsScript(string migrationId) => table.GetBeginIfExistsScript(migrationId);
+
+    public string GetEndIfScript() => table.GetEndIfScript();
 
     private sealed record HeldByTransaction(IHistoryRepository HistoryRepository) : IMigrationsDatabaseLock
     {

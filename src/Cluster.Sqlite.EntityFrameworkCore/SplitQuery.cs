@@ -21,8 +21,9 @@ internal sealed class SplitQuery(RelationalQueryContext context, SplitPart[] par
 
     private ContextConnection Connection => (ContextConnection)context.Connection;
 
+    /// <summary>Contexts on a file share their compiled queries with those on a cluster.</summary>
     public RelationalCommandResolver Resolver(RelationalCommandResolver root) =>
-        parameters => Connection.NewCommand(root(parameters), this);
+        context.Connection is ContextConnection ? parameters => Connection.NewCommand(root(parameters), this) : root;
 
     public Action<QueryContext, IExecutionStrategy, SplitQueryResultCoordinator> Loader(
         Action<QueryContext, IExecutionStrategy, SplitQueryResultCoordinator> load) =>

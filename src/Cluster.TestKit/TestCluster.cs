@@ -30,6 +30,10 @@ public sealed class TestCluster : IAsyncDisposable, IDisposable
     /// <summary>The recommended one for StackExchange.Redis.</summary>
     public string ConnectionString => RecommendedConnection.ForStackExchange(Endpoints);
 
+    /// <summary>For a ClusterClient, and so for AddClusterClient.</summary>
+    public string ClientConnectionString =>
+        RecommendedConnection.ForClient(_nodes.Select(node => (node.Endpoint, node.HttpAddress.Authority)));
+
     /// <summary>HOCON that leads Cluster.Journal to these nodes.</summary>
     public string JournalConfig => $"akka.persistence.replicated.endpoints = {Definition.ListOf(Endpoints)}";
 

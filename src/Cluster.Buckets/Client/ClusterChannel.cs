@@ -29,6 +29,7 @@ internal sealed class ClusterChannel : IBucketChannel
     private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
 
     private readonly NodeRing _nodes;
+    private readonly string _name;
     private readonly BucketClientOptions _options;
     private readonly HttpClient _http;
 
@@ -42,6 +43,7 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
         BucketOptions.CheckResultsOf030(options.ResultsOf030, options.Mapping);
         (_nodes, _options) = (nodes, options);
+        _name = nodes.Current.Segments[^1].TrimEnd('/');
         Types = new(options.Json, () => new(options.Mapping, options.NativeValues) { IsOf030 = options.ResultsOf030 });
         if (options.Mapping != BucketMapping.Version2) _ = Types.Mapping; // A chosen one is named from the first request on.
         var handler = options.Handler ?? new SocketsHttpHandler
@@ -156,6 +158,7 @@ internal sealed class ClusterChannel : IBucketChannel
     {
         var error = ErrorReply.Parse(body);
         bool isInDoubt = error is null ? status >= 500 : error.Error == BucketError.UnknownOutcome;
+        body = Refusals.ForDevelopers(status, body);
         error ??= new BucketException(
             status is 401 or 403 ? BucketError.Denied : BucketError.Unavailable,
             $"HTTP {status} from {node.Authority}: {body[..Math.Min(body.Length, 300)].TrimEnd()}");
@@ -164,6 +167,26 @@ internal sealed class ClusterChannel : IBucketChannel
 
     /// <summary>Null for a read of a bucket that does not exist.</summary>
     private async Task<ReplyLines?> SendAsync(string command, BsonDocument arguments, bool isWrite, CancellationToken cancellation)
+    {
+        // A watch waits on purpose.
+        using var operation = command == "changes" ? null : Operation.Start(
+            "cluster.documents", _name, command, (arguments.GetValue(CollectionCommands.Argument, null) as BsonString)?.Value);
+        try
+        {
+            return await RepeatAsync(command, arguments, isWrite, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception error) when (operation is not null)
+        {
+            operation.Fail(error, (error as BucketException)?.Error.ToString());
+            throw;
+        }
+        finally
+        {
+            operation?.SetNode(_nodes.Current.IdnHost, _nodes.Current.Port);
+        }
+    }
+
+    private async Task<ReplyLines?> RepeatAsync(string command, BsonDocument arguments, bool isWrite, CancellationToken cancellation)
     {
         var body = new ArrayBufferWriter<byte>();
         JsonText.Write(body, RawValue.Document(RawBson.Encode(arguments)), JsonForm.Exact);
@@ -182,7 +205,9 @@ internal sealed class ClusterChannel : IBucketChannel
             bool needsNewId = cause.BucketTime is not null && !isInDoubt;
             if (needsNewId) query = NewWriteQuery(); // I1
             if (needsNewId && failover.Attempt == 0 && failover.TryAgainAtOnce()) continue;
-            bool mayRepeat = failure.IsTransient || needsNewId;
+            bool isUntrusted = Refusals.IsOfCertificate(cause) && failover.Distrust();
+            if (isUntrusted) cause = new BucketException(BucketError.Denied, $"TLS failed: {cause.Message}", cause);
+            bool mayRepeat = (failure.IsTransient || needsNewId) && !isUntrusted;
             if (!mayRepeat || !await failover.TryAgainAsync(cancellation).ConfigureAwait(false))
             {
                 throw isInDoubt ? new(BucketError.UnknownOutcome, $"the write may have been committed: {cause.Message}", cause) // I2
@@ -217,6 +242,7 @@ internal sealed class ClusterChannel : IBucketChannel
                 return (null, FailureOf(node, (int)response.StatusCode, text));
             }
 
+            _nodes.Served(node);
             if (response.Headers.Contains(ForwardedHeader)) _nodes.Forwarded(node);
             var reply = new ReplyLines(response, _options.AttemptTimeout);
             await reply.MoveAsync(cancellation).ConfigureAwait(false);

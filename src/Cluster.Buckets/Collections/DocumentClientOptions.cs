@@ -19,6 +19,9 @@ public sealed class DocumentClientOptions
     /// <inheritdoc cref="BucketClientOptions.Handler"/>
     public HttpMessageHandler? Handler { get; init; }
 
+    /// <summary>Gets the former and the present node.</summary>
+    internal Action<Uri, Uri>? Moved { get; init; }
+
     internal BucketClientOptions ToBucketOptions() =>
         new() { User = User, Password = Password, RetryFor = RetryFor, AttemptTimeout = AttemptTimeout, Handler = Handler };
 }

@@ -43,8 +43,13 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// <summary>For a store in a cluster. It connects with the first request, and the first write creates the store.</summary>
     /// <param name="nodes">HTTP ports, such as "a:8379,b:8379" or "https://a:8379,https://b:8379".</param>
     /// <param name="name">The bucket that holds the store.</param>
-    public static DocumentStore Connect(string nodes, string name, DocumentClientOptions? options = null) =>
-        new(new ClusterChannel(BucketAddresses.Parse(nodes, name), (options ?? new()).ToBucketOptions()));
+    public static DocumentStore Connect(string nodes, string name, DocumentClientOptions? options = null)
+    {
+        options ??= new();
+        var ring = BucketAddresses.Parse(nodes, name);
+        ring.Moved += options.Moved;
+        return new(new ClusterChannel(ring, options.ToBucketOptions()));
+    }
 
     /// <summary>A collection exists from its first write, and reads as empty before that.</summary>
     /// <param name="name">By default the name of the class. Give one if the class may be renamed.</param>

@@ -29,6 +29,8 @@ internal sealed class Connection : IDisposable
 
     public string Node { get; private set; } = "the embedded node";
 
+    public DnsEndPoint? Endpoint { get; private set; }
+
     public Task<Reply> SendAsync(Request request)
     {
         var call = new Call(request);
@@ -50,6 +52,7 @@ internal sealed class Connection : IDisposable
         try
         {
             var endpoint = redirect ?? await settings.EndpointAsync(turn, _closing.Token);
+            Endpoint = endpoint;
             Node = $"{endpoint.Host}:{endpoint.Port}";
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await socket.ConnectAsync(endpoint, _closing.Token);

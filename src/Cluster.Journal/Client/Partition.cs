@@ -84,8 +84,19 @@ internal sealed class Partition
 
     private async Task<Reply> CallAsync(Func<Route> route, Request request, TimeSpan? timeout)
     {
-        await ShardAsync().ConfigureAwait(false);
-        return await route().CallAsync(request, timeout, route).ConfigureAwait(false);
+        using var operation = Operation.Start("cluster.journal", _store.Settings.Name, request.Name!);
+        try
+        {
+            await ShardAsync().ConfigureAwait(false);
+            var reply = await route().CallAsync(request, timeout, route).ConfigureAwait(false);
+            if (operation is not null && route().Endpoint is { } node) operation.SetNode(node.Host, node.Port);
+            return reply;
+        }
+        catch (Exception failure) when (operation is not null)
+        {
+            operation.Fail(failure, (failure as RefusedException)?.Code);
+            throw;
+        }
     }
 
     private async Task<long> FindShardAsync()

@@ -14,6 +14,9 @@ internal sealed class Request(int capacity = 256)
 
     public int Count { get; private set; }
 
+    /// <summary>The first argument. For a whole command, that is its name.</summary>
+    public string? Name { get; private set; }
+
     public int Length => _bytes.WrittenCount;
 
     public static Request Of(params ReadOnlySpan<string> words)
@@ -25,6 +28,7 @@ internal sealed class Request(int capacity = 256)
 
     public Request Add(string text)
     {
+        if (Count == 0) Name = text;
         Utf8.GetBytes(text, Reserve(Utf8.GetByteCount(text)));
         return this;
     }
@@ -44,6 +48,7 @@ internal sealed class Request(int capacity = 256)
 
     public Request Add(Request arguments)
     {
+        if (Count == 0) Name = arguments.Name;
         _bytes.Write(arguments._bytes.WrittenSpan);
         Count += arguments.Count;
         return this;

@@ -17,10 +17,14 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
     private Connection? _connection;
     private CancellationTokenRegistration _closing;
     private DnsEndPoint? _redirect;
+    private string? _served;
     private uint _turn = (uint)Random.Shared.Next();
 
     /// <summary>Replicas answer its reads.</summary>
     public bool ReadsLocally { get; init; }
+
+    /// <summary>The node of its present connection.</summary>
+    public DnsEndPoint? Endpoint => _connection?.Endpoint;
 
     /// <exception cref="IOException">The command was refused, or its outcome is unknown after the timeout.</exception>
     /// <param name="current">Gives the route for each repetition. Commands that a move has parted must not keep redirecting one.</param>
@@ -35,7 +39,9 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
             {
                 var reply = await connection.SendAsync(request).WaitAsync(limit / 3).ConfigureAwait(false);
                 isAnswered = true;
-                return reply.Error is { } error ? throw new RefusedException(error) : reply;
+                if (reply.Error is { } error) throw new RefusedException(error);
+                route.NoteServed(connection);
+                return reply;
             }
             catch (Exception failure) when (failure is IOException or TimeoutException)
             {
@@ -48,6 +54,13 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
 
             await Task.Delay(pause, life).ConfigureAwait(false);
         }
+    }
+
+    private void NoteServed(Connection connection)
+    {
+        if (connection != _connection || connection.Node == _served) return;
+        if (Interlocked.Exchange(ref _served, connection.Node) is { } former && former != connection.Node)
+            settings.Moved?.Invoke(former, connection.Node);
     }
 
     private Connection Connect()

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 
 namespace Akka.Persistence.Replicated.Client;
@@ -10,10 +9,11 @@ internal sealed class StoreSettings
 {
     public const string Path = "akka.persistence.replicated";
 
-    public static readonly string[] Keys = ["endpoints", "name", "user", "password", "tls", "tls-authority", "timeout"];
+    public static readonly string[] Keys = ["endpoints", "name", "user", "password", "tls", "tls-authority", "tls-alias", "timeout"];
 
     private readonly DnsEndPoint[] _endpoints;
     private readonly LocalEndpoint? _local;
+    private readonly NodeTrust _trust;
 
     /// <param name="path">The section that errors name.</param>
     public StoreSettings(Config config, LocalEndpoint? local, string path = Path)
@@ -27,10 +27,14 @@ internal sealed class StoreSettings
             throw Invalid("name", "it takes 1 to 100 letters, digits and the signs - _ .");
         if (Timeout <= TimeSpan.Zero || Timeout >= TimeSpan.FromDays(1))
             throw Invalid("timeout", "it must be positive and below a day; in .NET's configuration, 30 seconds are 00:00:30");
-        if (config.GetString("tls-authority") is not { Length: > 0 } file) return;
-        if (!Tls) throw Invalid("tls-authority", "it needs tls = on");
-        Trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        Trust.CustomTrustStore.ImportFromPemFile(file);
+        string? file = config.GetString("tls-authority") is { Length: > 0 } given ? given : null;
+        if (file is not null && !Tls) throw Invalid("tls-authority", "it needs tls = on");
+        _trust = new NodeTrust(file)
+        {
+            Alias = config.GetString("tls-alias") is { Length: > 0 } alias ? alias : null,
+            AuthorityAdvice = "; see tls-authority, or Authority for a ClusterClient",
+            NameAdvice = "; see tls-alias, or Hosts for a ClusterClient",
+        };
     }
 
     /// <summary>The address of the node in this process, once it is ready.</summary>
@@ -44,12 +48,13 @@ internal sealed class StoreSettings
 
     public bool Tls { get; }
 
-    public X509ChainPolicy? Trust { get; }
-
     public TimeSpan Timeout { get; }
 
     /// <summary>Equal for settings that name the same journal in the same way.</summary>
     public string Place => $"{Name} {string.Join<DnsEndPoint>(' ', _endpoints)}";
+
+    /// <summary>Another node than before has served a route. It gets the former and the present one.</summary>
+    public Action<string, string>? Moved { get; init; }
 
     /// <summary>Makes the TLS handshake with a host. The command line has its own rules of trust.</summary>
     public Func<Stream, string, CancellationToken, Task<Stream>> Secure { get => field ?? SecureAsync; init; }
@@ -68,7 +73,7 @@ internal sealed class StoreSettings
         var tls = new SslStream(plain);
         try
         {
-            await tls.AuthenticateAsClientAsync(new() { TargetHost = host, CertificateChainPolicy = Trust?.Clone() }, cancellation);
+            await tls.AuthenticateAsClientAsync(_trust.OptionsFor(host), cancellation);
             return tls;
         }
         catch

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.DependencyInjection;
+using Akka.Event;
 
 namespace Akka.Persistence.Replicated.Client;
 
@@ -12,9 +13,11 @@ internal sealed class Stores : IExtension
     private readonly ConcurrentDictionary<object, Store> _stores = new();
     private readonly StoreSettings.LocalEndpoint? _local;
     private readonly Config _common;
+    private readonly ILoggingAdapter _log;
 
     private Stores(ExtendedActorSystem system)
     {
+        _log = Logging.GetLogger(system, typeof(Store));
         var services = system.Settings.Setup.Get<DependencyResolverSetup>();
         _local = services.HasValue ? services.Value.DependencyResolver.GetService<StoreSettings.LocalEndpoint>() : null;
         _common = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration()).GetConfig(StoreSettings.Path);
@@ -30,8 +33,12 @@ internal sealed class Stores : IExtension
     {
         bool hasOwn = StoreSettings.Keys.Any(section.HasPath);
         var config = hasOwn ? section.WithFallback(_common) : _common;
-        var settings = new StoreSettings(config, _local, hasOwn ? path : StoreSettings.Path);
-        var key = (settings.Place, settings.User, settings.Password, settings.Tls, config.GetString("tls-authority"), settings.Timeout);
+        var settings = new StoreSettings(config, _local, hasOwn ? path : StoreSettings.Path)
+        {
+            Moved = (former, present) => _log.Info("The journal has moved from {Former} to {Node}", former, present),
+        };
+        var tls = (settings.Tls, config.GetString("tls-authority"), config.GetString("tls-alias"));
+        var key = (settings.Place, settings.User, settings.Password, tls, settings.Timeout);
         return _stores.GetOrAdd(key, _ => new Store(settings, _life.Token));
     }
 

@@ -85,8 +85,8 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
         }
 
         _output.WriteLine($"cluster ready nodes={plan.Nodes.Length}");
-        if (plan.Greeting is { } greeting)
-            _output.WriteLine(greeting(_readyLines.Select(ready => FieldOf(ready, "resp=")), FieldOf(_readyLines.Min!, "http=")));
+        var addresses = _readyLines.Select(ready => (FieldOf(ready, "resp="), FieldOf(ready, "http=")));
+        foreach (string greeting in plan.Greeting?.Invoke([.. addresses]) ?? []) _output.WriteLine(greeting);
         _output.Flush();
     }
 

@@ -1,6 +1,6 @@
 using Cluster.Actors.Topology;
-using Cluster.Server.Redis.Steering;
 using Cluster.Server.Resources;
+using static Cluster.Server.Redis.Steering.RecommendedConnection;
 
 namespace Cluster.Node.Start;
 
@@ -10,12 +10,15 @@ internal sealed class StartGuide(StartFolder folder)
     /// <summary>Only the first node's folder has anything to keep.</summary>
     private bool HasArchiveKey => folder.JoinedPin is null && File.Exists(folder.ArchiveKeyFile);
 
-    public static string ForLoopback(IEnumerable<string> clients, string http) =>
-        $"connect to {string.Join(',', clients)}, or open http://{http}/";
+    public static string[] ForLoopback((string Resp, string Http)[] nodes) =>
+    [
+        $"connect to {string.Join(',', nodes.Select(node => node.Resp))}, or open http://{nodes[0].Http}/",
+        $".NET: {ForClient(nodes)}",
+    ];
 
     public IEnumerable<string> Lines(NodeEntry node)
     {
-        if (!folder.IsMember) return [ForLoopback([node.Resp], node.Http)];
+        if (!folder.IsMember) return ForLoopback([(node.Resp, node.Http)]);
         int colon = node.Resp.LastIndexOf(':');
         // A restored cluster, or one from loopback, has only the users that it had.
         string user = folder.JoinedPin is null && !File.Exists(folder.FirstFile) ? "USER" : Founding.Administrator;
@@ -23,7 +26,9 @@ internal sealed class StartGuide(StartFolder folder)
         [
             $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {node.Resp[..colon]} -p {node.Resp[(colon + 1)..]} "
                 + $"--user {user} --askpass",
-            $"StackExchange.Redis: {RecommendedConnection.ForStackExchange([InUrl(node.Resp), "OTHER-NODES"])},"
+            $".NET: {ForClient([(node.Resp, node.Http)])},OTHER-NODES;User=USER;Password=PASSWORD;"
+                + "Authority=authority.pem",
+            $"StackExchange.Redis: {ForStackExchange([InUrl(node.Resp), "OTHER-NODES"])},"
                 + "ssl=true,user=USER,password=PASSWORD",
             $"console: https://{InUrl(node.Http)}/",
             "add a node: run `cluster token` here, and `cluster start --listen HOST --join TOKEN` there",
@@ -43,7 +48,4 @@ internal sealed class StartGuide(StartFolder folder)
         ? [$"{node} still has the archive's private key. Move {folder.Keep} off that machine: "
             + "if its disk is lost, nothing can be restored."]
         : [];
-
-    private static string InUrl(string address) =>
-        address.LastIndexOf(':') is var colon && address.IndexOf(':') < colon ? $"[{address[..colon]}]{address[colon..]}" : address;
 }

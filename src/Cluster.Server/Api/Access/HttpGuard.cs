@@ -129,7 +129,9 @@ internal sealed class HttpGuard
         string advice = caller is { NeedsGrants: true, User.Rules.HasAllRights: true }
             ? ". Add it, or set cluster.http.require-credentials = on, which gives users with ~* +@all every right on HTTP"
             : "";
-        return context.ReplyAsync(Status403Forbidden, $"the user {caller.Name} lacks the ACL rule {missing}{advice}\n");
+        // Only the statements in its body show whether a request of SQL writes.
+        string toWrite = right == Right.ReadDatabase ? $" to read, or {new HttpGrant(Right.WriteDatabase, name)} to read and write" : "";
+        return context.ReplyAsync(Status403Forbidden, $"the user {caller.Name} lacks the ACL rule {missing}{toWrite}{advice}\n");
     }
 
     private static Task ChallengeAsync(HttpContext context, string cause = CredentialsRequired)

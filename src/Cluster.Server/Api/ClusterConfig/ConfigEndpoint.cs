@@ -83,6 +83,8 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
         string http = string.Join(',', voters.Select(node => (settings.EnableSsl ? "https://" : "") + node.Http));
         return new()
         {
+            ["Cluster.Client"] = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
+                + (settings.RespTls ? ";User=USER;Password=PASSWORD;Authority=authority.pem" : ""),
             ["StackExchange.Redis"] =
                 RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp)) + (settings.RespTls ? ",ssl=true" : ""),
             ["SQL"] = $"Nodes={http};Database=NAME",

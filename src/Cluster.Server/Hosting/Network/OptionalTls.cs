@@ -19,8 +19,9 @@ internal static class OptionalTls
         ConnectionDelegate plain = null!;
         listen.Use(encrypted => async connection =>
         {
-            var next = await BeginsWithHandshakeAsync(connection).ConfigureAwait(false) && hasCertificate() ? encrypted : plain;
-            await next(connection).ConfigureAwait(false);
+            // A starting node has no certificate yet. Clients try again after a closed connection, but not after plain text.
+            if (!await BeginsWithHandshakeAsync(connection).ConfigureAwait(false)) await plain(connection).ConfigureAwait(false);
+            else if (hasCertificate()) await encrypted(connection).ConfigureAwait(false);
         });
         listen.UseHttps(tls);
         listen.Use(next => plain = next);

@@ -1,0 +1,56 @@
+using System.Data.Common;
+using System.Globalization;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>The keys of a connection string, each taken once. No message quotes a value, which may hold a misplaced password.</summary>
+internal sealed class ConnectionKeys
+{
+    private readonly Dictionary<string, string> _unread = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<string> _known = [];
+
+    public ConnectionKeys(string text)
+    {
+        var given = new DbConnectionStringBuilder();
+        try
+        {
+            given.ConnectionString = text;
+        }
+        catch (ArgumentException error)
+        {
+            throw Invalid($"needs KEY=VALUE;KEY=VALUE, with quotes around a value that has a semicolon. {error.Message.TrimEnd('.')}");
+        }
+
+        foreach (string key in given.Keys) _unread[key.Replace(" ", "")] = (string)given[key];
+    }
+
+    public static ArgumentException Invalid(string problem) => new($"The connection string {problem}.");
+
+    /// <param name="names">The key, and other spellings of it.</param>
+    public string? Take(params string[] names)
+    {
+        _known.Add(names[0]);
+        string? found = null;
+        foreach (string name in names)
+            if (_unread.Remove(name.Replace(" ", ""), out string? value))
+                found = found is null ? value : throw Invalid($"has {names[0]} twice, once as {name}");
+        return found;
+    }
+
+    public int? Number(string unit, params string[] names) => Take(names) is not { } text ? null
+        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
+        : throw Invalid($"needs a whole number of {unit} for {names[0]}");
+
+    public bool? Flag(params string[] names) => Take(names)?.ToUpperInvariant() switch
+    {
+        null => null,
+        "TRUE" or "YES" or "ON" or "1" => true,
+        "FALSE" or "NO" or "OFF" or "0" => false,
+        _ => throw Invalid($"needs true or false for {names[0]}"),
+    };
+
+    public void RefuseOthers()
+    {
+        if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
+    }
+}

@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Query;
+using Microsoft.EntityFrameworkCore.Storage.Internal;
+using Microsoft.EntityFrameworkCore.Update;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Cluster.Sqlite.EntityFrameworkCore;
+
+/// <summary>
+/// Gives a context this package's services if its final connection names a cluster, and those of a file otherwise. Each context decides
+/// for itself, because a later call may change the connection, and EF Core shares one service provider among connection strings.
+/// </summary>
+/// <param name="own">What the application had put in the place of those services.</param>
+/// <param name="keepsOwn">They serve on a cluster too. Up to 0.5.0 they did not, so a history table may have another shape.</param>
+internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keepsOwn) : IDbContextOptionsExtension
+{
+    private static readonly (Type Service, Type Ours)[] Services =
+    [
+        (typeof(IRelationalConnection), typeof(ContextConnection)),
+        (typeof(IShapedQueryCompilingExpressionVisitorFactory), typeof(SplitQueryCompiler.Factory)),
+        (typeof(IModificationCommandBatchFactory), typeof(SaveBatch.Factory)),
+        (typeof(IBatchExecutor), typeof(SaveExecutor)),
+        (typeof(IRelationalDatabaseCreator), typeof(DatabaseCreator)),
+        (typeof(IHistoryRepository), typeof(MigrationHistory)),
+        (typeof(IMigrationCommandExecutor), typeof(AtomicMigrationExecutor)),
+        (typeof(IMigrator), typeof(RepeatingMigrator)),
+    ];
+
+    public DbContextOptionsExtensionInfo Info => field ??= new Description(this);
+
+    private ImmutableDictionary<Type, Type> Own => own;
+
+    private bool KeepsOwn => keepsOwn;
+
+    /// <summary>A ReplaceService that follows takes the place of the service altogether.</summary>
+    public static void AddTo(DbContextOptionsBuilder options, bool keepsOwn)
+    {
+        options.UseSqlite();
+        var earlier = options.Options.FindExtension<Redirection>();
+        var own = (earlier?.Own ?? ImmutableDictionary<Type, Type>.Empty).SetItems(TakeReplacements(options));
+        ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(new Redirection(own, keepsOwn));
+        var strategy = RelationalOptionsExtension.Extract(options.Options).ExecutionStrategyFactory;
+        if (keepsOwn && strategy is not null) return;
+        options.UseSqlite(sqlite => sqlite.ExecutionStrategy(dependencies =>
+            dependencies.CurrentContext.Context.GetService<Target>().IsCluster
+                ? new FailoverStrategy(dependencies)
+                : strategy?.Invoke(dependencies) ?? new NonRetryingExecutionStrategy(dependencies)));
+    }
+
+    public void ApplyServices(IServiceCollection services)
+    {
+        services.AddScoped<Target>();
+        foreach (var (service, ours) in Services)
+        {
+            var usual = services.Last(descriptor => descriptor.ServiceType == service);
+            services[services.IndexOf(usual)] = new(service, Choice(usual, ours), ServiceLifetime.Scoped);
+        }
+    }
+
+    public void Validate(IDbContextOptions options)
+    {
+        if (options.FindExtension<CoreOptionsExtension>()?.InternalServiceProvider is not null)
+            throw new InvalidOperationException("UseClusterSqlite brings services of its own, so it excludes UseInternalServiceProvider.");
+    }
+
+    /// <summary>EF Core applies them last, whatever the connection is. It has no call that removes one.</summary>
+    private static Dictionary<Type, Type> TakeReplacements(DbContextOptionsBuilder options)
+    {
+        Dictionary<Type, Type> taken = [];
+        foreach (var (service, _) in Services)
+        {
+            var core = options.Options.FindExtension<CoreOptionsExtension>();
+            if (core?.ReplacedServices?.GetValueOrDefault((service, null)) is not { } replacement) continue;
+            var copy = core.WithReplacedService(service, replacement);
+            ((IDictionary<(Type, Type?), Type>)copy.ReplacedServices!).Remove((service, null));
+            ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(copy);
+            taken[service] = replacement;
+        }
+
+        return taken;
+    }
+
+    private static Func<IServiceProvider, object> MakerOf(Type type)
+    {
+        var make = new Lazy<ObjectFactory>(() => ActivatorUtilities.CreateFactory(type, []));
+        return services => make.Value(services, null);
+    }
+
+    private Func<IServiceProvider, object> Choice(ServiceDescriptor usual, Type ours)
+    {
+        var replacement = own.GetValueOrDefault(usual.ServiceType);
+        var ofProvider = usual.ImplementationFactory ?? MakerOf(usual.ImplementationType!);
+        var onFile = replacement is null ? ofProvider : MakerOf(replacement);
+        var inner = keepsOwn ? onFile : ofProvider;
+        var onCluster = ours == typeof(MigrationHistory) ? services => new MigrationHistory((IHistoryRepository)inner(services))
+            : ours == typeof(RepeatingMigrator)
+                ? services => new RepeatingMigrator((IMigrator)inner(services), services.GetRequiredService<ICurrentDbContext>())
+            : keepsOwn && replacement is not null ? onFile
+            : MakerOf(ours);
+
+        // Both kinds of context share the compiled queries.
+        if (ours == typeof(SplitQueryCompiler.Factory) && replacement is null) return onCluster;
+        bool mustWarn = replacement is not null && !keepsOwn;
+        return services =>
+        {
+            if (!services.GetRequiredService<Target>().IsCluster) return onFile(services);
+            if (mustWarn && Interlocked.Exchange(ref mustWarn, false))
+            {
+                var logger = services.GetRequiredService<IDiagnosticsLogger<DbLoggerCategory.Infrastructure>>();
+                Warnings.DroppedService(logger, usual.ServiceType, replacement!);
+            }
+
+            return onCluster(services);
+        };
+    }
+
+    private sealed class Target(IDbContextOptions options, INamedConnectionStringResolver names)
+    {
+        public bool IsCluster { get; } = RelationalOptionsExtension.Extract(options) switch
+        {
+            { Connection: { } connection } => connection is ClusterSqliteConnection,
+            { ConnectionString: { } text } => !ConnectionSettings.NamesFile(names.ResolveConnectionString(text)),
+            _ => true,
+        };
+    }
+
+    private sealed class Description(Redirection redirection) : DbContextOptionsExtensionInfo(redirection)
+    {
+        public override bool IsDatabaseProvider => false;
+
+        public override string LogFragment => "";
+
+        public override int GetServiceProviderHashCode() => HashCode.Combine(redirection.KeepsOwn, redirection.Own.Count);
+
+        public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) =>
+            other.Extension is Redirection that && that.KeepsOwn == redirection.KeepsOwn
+            && that.Own.Count == redirection.Own.Count && that.Own.All(redirection.Own.Contains);
+
+        public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) =>
+            debugInfo["Cluster:Redirection"] = $"{GetServiceProviderHashCode()}";
+    }
+}

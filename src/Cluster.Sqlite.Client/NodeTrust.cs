@@ -92,10 +92,17 @@ internal sealed class NodeTrust
             // The file is being replaced. Its last content holds until the next handshake.
         }
 
-        using var chain = new X509Chain { ChainPolicy = NewPolicy() };
-        chain.ChainPolicy.CustomTrustStore.AddRange(_roots);
-        if (sent is not null) chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
-        return chain.Build(certificate);
+        // Of two authorities with one name, OpenSSL may try only the first.
+        var roots = _roots;
+        return LeadsTo(roots) || roots.Any(root => LeadsTo([root]));
+
+        bool LeadsTo(X509Certificate2Collection trusted)
+        {
+            using var chain = new X509Chain { ChainPolicy = NewPolicy() };
+            chain.ChainPolicy.CustomTrustStore.AddRange(trusted);
+            if (sent is not null) chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
+            return chain.Build(certificate);
+        }
     }
 
     private void Load()

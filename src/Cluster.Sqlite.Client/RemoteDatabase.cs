@@ -87,15 +87,20 @@ internal sealed class RemoteDatabase
         if (_floor.Newest is { } seen && !_replica.Has(seen) && await _replica.FileWithAsync(seen, call).ConfigureAwait(false) is null)
             return null;
 
-        // Only the writer can settle an unknown outcome, name the state for a strict reader, and begin a period of staleness.
-        bool needsWriter = _floor.IsInDoubt || Settings.StrictReaders || Settings.MaxStaleness > TimeSpan.Zero;
-        if (!needsWriter && await _replica.CheckAsync(call).ConfigureAwait(false) is (true, var current))
-            return current is null ? null : _replicaPool.Take(current);
+        // Only the writer can settle an unknown outcome, and begin a period of staleness.
+        bool needsWriter = _floor.IsInDoubt || Settings.MaxStaleness > TimeSpan.Zero;
+        if (!needsWriter && await _replica.CheckAsync(call).ConfigureAwait(false) is (true, var current, var state))
+            return current is null ? null : Open(current, state);
         var floor = _floor.Within(Settings.MaxStaleness) ?? await _probe.AskAsync(call).ConfigureAwait(false);
         if (floor is null || await _replica.FileWithAsync(floor, call).ConfigureAwait(false) is not { } file) return null;
-        var connection = _replicaPool.Take(file);
-        connection.Snapshot = floor.Snapshot;
-        return connection;
+        return Open(file, floor.Snapshot);
+
+        ReplicaConnection Open(ReplicaFile found, string? snapshot)
+        {
+            var connection = _replicaPool.Take(found);
+            connection.Snapshot = snapshot;
+            return connection;
+        }
     }
 
     public Task<bool> ExistsAsync(Call call, bool awaitsNodes = true) => IsThereAsync(() => ConfirmAsync(call), call, awaitsNodes);

@@ -22,6 +22,7 @@ internal sealed class ReplicaCheck
 
     private readonly NodeClient _client;
     private readonly Uri _node;
+    private readonly bool _needsState;
     private readonly byte[] _request;
     private readonly SharedProbe<string?> _probe;
 
@@ -33,12 +34,16 @@ internal sealed class ReplicaCheck
     public ReplicaCheck(NodeClient client, Uri node, ConnectionSettings settings)
     {
         (_client, _node, _probe) = (client, node, new(ExchangeAsync, settings.TimeoutSeconds));
-        var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}/replica");
+        _needsState = settings.StrictReaders;
+        var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}/replica{(_needsState ? "?state=true" : "")}");
         string user = settings.Credentials is { } credentials ? $"Authorization: {credentials}\r\n" : "";
-        _request = Encoding.UTF8.GetBytes($"GET {url.AbsolutePath} HTTP/1.1\r\nHost: {url.Authority}\r\n{user}\r\n");
+        _request = Encoding.UTF8.GetBytes($"GET {url.PathAndQuery} HTTP/1.1\r\nHost: {url.Authority}\r\n{user}\r\n");
     }
 
-    /// <summary><see cref="Behind"/>, the <see cref="ReplicaFile.Name"/> of a file that is current, or null without an answer.</summary>
+    /// <summary>
+    /// <see cref="Behind"/>, the <see cref="ReplicaFile.Name"/> of a file that is current, or null without an answer. For strict readers
+    /// a space and the name of its state follow.
+    /// </summary>
     public Task<string?> AskAsync(Call call) =>
         Environment.TickCount64 < Volatile.Read(ref _pausedUntil) ? Task.FromResult<string?>(null) : _probe.AskAsync(call);
 
@@ -75,7 +80,11 @@ internal sealed class ReplicaCheck
 
             idle.Push(stream);
             if (!Interlocked.Exchange(ref _isSweepDue, true)) _ = SweepAsync();
-            return answer;
+            if (!_needsState || answer.Split(' ') is [Behind] or [_, _, _]) return answer;
+
+            // During an upgrade from 0.5.0, only the writer names a state.
+            Volatile.Write(ref _pausedUntil, Environment.TickCount64 + PauseMillis);
+            return null;
         }
         catch (Exception error) when (error is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {

@@ -44,16 +44,18 @@ internal sealed class ReplicaLocator(NodeClient client, ConnectionSettings setti
     }
 
     /// <summary>The file if it has every commit that was acknowledged before now. Only a node since 0.5.0 can tell.</summary>
-    public async Task<(bool IsKnown, ReplicaFile? File)> CheckAsync(Call call)
+    public async Task<(bool IsKnown, ReplicaFile? File, string? State)> CheckAsync(Call call)
     {
         if (_found is not { File.Opening: not null } replica) return default;
         if (!_checks.TryGetValue(replica.Node, out var check))
             check = _checks.GetOrAdd(replica.Node, new ReplicaCheck(client, replica.Node, settings));
         string? answer = await check.AskAsync(call).ConfigureAwait(false);
-        if (answer is null or ReplicaCheck.Behind) return (answer is not null, null);
-        if (answer == replica.File.Name && replica.IsHere()) return (true, replica.File);
+        if (answer is null or ReplicaCheck.Behind) return (answer is not null, null, null);
+        int nameEnd = settings.StrictReaders ? answer.LastIndexOf(' ') : answer.Length;
+        if (answer[..nameEnd] == replica.File.Name && replica.IsHere())
+            return (true, replica.File, settings.StrictReaders ? answer[(nameEnd + 1)..] : null);
         _found = null;
-        return (true, null);
+        return (true, null, null);
     }
 
     /// <summary>As far as is known, without a look at the file.</summary>

@@ -10,6 +10,9 @@ public partial class MirrorTests
     /// <summary>Each test project costs seconds in every run, so the tests of a small package lie in a neighbour's.</summary>
     private static readonly Dictionary<string, string> SmallPackages = new()
     {
+        ["Cluster.Client"] = "Cluster.Sqlite.Client.Tests/OneClient",
+        ["Cluster.Client.EntityFrameworkCore"] = "Cluster.Sqlite.Client.Tests/OneClient",
+        ["Cluster.Client.Journal"] = "Cluster.Sqlite.Client.Tests/OneClient",
         ["Cluster.Feed"] = "Cluster.Node.Tests/Feeds",
         ["Cluster.Journal.Embedded"] = "Cluster.Journal.Tests/Embedded",
         ["Cluster.Sqlite.Daemon"] = "Cluster.Node.Tests/Daemon",

@@ -6,7 +6,5 @@ internal sealed record Access(string[] Hosts, string User, string Password, stri
 {
     public const int RespPort = 7379;
 
-    public string RespAddresses => string.Join(',', Hosts.Select(host => $"{host}:{RespPort}"));
-
-    public string HttpAddresses => string.Join(',', Hosts.Select(host => $"https://{host}:8379"));
+    public string ConnectionString => $"Hosts={string.Join(',', Hosts)};User={User};Password={Password};Authority={Authority}";
 }

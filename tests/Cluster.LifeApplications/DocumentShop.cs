@@ -1,18 +1,12 @@
 using Cluster.Buckets;
-using Cluster.Scenarios.Harness;
+using Cluster.Client;
 
 namespace Cluster.LifeApplications;
 
 /// <summary>A DocumentStore. Each order is a batch that inserts it into an indexed collection, and increments a count.</summary>
-internal sealed class DocumentShop(Access access) : IShop
+internal sealed class DocumentShop(ClusterClient client) : IShop
 {
-    private readonly DocumentStore _store = DocumentStore.Connect(access.HttpAddresses, "shop", new()
-    {
-        User = access.User,
-        Password = access.Password,
-        AttemptTimeout = TimeSpan.FromSeconds(5),
-        Handler = new SocketsHttpHandler { UseProxy = false, SslOptions = Trust.Of(access.Authority) },
-    });
+    private readonly DocumentStore _store = client.GetDocuments("shop");
 
     private DocumentCollection<Order> Orders => _store.Collection<Order>();
 
@@ -29,12 +23,10 @@ internal sealed class DocumentShop(Access access) : IShop
         .UpdateAll(Totals, update => update.Increment(total => total.Orders, 1), expect: 1)
         .CommitAsync();
 
-    public Outcome OutcomeOf(Exception failure) => failure switch
-    {
-        BucketException { Error: BucketError.Unavailable } => Outcome.Refused,
-        BucketException { Error: BucketError.UnknownOutcome } => Outcome.Unknown,
-        _ => Outcome.Wrong,
-    };
+    public Outcome OutcomeOf(Exception failure) =>
+        failure is BucketException { Error: BucketError.Unavailable or BucketError.UnknownOutcome }
+            ? IShop.Verdict(failure)
+            : Outcome.Wrong;
 
     public async Task<IEnumerable<string>> AnswerAsync(string request)
     {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -15,41 +14,29 @@ namespace Cluster.LifeApplications;
 /// A persistent actor for each lane, and a projection of their events. The projection appends each order with its offset to a file in
 /// the working folder, and resumes at the last of those.
 /// </summary>
-internal sealed class JournalShop(Access access) : IShop
+internal sealed class JournalShop(ActorSystem system) : IShop
 {
     private const string Tag = "orders", ProjectionFile = "projection.txt";
 
     /// <summary>Longer than a recovery and a write that both reach the plugin's timeout.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly ActorSystem _system = ActorSystem.Create("shop", ConfigurationFactory.ParseString($$"""
-        akka.loglevel = off
-        akka.stdout-loglevel = off
-        akka.persistence.replicated {
-          endpoints = [{{string.Join(',', access.RespAddresses.Split(',').Select(address => $"\"{address}\""))}}]
-          user = "{{access.User}}"
-          password = "{{access.Password}}"
-          tls = on
-          tls-authority = "{{access.Authority}}"
-        }
-        """).WithFallback(ReplicatedPersistence.DefaultConfiguration()));
-
     private readonly ConcurrentDictionary<int, IActorRef> _carts = [];
 
-    private ReplicatedReadJournal Queries => _system.ReadJournalFor<ReplicatedReadJournal>(ReplicatedReadJournal.Identifier);
+    private ReplicatedReadJournal Queries => system.ReadJournalFor<ReplicatedReadJournal>(ReplicatedReadJournal.Identifier);
 
     public Task OpenAsync()
     {
         var restarts = RestartSettings.Create(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(1), randomFactor: 0);
         _ = RestartSource.WithBackoff(() => Queries.EventsByTag(Tag, StoredOffset()).Select(Project), restarts)
-            .RunWith(Sink.Ignore<string>(), _system);
+            .RunWith(Sink.Ignore<string>(), system);
         return Task.CompletedTask;
     }
 
     /// <summary>An actor whose recovery or write fails stops, so the next call makes a new one.</summary>
     public async Task OrderAsync(int lane, string order)
     {
-        if (!_carts.TryRemove(lane, out var cart)) cart = _system.ActorOf(Props.Create(() => new Cart($"cart-{lane}")));
+        if (!_carts.TryRemove(lane, out var cart)) cart = system.ActorOf(Props.Create(() => new Cart($"cart-{lane}")));
         var stored = cart.Ask<string>(order, Patience);
         using var watch = new CancellationTokenSource();
         if (await Task.WhenAny(stored, cart.WatchAsync(watch.Token)) != stored) throw new IOException("the actor has stopped");
@@ -65,7 +52,7 @@ internal sealed class JournalShop(Access access) : IShop
         : await Queries.CurrentPersistenceIds()
             .ConcatMany(id => Queries.CurrentEventsByPersistenceId(id, 0, long.MaxValue))
             .Select(envelope => (string)envelope.Event)
-            .RunWith(Sink.Seq<string>(), _system);
+            .RunWith(Sink.Seq<string>(), system);
 
     private static string[][] Projected() =>
         File.Exists(ProjectionFile) ? [.. File.ReadLines(ProjectionFile).Select(line => line.Split(' '))] : [];

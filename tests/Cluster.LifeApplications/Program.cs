@@ -1,5 +1,10 @@
 using System.Globalization;
+using Akka.Actor;
+using Akka.Hosting;
+using Cluster.Client;
 using Cluster.LifeApplications;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 // Cluster.LifeApplications KIND INSTANCE LANES HOSTS AUTHORITY, with the password of the user `shop` in SHOP_PASSWORD.
 // Each lane writes one entry after the other. With 0 lanes, the application only answers requests. It ends with its input.
@@ -8,13 +13,28 @@ if (args is not [var kind, var instance, var laneCount, var hosts, var authority
 int lanes = int.Parse(laneCount, CultureInfo.InvariantCulture);
 string password = Environment.GetEnvironmentVariable("SHOP_PASSWORD") ?? throw new ArgumentException("SHOP_PASSWORD is not set");
 var access = new Access(hosts.Split(','), "shop", password, authority);
+var builder = Host.CreateEmptyApplicationBuilder(null);
+builder.Configuration["ConnectionStrings:store"] = access.ConnectionString;
+builder.AddClusterClient("store");
+if (kind == "journal")
+{
+    builder.Services.AddAkka("shop", (akka, services) => akka
+        .WithReplicatedPersistence(services.GetRequiredService<ClusterClient>())
+        .AddHocon("akka { loglevel = off, stdout-loglevel = off }", HoconAddMode.Prepend));
+}
+
+var host = builder.Build();
+await host.StartAsync();
+var client = host.Services.GetRequiredService<ClusterClient>();
 IShop shop = kind switch
 {
-    "redis" => new RedisShop(access),
+    "redis" when instance.StartsWith("redis-default", StringComparison.Ordinal) =>
+        new RedisShop(() => RedisShop.ConnectByDefaultAsync(access)),
+    "redis" => new RedisShop(() => client.ConnectRedisAsync()),
     "plain" => new PlainShop(access),
-    "sql" => new SqlShop(access),
-    "documents" => new DocumentShop(access),
-    "journal" => new JournalShop(access),
+    "sql" => new SqlShop(client),
+    "documents" => new DocumentShop(client),
+    "journal" => new JournalShop(host.Services.GetRequiredService<ActorSystem>()),
     _ => throw new ArgumentException($"unknown application: {kind}"),
 };
 

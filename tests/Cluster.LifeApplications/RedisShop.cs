@@ -6,8 +6,8 @@ using StackExchange.Redis;
 
 namespace Cluster.LifeApplications;
 
-/// <summary>StackExchange.Redis with the connection of docs/operations/production.md, and a subscription to key events.</summary>
-internal sealed class RedisShop(Access access) : IShop
+/// <summary>StackExchange.Redis with a subscription to key events.</summary>
+internal sealed class RedisShop(Func<Task<IConnectionMultiplexer>> connect) : IShop
 {
     private const string Orders = "shop:orders";
     private const int Markers = 5;
@@ -17,16 +17,16 @@ internal sealed class RedisShop(Access access) : IShop
     /// <summary>The time in which an event, and any repetition of it, must arrive.</summary>
     private static readonly TimeSpan EventWindow = TimeSpan.FromMilliseconds(500);
 
-    private readonly Lazy<Task<ConnectionMultiplexer>> _redis = new(() => ConnectAsync(access));
     private readonly string _markerPrefix = $"marker:{Guid.NewGuid():N}:";
     private readonly ConcurrentQueue<string> _events = [];
+    private IConnectionMultiplexer? _redis;
     private long _reportedAt = Stopwatch.GetTimestamp();
     private int _lastMarker;
     private volatile bool _hasReconnected;
 
     public async Task OpenAsync()
     {
-        var redis = await _redis.Value;
+        var redis = await ConnectedAsync();
         await redis.GetDatabase().PingAsync();
         await SubscribeAsync(redis);
         redis.ConnectionRestored += (_, _) => _hasReconnected = true;
@@ -34,7 +34,7 @@ internal sealed class RedisShop(Access access) : IShop
 
     public async Task OrderAsync(int lane, string order)
     {
-        var db = (await _redis.Value).GetDatabase();
+        var db = (await ConnectedAsync()).GetDatabase();
         await db.ListRightPushAsync(Orders, order);
         if (lane == 0 && Stopwatch.GetElapsedTime(_reportedAt) > ReportInterval) await ReportAsync(db, order);
     }
@@ -42,14 +42,14 @@ internal sealed class RedisShop(Access access) : IShop
     public Outcome OutcomeOf(Exception failure) => failure switch
     {
         ReportException { InnerException: { } cause } => OutcomeOf(cause) == Outcome.Wrong ? Outcome.Wrong : Outcome.Unknown,
-        RedisServerException => PlainShop.OutcomeOf(new Reply(ReplyKind.Error, failure.Message)),
-        RedisConnectionException or RedisTimeoutException or RedisCommandException => Outcome.Unknown,
+        RedisServerException when PlainShop.OutcomeOf(new Reply(ReplyKind.Error, failure.Message)) == Outcome.Wrong => Outcome.Wrong,
+        RedisServerException or RedisConnectionException or RedisTimeoutException or RedisCommandException => IShop.Verdict(failure),
         _ => Outcome.Wrong,
     };
 
     public async Task<IEnumerable<string>> AnswerAsync(string request)
     {
-        var redis = await _redis.Value;
+        var redis = await ConnectedAsync();
         return request switch
         {
             "events" => await CountEventsAsync(redis),
@@ -59,13 +59,17 @@ internal sealed class RedisShop(Access access) : IShop
         };
     }
 
-    private static Task<ConnectionMultiplexer> ConnectAsync(Access access)
+    /// <summary>Nothing but the addresses and the credentials. Only the nodes' steering moves this client.</summary>
+    public static async Task<IConnectionMultiplexer> ConnectByDefaultAsync(Access access)
     {
-        var options = ConfigurationOptions.Parse($"{access.RespAddresses},ssl=true,user={access.User},password={access.Password},"
-            + "abortConnect=false,connectTimeout=2000,syncTimeout=2000,keepAlive=2");
-        options.TrustIssuer(access.Authority);
-        return ConnectionMultiplexer.ConnectAsync(options);
+        string addresses = string.Join(',', access.Hosts.Select(host => $"{host}:{Access.RespPort}"));
+        var options = ConfigurationOptions.Parse($"{addresses},ssl=true,user={access.User},password={access.Password}");
+        options.SslClientAuthenticationOptions = host => Trust.Of(access.Authority, host);
+        return await ConnectionMultiplexer.ConnectAsync(options);
     }
+
+    /// <summary>A failure is not kept.</summary>
+    private async Task<IConnectionMultiplexer> ConnectedAsync() => _redis ??= await connect();
 
     /// <summary>A job that runs now and then. Like most programs for one Redis, it combines keys that have no hash tag.</summary>
     private async Task ReportAsync(IDatabase db, string order)
@@ -82,7 +86,7 @@ internal sealed class RedisShop(Access access) : IShop
         }
     }
 
-    private async Task SubscribeAsync(ConnectionMultiplexer redis)
+    private async Task SubscribeAsync(IConnectionMultiplexer redis)
     {
         var channel = RedisChannel.KeyEvent(KeyNotificationType.Set);
         _hasReconnected = false;
@@ -94,7 +98,7 @@ internal sealed class RedisShop(Access access) : IShop
     }
 
     /// <summary>Sets some new keys, and returns the number of events for each.</summary>
-    private async Task<IEnumerable<string>> CountEventsAsync(ConnectionMultiplexer redis)
+    private async Task<IEnumerable<string>> CountEventsAsync(IConnectionMultiplexer redis)
     {
         string[] keys = [.. Enumerable.Range(0, Markers).Select(_ => _markerPrefix + Interlocked.Increment(ref _lastMarker))];
         foreach (string key in keys) await redis.GetDatabase().StringSetAsync(key, 1, TimeSpan.FromMinutes(1));

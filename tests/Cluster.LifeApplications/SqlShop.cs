@@ -1,3 +1,4 @@
+using Cluster.Client;
 using Cluster.Sqlite.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -5,13 +6,12 @@ using Microsoft.EntityFrameworkCore.Infrastructure;
 namespace Cluster.LifeApplications;
 
 /// <summary>EF Core with pooled contexts. Each order is a transaction that reads a count, and writes it with the order.</summary>
-internal sealed class SqlShop(Access access) : IShop
+internal sealed class SqlShop(ClusterClient client) : IShop
 {
     private const int LinesPerOrder = 2, Busy = 5, DiskFull = 13;
 
-    private readonly PooledDbContextFactory<Shop> _contexts = new(new DbContextOptionsBuilder<Shop>()
-        .UseClusterSqlite($"Nodes={access.HttpAddresses};Database=shop;User={access.User};Password={access.Password};"
-            + $"Root Certificate={access.Authority}").Options);
+    private readonly PooledDbContextFactory<Shop> _contexts =
+        new(new DbContextOptionsBuilder<Shop>().UseClusterSqlite(client, "shop").Options);
 
     /// <summary>All lanes of all instances share one write lock, which must have time to spare on a busy machine.</summary>
     public TimeSpan Pace => TimeSpan.FromMilliseconds(1500);
@@ -35,8 +35,8 @@ internal sealed class SqlShop(Access access) : IShop
 
     public Outcome OutcomeOf(Exception failure) => failure switch
     {
-        ClusterSqliteException { IsOutcomeUnknown: true } => Outcome.Unknown,
-        ClusterSqliteException { IsTransient: true } or ClusterSqliteException { SqliteErrorCode: Busy or DiskFull } => Outcome.Refused,
+        ClusterSqliteException error when error.IsOutcomeUnknown || error.IsTransient || error.SqliteErrorCode is Busy or DiskFull =>
+            IShop.Verdict(failure),
         not ClusterSqliteException and { InnerException: { } cause } => OutcomeOf(cause),
         _ => Outcome.Wrong,
     };

@@ -88,6 +88,32 @@ public sealed class LocalReadTests(TestNode node)
     }
 
     [Fact]
+    public async Task A_strict_local_reader_sends_no_SQL_and_its_connection_writes_unless_another_has_committed()
+    {
+        using var relay = new Relay(node.Address);
+        using var db = await OpenLocalAsync(relay.Setting + ";Strict Readers=true");
+        using var other = TestNode.Open(_database);
+        other.Execute("UPDATE t SET v = 1");
+        await TestNode.UntilAsync(() => Read(db) is (1L, true));
+
+        int pipelines = relay.Pipelines;
+        using (var command = new ClusterSqliteCommand("SELECT v AS first FROM t", db))
+        using (command.ExecuteReader())
+        {
+            Assert.Equal((true, pipelines), (command.WasLocal, relay.Pipelines));
+            Assert.Equal(1, db.Execute("UPDATE t SET v = 2"));
+        }
+
+        await TestNode.UntilAsync(() => Read(db) is (2L, true));
+        using (var command = new ClusterSqliteCommand("SELECT v AS second FROM t", db))
+        using (command.ExecuteReader())
+        {
+            other.Execute("UPDATE t SET v = 3");
+            Assert.Equal(517, Assert.Throws<ClusterSqliteException>(() => db.Execute("UPDATE t SET v = 4")).SqliteExtendedErrorCode);
+        }
+    }
+
+    [Fact]
     public async Task Concurrent_reads_share_their_question()
     {
         using var relay = new Relay(node.Address);

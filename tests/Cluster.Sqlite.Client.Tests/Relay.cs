@@ -88,7 +88,7 @@ internal sealed class Relay : IDisposable
         await Task.WhenAny(CopyAsync(node, client, PassesReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
         {
             if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
-            if (request.Contains("/replica HTTP/", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);
+            if (request.Contains("/replica", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);
             if (!isPresence && request.Contains("/presence?", StringComparison.Ordinal))
             {
                 isPresence = true;

@@ -12,6 +12,9 @@ public sealed class TestNode : IAsyncLifetime
 
     public Uri Address => _node.HttpAddress;
 
+    /// <summary>As a ClusterClient names it.</summary>
+    public string Host => $"{_node.Endpoint}:{Address.Port}";
+
     public static async Task UntilAsync(Func<bool> condition)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));

@@ -23,7 +23,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
 {
     private const string SeedNodesKey = "akka.cluster.seed-nodes", ExpectKey = "cluster.bootstrap-expect";
 
-    /// <summary>Gives a last line for the client addresses of all nodes and the HTTP address of the first.</summary>
+    /// <summary>Gives the last lines for the addresses of all nodes.</summary>
     public Func<(string Resp, string Http)[], string[]>? Greeting { get; init; }
 
     public static string NameOf(int index) => "node-" + (index + 1).ToString(CultureInfo.InvariantCulture);

@@ -186,6 +186,7 @@ internal sealed class DatabaseWriter : IDisposable
         long before = Head.Position;
         _syncedCommits = Sql.States.Current.GetValueOrDefault();
         _shipper.Sync();
+        Sql.States.NoteSync(_syncedCommits, Head.Position);
         if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
         if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync(_requests.HasTakenWrite).Await();
         _requests.Answer(Head.Position);

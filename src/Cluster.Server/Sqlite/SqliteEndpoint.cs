@@ -88,7 +88,9 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     {
         var database = await FindAsync(confirm: false).ConfigureAwait(false);
         var head = await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false);
-        string answer = database.ReplicaHas(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}\n" : "behind\n";
+        bool namesState = context.Query("state") == "true" && self.Topology.Features.Allows(Feature.SyncedStateNames);
+        string state = namesState ? $" {FileStates.NameOf(head)}" : "";
+        string answer = database.ReplicaHas(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}{state}\n" : "behind\n";
         await context.ReplyAsync(Status200OK, answer).ConfigureAwait(false);
     }
 

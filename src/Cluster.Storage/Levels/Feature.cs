@@ -195,4 +195,7 @@ internal enum Feature
 
     /// <summary>A topology record may be a delta, and a node stores changes of users and settings as deltas.</summary>
     TopologyDeltas,
+
+    /// <summary>The writer of a SQLite database knows the state of its last sync by that sync's position.</summary>
+    SyncedStateNames = 1010,
 }

@@ -9,6 +9,7 @@ internal sealed class PublicApi : IDisposable
     [
         "Cluster.Aspire", "Cluster.Buckets", "Cluster.Feed", "Cluster.Hosting", "Cluster.Journal", "Cluster.Journal.Embedded",
         "Cluster.Persistence", "Cluster.Sqlite", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore", "Cluster.TestKit",
+        "Cluster.Client", "Cluster.Client.EntityFrameworkCore", "Cluster.Client.Journal",
     ];
 
     private const BindingFlags Declared =

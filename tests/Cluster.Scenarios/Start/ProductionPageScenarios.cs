@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
 using Cluster.TestSupport;
-using StackExchange.Redis;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -143,21 +142,15 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
         return printed;
     }
 
-    /// <summary>This process has no names for the machines, so it dials each address, and checks the certificate for that name.</summary>
+    /// <summary>examples/service uses all four kinds of data, with the page's connection string and user.</summary>
     private async Task WriteWithTheLibraryAsync()
     {
-        var written = ConfigurationOptions.Parse(Regex.Match(Page, @"Parse\(""(.*)""\s+\+ ""(.*)""\)").Result("$1$2"));
-        foreach (var endpoint in written.EndPoints.Cast<System.Net.DnsEndPoint>())
-        {
-            var options = written.Clone();
-            options.EndPoints.Clear();
-            options.EndPoints.Add(AddressOf(endpoint.Host), endpoint.Port);
-            (options.SslHost, options.ConnectTimeout, options.AsyncTimeout) = (endpoint.Host, 30_000, 30_000);
-            options.TrustIssuer(In($"laptop/{Regex.Match(Page, @"TrustIssuer\(""(.*)""\)").Groups[1].Value}"));
-            await using var redis = await ConnectionMultiplexer.ConnectAsync(options);
-            Assert.Equal("hello", await redis.GetDatabase().StringGetAsync("greeting"));
-            Assert.True(await redis.GetDatabase().StringSetAsync($"through:{endpoint.Host}", 1));
-        }
+        string text = Regex.Match(Page, "Hosts=[^\"]*").Value;
+        string program = Repository.Path("artifacts", "bin", "service", new DirectoryInfo(AppContext.BaseDirectory).Name, "service");
+        using var service = Type("laptop", $"ConnectionStrings__store='{text}' exec {program} --urls http://127.0.0.1:5000");
+        await service.LinesAsync("the service's start", lines => lines.Any(line => line.Contains("Application started")));
+        await RunAsync("laptop", "curl -fsS --noproxy '*' --retry 5 -X PUT http://127.0.0.1:5000/orders/1");
+        Assert.DoesNotContain("false", await RunAsync("laptop", "curl -fsS --noproxy '*' http://127.0.0.1:5000/orders/1"));
     }
 
     private async Task CheckThatStrangersGetNothingAsync()

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Text.RegularExpressions;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using static Cluster.Sqlite.Client.Tests.Shop;
@@ -96,6 +97,23 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
             .UseClusterSqlite(_database + Remote + ";Default Timeout=3").AddInterceptors(new Prelude(sql)));
         Assert.Equal("2:1,1 1:1,1", Describe([.. db.Newest(2)]));
         Assert.Equal(audited, plain.Database.SqlQueryRaw<int>("SELECT v AS Value FROM audit").Count());
+    }
+
+    [Fact]
+    public void It_does_not_start_again_once_an_interceptor_has_written()
+    {
+        using var plain = Open(Remote);
+        plain.Database.ExecuteSqlRaw("CREATE TABLE audit(v)");
+        using var db = new Shop(new DbContextOptionsBuilder()
+            .UseClusterSqlite(_database + Remote + _relay.Setting).AddInterceptors(new Prelude("INSERT INTO audit VALUES(1)")));
+        _relay.Rewrite = reply =>
+        {
+            // The first statement's reply says that the writer has lost the snapshot.
+            var held = Regex.Match(reply, "\"snapshot\":(\"[^\"]*\")").Groups[1];
+            return held.Success && reply.Contains("Version") ? reply.Replace(held.Value, "null".PadRight(held.Length)) : reply;
+        };
+        Assert.Equal(517, Assert.Throws<ClusterSqliteException>(() => db.Newest(2).ToList()).SqliteExtendedErrorCode);
+        Assert.Equal(1, plain.Database.SqlQueryRaw<int>("SELECT v AS Value FROM audit").Count());
     }
 
     public void Dispose() => _relay.Dispose();

@@ -18,8 +18,8 @@ internal sealed class Shops : IDisposable
         _fleet = fleet;
         (string Name, string Kind, int Lanes)[] all =
         [
-            ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), ("plain" + Balanced, "plain", 6), ("sql-1", "sql", 4),
-            ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
+            ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), ("redis-default", "redis", 1), ("plain" + Balanced, "plain", 6),
+            ("sql-1", "sql", 4), ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
         ];
         var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());
         All = [.. all.Select(one => new Application(one.Name, one.Kind, one.Lanes, ledgers[one.Kind], site.Applications))];

@@ -1,0 +1,87 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Cluster.Client;
+using Cluster.TestSupport;
+
+namespace Cluster.Sqlite.Client.Tests.OneClient;
+
+/// <summary>A node with TLS and users.</summary>
+[Trait("Tier", "2")]
+public sealed class RefusalTests : IAsyncLifetime, IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly (string Certificate, string Key) _own = NewCertificate(), _other = NewCertificate();
+    private ClusterNode _node = null!;
+
+    public async Task InitializeAsync() => _node = await ClusterNode.StartAsync(options =>
+    {
+        options.Settings["cluster.tls.certificate"] = _folder.File("node.pem", _own.Certificate + _own.Key);
+        options.Settings["cluster.tls.verify"] = "off";
+        options.Settings["cluster.resp.tls"] = "on";
+        options.Settings["cluster.secret"] = "a-secret-of-enough-characters";
+        options.Settings["cluster.http.require-credentials"] = "on";
+        options.Settings["cluster.resp.acl-file"] = _folder.File(
+            "users.acl", "user default off\nuser shop on >pä;ss ~* &* +@all -@admin sqlite:shop bucket:shop feed:shop\n");
+    });
+
+    public Task DisposeAsync() => _node.DisposeAsync().AsTask();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(";User=shop;Password=private")]
+    [InlineData("")]
+    public async Task A_wrong_or_missing_password_fails_every_kind_without_waiting_for_the_timeout(string credentials)
+    {
+        await using var client = NewClient(_own.Certificate, credentials);
+        await RefuseAsync(client, "Check User and Password");
+    }
+
+    [Fact]
+    public async Task A_certificate_of_another_authority_is_refused_until_the_file_has_its_own_too()
+    {
+        await using var client = NewClient(_other.Certificate, ";User=shop;Password='pä;ss'");
+        await RefuseAsync(client, "not trusted");
+
+        _folder.File("authority.pem", _other.Certificate + _own.Certificate);
+        foreach (var use in UsesOf(client)) await use();
+
+        await using var db = client.GetDatabase("wages").CreateConnection();
+        var denial = await Assert.ThrowsAsync<ClusterSqliteException>(() => db.ExecuteAsync("CREATE TABLE t(v)"));
+        Assert.Contains("sqlite:wages", denial.Message);
+    }
+
+    private static (string, string) NewCertificate()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(90));
+        return (certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
+    }
+
+    private static Func<Task>[] UsesOf(ClusterClient client) =>
+    [
+        async () =>
+        {
+            await using var redis = await client.ConnectRedisAsync(options => options.ConnectTimeout = 600_000);
+            await redis.GetDatabase().StringSetAsync("a", 1);
+        },
+        () => client.GetDatabase("shop").CreateCommand("CREATE TABLE t(v)").ExecuteNonQueryAsync(),
+        () => client.GetDocuments("shop").Collection<Note>().InsertAsync(new()),
+        () => client.GetFeed("shop").CreateAsync(),
+    ];
+
+    private static async Task RefuseAsync(ClusterClient client, string words)
+    {
+        foreach (var use in UsesOf(client))
+        {
+            var error = await Assert.ThrowsAnyAsync<Exception>(() => use().WaitAsync(TestNode.Patience));
+            Assert.Contains(words, error.Message);
+            Assert.DoesNotContain("private", error.ToString());
+            Assert.Equal(WriteOutcome.NotApplied, ClusterErrors.OutcomeOf(error));
+        }
+    }
+
+    private ClusterClient NewClient(string authority, string credentials) => new(
+        $"Hosts={_node.Endpoint}:{_node.HttpAddress.Port};Timeout=600;Authority={_folder.File("authority.pem", authority)}{credentials}");
+}

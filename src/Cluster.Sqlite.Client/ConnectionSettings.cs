@@ -73,7 +73,7 @@ internal sealed class ConnectionSettings
 
     public bool StrictReaders { get; }
 
-    /// <summary>As on a file, a session outlives the return of its context to EF Core's pool, and any time for which it is closed.</summary>
+    /// <summary>As on a file, a session outlives the return of its context to EF Core's pool, and any time while it is closed.</summary>
     public bool KeepsSessions { get; }
 
     /// <summary>Closing ends the session, each transaction that is not deferred takes the write lock, and results report no keys.</summary>

@@ -121,6 +121,10 @@ public sealed class ServiceScenarios : IDisposable
             ("OTEL_EXPORTER_OTLP_ENDPOINT", $"http://127.0.0.1:{receiver.Output[0].Split(' ')[0]}"),
             ("OTEL_BSP_SCHEDULE_DELAY", "1000"), ("OTEL_METRIC_EXPORT_INTERVAL", "10000"));
         await UntilHealthyAsync(port);
+
+        // The first order compiles much code, which is no pause of a fault.
+        await Poll.UntilAsync("a first order", async () =>
+            await _http.PutAsync(UrlOf(port, $"orders/{port}"), null) is { IsSuccessStatusCode: false } failure ? $"{failure}" : null);
         return service;
     }
 

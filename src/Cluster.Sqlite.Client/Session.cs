@@ -193,8 +193,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
     {
         if (statements.Length == 0) return [];
-        await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
         using var operation = SqlTelemetry.Start(Settings.Database, statements);
+        await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
         bool hasLeftPool = false;
         try
         {

@@ -23,5 +23,7 @@ internal static class RecommendedConnection
         ? $"[{address[..colon]}]{address[colon..]}"
         : address;
 
-    private static int PortOf(string address) => int.Parse(address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
+    /// <summary>0 for a node that has not announced its address yet.</summary>
+    private static int PortOf(string address) =>
+        int.TryParse(address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture, out int port) ? port : 0;
 }

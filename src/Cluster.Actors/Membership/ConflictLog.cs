@@ -52,6 +52,9 @@ internal sealed class ConflictLog(ILoggingAdapter log, MonotonicClock clock)
             SecretProblem.ReceiverHasNone when !ownIsSender => "it has a shared secret, and this node has none",
             _ => "it has no shared secret, and this node has one",
         };
-        Add($"cannot communicate with {other}: {cause}; set the same cluster.secret on both", key: $"secret {other}");
+        string afterRotation = problem == SecretProblem.TheyDiffer
+            ? ". A node that has missed `cluster rotate secret` needs an empty folder and a new token"
+            : "";
+        Add($"cannot communicate with {other}: {cause}; set the same cluster.secret on both{afterRotation}", key: $"secret {other}");
     }
 }

@@ -26,6 +26,7 @@ namespace Cluster.Actors.Peers;
 /// P3 A message that is large for the link is sent as consecutive parts. A gap drops the parts received so far.
 /// P4 Snapshot chunks wait until nothing else is queued, and only a few are unacknowledged at a time.
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.
+/// P6 Those keys end with their secret. The link then shakes hands again while it stays up, and is lost if that fails.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -59,6 +60,10 @@ public sealed class PeerLink : UntypedActor, IWithTimers
     private bool _awaitsAnswer;
     private Guid _nonce;
     private LinkTranscript? _asking;
+
+    /// <summary>When the link found that its secret was removed.</summary>
+    private long? _outdatedAt;
+
     private readonly ItemReassembler _gathered = new();
     private readonly LinkSeals _seals = new();
     private readonly LinkClocks _readings;
@@ -200,6 +205,7 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         CheckParked(PatienceMicros);
         _sender.Broker.Tick();
         _status.Requests.Tick();
+        RenewSeals();
         if (_sender.Remote is null) return;
         if (!_broken && Environment.TickCount64 - _heardAt > _settings.HeartbeatInterval.TotalMilliseconds * 3)
         {
@@ -216,9 +222,36 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         else _sender.IsQuiet = true;
     }
 
+    /// <summary>P6.</summary>
+    private void RenewSeals()
+    {
+        if (!_seals.AreOutdated(_settings.Secrets))
+        {
+            _outdatedAt = null;
+        }
+        else if (_outdatedAt is null)
+        {
+            _outdatedAt = Environment.TickCount64;
+            BeginHandshake();
+        }
+        else if (Environment.TickCount64 - _outdatedAt > _settings.SilenceMax.TotalMilliseconds
+            && !_seals.TryDropOutdated(_settings.Secrets))
+        {
+            Lose("its secret was removed");
+        }
+    }
+
     private void SayHello()
     {
         if (_sender.Remote is not null) return;
+        BeginHandshake();
+        var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
+        if (_refusal.Length == 0 && wait > UnreachableRetryMax) wait = UnreachableRetryMax;
+        Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
+    }
+
+    private void BeginHandshake()
+    {
         _attempt++;
         _awaitsAnswer = false;
         _asking = null;
@@ -228,9 +261,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
             _settings.ProcessId, _address.Node, _attempt, _settings.ShardCount, _settings.Lineage.Recovery, _nonce, _settings.Levels,
             _settings.RequiredLevel());
         Context.ActorSelection($"{_address.Remote}/user/node/{PeerGate.Name}").Tell(hello, Self);
-        var wait = _backOff.Next(_refusal, refused: _refusal.Length > 0);
-        if (_refusal.Length == 0 && wait > UnreachableRetryMax) wait = UnreachableRetryMax;
-        Timers.StartSingleTimer("hello", HelloTick.Instance, wait);
     }
 
     private void NotePeerLevels(FeatureRange? levels)

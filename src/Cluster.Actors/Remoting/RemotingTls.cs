@@ -16,6 +16,8 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     /// <summary>Strangers that stall in their handshakes can hold only half of the threads.</summary>
     private static readonly WorkerPool Handshakes = new("tls-handshake", 2 * SocketTransport.GreetingsMax);
 
+    private volatile X509Certificate2Collection? _roots;
+
     /// <summary>False: any certificate is accepted.</summary>
     public bool Verifies { get; init; } = true;
 
@@ -23,12 +25,15 @@ public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) :
     public bool IsMutual { get; init; }
 
     /// <summary>Null: the roots of the machine.</summary>
-    public X509Certificate2Collection? Roots { get; init; }
+    public X509Certificate2Collection? Roots { get => _roots; init => _roots = value; }
 
     /// <summary>Whether peers will refuse this node's certificate on a new connection. It must not block.</summary>
     public Func<bool> IsRefused { get; init; } = static () => false;
 
     public SslStreamCertificateContext Certificate => certificate();
+
+    /// <summary>Holds for new connections.</summary>
+    internal void Trust(X509Certificate2Collection roots) => _roots = roots;
 
     public Task ConnectAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
     {

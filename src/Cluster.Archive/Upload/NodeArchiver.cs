@@ -40,6 +40,8 @@ public sealed class NodeArchiver : IAsyncDisposable
 
     public NodeArchiver(ArchiverOptions options) => (_options, Checks) = (options, new CheckHistory(options.Retries.Time));
 
+    internal bool Encrypts => _options.Recipients.Count > 0;
+
     public ArchiveCounters Counters { get; } = new();
 
     /// <summary>For display; null until the store has been reached.</summary>

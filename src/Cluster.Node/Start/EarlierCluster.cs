@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
@@ -29,9 +31,7 @@ internal static class EarlierCluster
         }
         catch (SocketException e)
         {
-            throw new NodeRefusedException(e.SocketErrorCode == SocketError.AddressNotAvailable
-                ? $"--listen: {host.Name} is not an address of this machine"
-                : $"akka.remote.dot-netty.tcp.port: cannot listen on {host.Name}:{remotingPort}: {e.Message}");
+            throw new NodeRefusedException($"akka.remote.dot-netty.tcp.port: cannot listen on {host.Name}:{remotingPort}: {e.Message}");
         }
 
         using var waited = new CancellationTokenSource(IPAddress.IsLoopback(host.Address) ? LoopbackDialWait : DialWait);
@@ -40,20 +40,37 @@ internal static class EarlierCluster
                 $"no cluster is founded, because the one at {dialler} expects a member at {host.Name}:{remotingPort}. {HowToJoin}");
     }
 
-    /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
     /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
     public static async Task RefuseIfArchivedAsync(ArchiveTarget? archive, bool mayJoin)
     {
-        if (archive is null) return;
+        if (await OthersAtAsync(archive).ConfigureAwait(false) is not [var other, ..]) return;
+        throw new NodeRefusedException(
+            $"no cluster is founded, because {archive!.Address.Text} has the archive of cluster {other}. "
+            + (mayJoin ? $"{HowToJoin}. " : "")
+            + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
+    }
+
+    /// <summary>A restored cluster may be a trial, so it goes beside another's archive only on the operator's word.</summary>
+    /// <exception cref="NodeRefusedException">That word is missing.</exception>
+    public static async Task RefuseUnlessReplacedAsync(ArchiveTarget archive, Guid restored)
+    {
+        Guid[] others = [.. (await OthersAtAsync(archive).ConfigureAwait(false)).Where(cluster => cluster != restored)];
+        if (others is []) return;
+        string ids = Definition.ListOf(archive.Replaces.Concat(others).Select(cluster => $"{cluster}"));
+        throw new NodeRefusedException($"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "
+            + $"-D {ShellWord.Of($"cluster.archive.replaces={ids}")}, and retention will delete its archive in time. "
+            + "For a trial, leave --archive out or give another URL");
+    }
+
+    /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
+    private static async Task<Guid[]> OthersAtAsync(ArchiveTarget? archive)
+    {
+        if (archive is null) return [];
         var store = await archive.OpenAsync(new RetryPolicy { Attempts = 2 }, CancellationToken.None).ConfigureAwait(false);
         await using (store.ConfigureAwait(false))
         {
             var roots = await ArchiveRoots.FindAsync(store, archive.Address.Prefix).ConfigureAwait(false);
-            if (roots.Select(root => root.Cluster).Except(archive.Replaces).ToArray() is [var other, ..])
-                throw new NodeRefusedException(
-                    $"no cluster is founded, because {archive.Address.Text} has the archive of cluster {other}. "
-                    + (mayJoin ? $"{HowToJoin}. " : "")
-                    + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
+            return [.. roots.Select(root => root.Cluster).Except(archive.Replaces)];
         }
     }
 

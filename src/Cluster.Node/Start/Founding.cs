@@ -1,8 +1,7 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
@@ -14,16 +13,16 @@ namespace Cluster.Node.Start;
 /// <summary>Makes the secrets of a cluster's first node. Until that node has a topology, nothing depends on them.</summary>
 /// <param name="given">The user's settings.</param>
 /// <param name="authorityFile">The value of --authority.</param>
-internal sealed class Founding(StartFolder folder, SettingsReader given, string? authorityFile)
+internal sealed class Founding(StartFolder folder, SettingsReader given, ListenHost host, string? authorityFile)
 {
     public const string Administrator = "admin", Scraper = "prometheus";
 
     private const string RecipientsKey = "cluster.archive.recipients";
 
     /// <summary>The archive gets a key also while there is none, so that one that is added later is encrypted too.</summary>
-    public async Task FoundAsync(ListenHost host, Dictionary<string, string> identity)
+    public async Task FoundAsync(Dictionary<string, string> identity)
     {
-        var authority = Authority();
+        var authority = CheckedAuthority(authorityFile);
         await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: true).ConfigureAwait(false);
         await EarlierCluster.RefuseIfDialledAsync(host, given.Port("akka.remote.dot-netty.tcp.port")).ConfigureAwait(false);
         var first = new Dictionary<string, string>
@@ -32,9 +31,9 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, string?
                 ["user default off", UserLine(Administrator, "~* &* +@all"), UserLine(Scraper, "http:metrics")]),
         };
         if (given.TextList(RecipientsKey, "a list").Count == 0) first[RecipientsKey] = Definition.ListOf([$"{ArchiveKey().Recipient}"]);
-        folder.Write(Path.Combine(folder.Keep, "authority.pem"), authority.Certificates);
+        folder.Keep.Write(authority);
         folder.WriteFirst(first);
-        folder.WriteMember(NewSecret(), authority, identity, hasJoined: false);
+        folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);
     }
 
     /// <summary>For a restored cluster, or one that has run on loopback. It keeps its users.</summary>
@@ -42,37 +41,34 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, string?
     {
         if (topology.Nodes.Length > 1)
             throw new NodeRefusedException($"the cluster in {folder.Data} has other nodes, which would lack the secret and the authority "
-                + "that --listen makes. Start this node as before; docs/operations/security.md has the steps for TLS");
+                + "that --listen makes. Start it and further nodes as before. docs/older-setups.md has the steps, also for TLS");
         if (SharedDocument.Read(topology.SharedConfig).NeedsNoPassword)
             throw new NodeRefusedException($"the cluster in {folder.Data} needs no password, and --listen would open it to the network. "
                 + "Start it without --listen, send `CONFIG SET requirepass PASSWORD`, stop it, and repeat this command");
-        folder.WriteMember(NewSecret(), Authority(), identity, hasJoined: false);
+        // One that lies in the folder keep is from a start that has crashed, or the operator has put it there.
+        bool isInKeep = File.Exists(folder.Keep.AuthorityKeyFile) && File.Exists(folder.Keep.AuthorityFile);
+        string? kept = authorityFile ?? (isInKeep ? folder.Keep.Folder : null);
+        var authority = CheckedAuthority(kept);
+        if (kept is null) folder.Keep.Write(authority);
+        folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);
     }
-
-    private static string NewSecret() => RandomNumberGenerator.GetHexString(64, lowercase: true);
 
     private string UserLine(string name, string rules)
     {
-        string password = folder.ReadOrCreate(Path.Combine(folder.Keep, $"{name}.password"), NewSecret);
+        string password = StartFolder.ReadOrCreate(folder.Keep.PasswordFileOf(name), SecretFile.NewSecret);
         return $"user {name} on #{UserRules.HashOf(Encoding.UTF8.GetBytes(password))} {rules}";
     }
 
     private AgeIdentity ArchiveKey() =>
-        AgeIdentity.Parse(folder.ReadOrCreate(folder.ArchiveKeyFile, () => AgeIdentity.Generate().ToSecretText()));
+        AgeIdentity.Parse(StartFolder.ReadOrCreate(folder.Keep.ArchiveKeyFile, () => AgeIdentity.Generate().ToSecretText()));
 
-    private NodeAuthority Authority()
+    /// <param name="path">Null makes a new one.</param>
+    private NodeAuthority CheckedAuthority(string? path)
     {
-        if (authorityFile is null) return NodeAuthority.Create(DateTimeOffset.UtcNow);
-        try
-        {
-            var own = NodeAuthority.Parse(File.ReadAllText(authorityFile));
-            if (own.Key is null || own.Roots()[0].Extensions.OfType<X509KeyUsageExtension>().Any()) return own;
-            throw new CryptographicException("it names no key usage, so Python and other strict clients would refuse it. "
-                + "With openssl, add -addext keyUsage=critical,keyCertSign");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
-        {
-            throw new NodeRefusedException($"--authority {authorityFile}: {e.Message}");
-        }
+        var authority = path is null ? NodeAuthority.Create(DateTimeOffset.UtcNow) : OwnAuthority.Read(path);
+        var checks = new StartChecks(given, host);
+        checks.Try(authority, path is null ? "the new authority" : $"--authority {path}");
+        checks.TryPorts();
+        return authority;
     }
 }

@@ -23,7 +23,7 @@ internal static class Joining
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <exception cref="NodeRefusedException">No node of the token has admitted this one.</exception>
-    public static async Task JoinAsync(StartFolder folder, JoinToken token, Dictionary<string, string> identity)
+    public static async Task JoinAsync(StartFolder folder, JoinToken token, Dictionary<string, string> identity, StartChecks checks)
     {
         if (token.ExpiresAt < DateTimeOffset.UtcNow)
             throw new NodeRefusedException($"the token has expired at {token.ExpiresAt:u}, by this machine's clock. {NewToken}");
@@ -35,8 +35,9 @@ internal static class Joining
             ["akka.cluster.seed-nodes"] = Definition.ListOf(admission.Seeds),
         };
         var credentials = admission.Credentials.Where(setting => SettingScopes.ArchiveCredentials.Contains(setting.Key));
-        folder.WriteFirst(admission.Settings.Where(setting => SettingScopes.Stored.Contains(setting.Key)));
         var whole = new NodeAuthority(authority.Certificates, admission.AuthorityKey);
+        checks.Try(whole, "the cluster's authority");
+        folder.WriteFirst(admission.Settings.Where(setting => SettingScopes.Stored.Contains(setting.Key)));
         folder.WriteMember(admission.Secret, whole, member.Concat(credentials), hasJoined: true);
     }
 
@@ -83,7 +84,8 @@ internal static class Joining
         var authority = new NodeAuthority(shown.Certificates, key: null);
         return token.Pin.SequenceEqual(authority.Pin)
             ? new(authority.Roots().ExportCertificatePems() + "\n", key: null)
-            : throw new HttpRequestException("it belongs to another cluster than the token, so nothing was sent to it");
+            : throw new HttpRequestException(
+                "it belongs to another cluster than the token, so nothing was sent to it. A rotation of the authority also ends tokens");
     }
 
     private static async Task<T> AskAsync<T>(Uri url, HttpContent? body, SslClientAuthenticationOptions tls)

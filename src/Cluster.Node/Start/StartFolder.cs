@@ -14,11 +14,9 @@ namespace Cluster.Node.Start;
 /// </summary>
 internal sealed class StartFolder(string dataFolder)
 {
-    public const string HostKey = "akka.remote.dot-netty.tcp.hostname";
+    public const string HostKey = "akka.remote.dot-netty.tcp.hostname", NameKey = "cluster.node-name";
 
     private const string Header = "# Written by `cluster start`. Give your own settings with --config or -D.\n";
-
-    private readonly ICrashPoints _crashPoints = EnvironmentCrashPoints.FromEnvironment();
 
     public string Data => dataFolder;
 
@@ -35,9 +33,7 @@ internal sealed class StartFolder(string dataFolder)
     public string AuthorityKeyFile => In("authority.key");
 
     /// <summary>What the operator takes away from the first node.</summary>
-    public string Keep => Path.Combine(dataFolder, "keep");
-
-    public string ArchiveKeyFile => Path.Combine(Keep, "archive.key");
+    public KeepFolder Keep { get; } = new(Path.Combine(dataFolder, "keep"));
 
     /// <summary>The node has its secret, its authority and its name.</summary>
     public bool IsMember => File.Exists(MemberFile);
@@ -92,19 +88,27 @@ internal sealed class StartFolder(string dataFolder)
         Write(MemberFile, Header + Definition.FileOf(settings));
     }
 
+    /// <summary>For a node that has its secrets, and is not in its cluster yet.</summary>
+    public void Rename(string node)
+    {
+        var lines = File.ReadLines(MemberFile).Select(line =>
+            line.StartsWith($"{NameKey} = ", StringComparison.Ordinal) ? Definition.FileOf([new(NameKey, node)]) : line + "\n");
+        Write(MemberFile, string.Concat(lines));
+    }
+
     /// <summary>A file to keep is never replaced: it may be the only copy of a key.</summary>
-    public string ReadOrCreate(string path, Func<string> create)
+    public static string ReadOrCreate(string path, Func<string> create)
     {
         if (!File.Exists(path)) Write(path, create() + "\n");
         return File.ReadAllText(path).Trim();
     }
 
     /// <summary>An unchanged file needs no write, so a node also starts on a full disk.</summary>
-    public void Write(string path, string text)
+    public static void Write(string path, string text)
     {
         if (File.Exists(path) && File.ReadAllText(path) == text) return;
         DurableFolder.Ensure(CurrentPlatform.Files, Path.GetDirectoryName(path)!);
-        StateFile.Replace(CurrentPlatform.Files, path, Encoding.UTF8.GetBytes(text), _crashPoints);
+        StateFile.Replace(CurrentPlatform.Files, path, Encoding.UTF8.GetBytes(text), EnvironmentCrashPoints.FromEnvironment());
     }
 
     public string In(string name) => Path.Combine(dataFolder, "start", name);

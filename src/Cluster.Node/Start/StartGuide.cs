@@ -1,4 +1,5 @@
 using Cluster.Actors.Topology;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
 using static Cluster.Server.Redis.Steering.RecommendedConnection;
 
@@ -8,7 +9,7 @@ namespace Cluster.Node.Start;
 internal sealed class StartGuide(StartFolder folder)
 {
     /// <summary>Only the first node's folder has anything to keep.</summary>
-    private bool HasArchiveKey => folder.JoinedPin is null && File.Exists(folder.ArchiveKeyFile);
+    private bool HasArchiveKey => folder.JoinedPin is null && File.Exists(folder.Keep.ArchiveKeyFile);
 
     public static string[] ForLoopback((string Resp, string Http)[] nodes) =>
     [
@@ -33,19 +34,20 @@ internal sealed class StartGuide(StartFolder folder)
             $"console: https://{InUrl(node.Http)}/",
             "add a node: run `cluster token` here, and `cluster start --listen HOST --join TOKEN` there",
         ];
-        if (folder.JoinedPin is not null || !Directory.Exists(folder.Keep)) return connection;
+        var keep = folder.Keep;
+        if (folder.JoinedPin is not null || !Directory.Exists(keep.Folder)) return connection;
         return
         [
             .. connection,
-            $"credentials: {folder.Keep} has the passwords of {Founding.Administrator} and {Founding.Scraper}, "
-                + "and authority.pem for clients",
-            $"keep: move {folder.Keep} off this machine; no node has a copy. A restore needs "
-                + $"{(HasArchiveKey ? "its archive.key" : "the key of the archive")}, the password of a user, and access to the archive",
+            File.Exists(keep.PasswordFileOf(Founding.Administrator))
+                ? $"credentials: {keep.Folder} has the passwords of {Founding.Administrator} and {Founding.Scraper}, "
+                    + "and authority.pem for clients"
+                : $"authority: clients need {keep.AuthorityFile}, and trust this node with no earlier one",
+            $"keep: move {keep.Folder} off this machine. A restore needs {(HasArchiveKey ? "all of it" : "it, the key of the archive")}, "
+                + "and access to the archive",
         ];
     }
 
-    public IEnumerable<string> Advice(string node) => HasArchiveKey
-        ? [$"{node} still has the archive's private key. Move {folder.Keep} off that machine: "
-            + "if its disk is lost, nothing can be restored."]
-        : [];
+    /// <summary>Null once the operator has taken it away.</summary>
+    public string? FindArchiveKey(string node) => HasArchiveKey ? KeyAdvice.PlaceOfArchiveKey(node, folder.Keep.Folder) : null;
 }

@@ -7,7 +7,7 @@ using Cluster.Server.Settings;
 namespace Cluster.Node.Start;
 
 /// <summary>`cluster start` writes each node's configuration, with the newest set of defaults, and guides its operator.</summary>
-/// <param name="authority">A file.</param>
+/// <param name="authority">A file or a folder.</param>
 internal sealed class StartPreset(string? listen, TokenSource? token, string? authority) : Preset
 {
     public const string Verb = "start";
@@ -16,6 +16,7 @@ internal sealed class StartPreset(string? listen, TokenSource? token, string? au
     {
         var request = new StartRequest(launch.Files, launch.Definitions, launch.Data, listen, token, authority);
         var (loaded, folder) = await request.PrepareAsync().ConfigureAwait(false);
+        foreach (string note in request.Notes) await errors.WriteLineAsync($"cluster: {note}").ConfigureAwait(false);
         if (folder.IsMember && LocalAccess.Publish(folder, loaded.Settings) is { } problem)
             await errors.WriteLineAsync($"cluster: {problem}").ConfigureAwait(false);
         var guide = new StartGuide(folder);
@@ -24,7 +25,8 @@ internal sealed class StartPreset(string? listen, TokenSource? token, string? au
         void Guide(NodeHost host)
         {
             if (folder.IsMember || !launch.WithParent) host.Greeting = guide.Lines;
-            host.Health.AdviceSources.Enqueue(() => guide.Advice(loaded.Settings.NodeName));
+            if (folder is { IsMember: true, JoinedPin: null }) host.FindArchiveKey = () => guide.FindArchiveKey(loaded.Settings.NodeName);
+            host.BringsArchive = request.BringsArchive;
         }
     }
 

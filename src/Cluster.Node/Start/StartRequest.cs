@@ -12,10 +12,16 @@ using Cluster.Storage.State;
 namespace Cluster.Node.Start;
 
 /// <summary>The command line of `cluster start` for one node. What it does follows from the data folder, so it can be repeated.</summary>
-/// <param name="Authority">A file.</param>
+/// <param name="Authority">A file or a folder.</param>
 internal sealed record StartRequest(
     string[] Files, string[] Definitions, string? Data, string? Listen, TokenSource? Token, string? Authority)
 {
+    /// <summary>What of the line has had no effect.</summary>
+    public List<string> Notes { get; } = [];
+
+    /// <summary>The line names an archive for a restored cluster that has none.</summary>
+    public bool BringsArchive { get; private set; }
+
     /// <summary>Writes what the folder lacks, and returns the node's settings.</summary>
     /// <exception cref="NodeRefusedException">The command line does not fit the folder, or the cluster refuses it.</exception>
     public async Task<(LoadedSettings Settings, StartFolder Folder)> PrepareAsync()
@@ -32,7 +38,7 @@ internal sealed record StartRequest(
         bool isNew = topology is null && !ShardFolders.AreIn(folder.Data);
         if (isNew && ShardFolders.AreIn(Path.Combine(folder.Data, LocalPlan.NameOf(0))))
             throw new NodeRefusedException($"{folder.Data} has the cluster of a start with --nodes. Repeat that, or use another --data");
-        if (topology is { Nodes.Length: 1 }) RefuseLateProtection(given, SharedDocument.Read(topology.SharedConfig));
+        if (topology is { Nodes.Length: 1 }) await CheckLateProtectionAsync(given, topology).ConfigureAwait(false);
         if ((Listen ?? folder.Host) is { } name)
         {
             var host = ListenHost.Of(name);
@@ -57,67 +63,101 @@ internal sealed record StartRequest(
     }
 
     /// <summary>Among several nodes this is an alarm, because the node may have missed the change.</summary>
-    private static void RefuseLateProtection(SettingsReader given, SharedDocument cluster)
+    private async Task CheckLateProtectionAsync(SettingsReader given, TopologyContent topology)
     {
-        if (given.Text(Protection.ArchiveKey).Length > 0 && cluster.Config!.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
+        var cluster = SharedDocument.Read(topology.SharedConfig);
+        BringsArchive = given.Text(Protection.ArchiveKey).Length > 0
+            && cluster.Config!.Values.GetValueOrDefault(Protection.ArchiveKey) == "";
+        if (BringsArchive && topology.RestoredFrom is null)
             throw new NodeRefusedException("the cluster has no archive, and a start does not change its settings. "
                 + "Start it without one, run `cluster config set archive.url URL`, and restart it");
         if ((given.IsList(ClientSettings.PasswordKey) || given.Text(ClientSettings.PasswordKey).Length > 0) && cluster.NeedsNoPassword)
             throw new NodeRefusedException("the cluster needs no password, and a start does not change its users. "
                 + "Start it without one, and send `CONFIG SET requirepass PASSWORD`");
+        if (BringsArchive)
+            await EarlierCluster.RefuseUnlessReplacedAsync(ArchiveTarget.Read(given)!, topology.ClusterId).ConfigureAwait(false);
     }
 
     private static Dictionary<string, string> IdentityOf(SettingsReader given, ListenHost host)
     {
-        const string PortKey = "cluster.resp.port", NameKey = "cluster.node-name";
+        const string PortKey = "cluster.resp.port";
         int port = given.Port(PortKey);
         bool isUsual = port == SettingsLoader.Reference.GetInt(PortKey);
         return new()
         {
             ["cluster.name"] = given.Text("cluster.name"),
-            [NameKey] = given.IsGiven(NameKey) ? given.Text(NameKey) : host.NodeName(port, isUsual),
+            [StartFolder.NameKey] = given.IsGiven(StartFolder.NameKey) ? given.Text(StartFolder.NameKey) : host.NodeName(port, isUsual),
         };
     }
 
-    private static byte[] PinOf(string file, Func<string, NodeAuthority> read)
+    private static NodeAuthority AuthorityOf(StartFolder folder)
     {
         try
         {
-            return read(File.ReadAllText(file)).Pin;
+            return new(new NodeAuthority(File.ReadAllText(folder.AuthorityFile), key: null).Roots().ExportCertificatePems(), key: null);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new NodeRefusedException($"{file}: {e.Message}");
+            throw new NodeRefusedException($"{folder.AuthorityFile}: {e.Message}");
         }
     }
 
     /// <summary>A node that has ever begun to join never founds a cluster.</summary>
     private async Task EnterAsync(StartFolder folder, SettingsReader given, ListenHost host)
     {
-        if (folder is { IsMember: true, JoinedPin: { } pin } && Token?.TryRead()?.Pin.SequenceEqual(pin) != false) return;
         var identity = IdentityOf(given, host);
-        if (Token is not null) await Joining.JoinAsync(folder, Token.Read(), identity).ConfigureAwait(false);
-        else if (folder.JoinedPin is null) await new Founding(folder, given, Authority).FoundAsync(host, identity).ConfigureAwait(false);
-        else throw new NodeRefusedException($"{folder.Data} has begun to join a cluster: add --join TOKEN again, or delete that folder");
+        if (Token is null && folder.JoinedPin is null)
+        {
+            await new Founding(folder, given, host, Authority).FoundAsync(identity).ConfigureAwait(false);
+            return;
+        }
+
+        var checks = new StartChecks(given, host);
+        checks.TryPorts();
+        bool hasSecrets = folder is { IsMember: true, JoinedPin: not null };
+        if (Token is null && !hasSecrets)
+            throw new NodeRefusedException($"{folder.Data} has begun to join a cluster: add --join TOKEN again, or delete that folder");
+        var token = hasSecrets ? Token?.TryRead() : Token!.Read();
+        try
+        {
+            // The secrets that it has may have been rotated since.
+            if (token is not null) await Joining.JoinAsync(folder, token, identity, checks).ConfigureAwait(false);
+        }
+        catch (NodeRefusedException e) when (hasSecrets && token!.Pin.SequenceEqual(folder.JoinedPin))
+        {
+            Notes.Add($"going on with the secrets of an earlier start, because {e.Message}");
+        }
+
+        folder.Rename(identity[StartFolder.NameKey]);
     }
 
     private void Resume(StartFolder folder, SettingsReader given, ListenHost host, TopologyContent? topology)
     {
-        if (Token is not null && !BelongsTo(folder))
-            throw new NodeRefusedException($"{folder.Data} belongs to another cluster than the token. "
-                + "To join that one as a new node, move the folder away, or name another with --data");
-        if (!folder.IsMember && topology is not null) new Founding(folder, given, Authority).Secure(topology, IdentityOf(given, host));
-        if (Authority is null || !File.Exists(Authority)) return;
-        if (!PinOf(Authority, NodeAuthority.Parse).SequenceEqual(PinOf(folder.AuthorityFile, pem => new(pem, null))))
+        if (Token is not null) PassOverToken(folder, topology);
+        if (!folder.IsMember && topology is not null)
+            new Founding(folder, given, host, Authority).Secure(topology, IdentityOf(given, host));
+        if (Authority is null || !Path.Exists(Authority)) return;
+        if (AuthorityOf(folder).Fingerprints.Contains(OwnAuthority.Read(Authority).Fingerprints[0])) return;
+        if (SharedDocument.Read(topology?.SharedConfig).Keys?.Rotations.ContainsKey(KeyState.Authority) != true)
             throw new NodeRefusedException($"--authority: the cluster has another, in {folder.AuthorityFile}. Leave the option out, "
-                + "or follow docs/operations/security.md to change it");
+                + $"and change it with `cluster rotate authority --authority {ShellWord.Of(Authority)}`");
+        Notes.Add("--authority has no effect, because the cluster's authority has been rotated");
     }
 
-    /// <summary>A node that has joined needs no token any more. The first node may get one only of its own cluster.</summary>
-    private bool BelongsTo(StartFolder folder)
+    /// <summary>
+    /// A member needs no token, and cannot tell an old one of its cluster from a foreign one. Only a node that has never had a peer
+    /// was surely meant to join another cluster.
+    /// </summary>
+    private void PassOverToken(StartFolder folder, TopologyContent? topology)
     {
-        if (!folder.IsMember) return false;
-        if ((folder.JoinedPin is null ? Token!.Read() : Token!.TryRead()) is not { } token) return true;
-        return token.Pin.SequenceEqual(folder.JoinedPin) || token.Pin.SequenceEqual(PinOf(folder.AuthorityFile, pem => new(pem, null)));
+        bool wasAlone = folder.JoinedPin is null && topology is not ({ Nodes.Length: > 1 } or { Life.Left.IsEmpty: false });
+        var token = wasAlone ? Token!.Read() : Token!.TryRead();
+        if (folder.IsMember && (token is null || IsOwn(token.Pin))) return;
+        const string HowToJoin = "To join that one as a new node, move the folder away, or name another with --data";
+        if (!folder.IsMember || wasAlone)
+            throw new NodeRefusedException($"{folder.Data} belongs to another cluster than the token. {HowToJoin}");
+        Notes.Add($"the token is ignored, because {folder.Data} is in a cluster. It may be of another. {HowToJoin}");
+
+        bool IsOwn(ReadOnlySpan<byte> pin) => pin.SequenceEqual(folder.JoinedPin) || pin.SequenceEqual(AuthorityOf(folder).Pin);
     }
 }

@@ -6,6 +6,7 @@ using Cluster.Node.Import;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
+using Cluster.Node.Verbs.Keys;
 using Cluster.Node.Verbs.Offline;
 using Cluster.Node.Verbs.Sqlite;
 using Cluster.Storage;
@@ -63,6 +64,9 @@ internal static class ClusterProgram
         root.Add(StatusVerb.Create());
         root.Add(StatusVerb.CreateNodes());
         root.Add(TokenVerb.Create());
+        root.Add(RotateVerb.Create());
+        root.Add(KeepVerb.Create());
+        root.Add(DismissVerb.Create());
         root.Add(ConfigVerb.Create());
         root.Add(RestartVerb.Create());
         root.Add(TopVerb.Create());

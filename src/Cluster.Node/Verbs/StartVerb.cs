@@ -26,12 +26,13 @@ internal static class StartVerb
         };
         var archive = new Option<string?>("--archive")
         {
-            Description = "Where a new cluster keeps its backup: s3://, abs://, gs://, or a folder that all nodes have mounted.",
+            Description = "Where a new or restored cluster keeps its backup: s3://, abs://, gs://, or a folder that all nodes mount.",
             HelpName = "URL",
         };
         var authority = new Option<string?>("--authority")
         {
-            Description = "Your own certificate authority for a new cluster, in PEM format. With its key, nodes issue their certificates.",
+            Description = "Your own certificate authority for a new cluster, in PEM format. With its key, nodes issue their certificates. "
+                + "After a restore, name your folder keep.",
             HelpName = "FILE",
         };
         var nodes = new Option<int?>("--nodes") { Description = "Runs 1 to 9 nodes on loopback, for trials and tests.", HelpName = "N" };

@@ -59,6 +59,20 @@ public sealed record StoreAddress
         ? new RetryingObjectStore(FolderObjectStore.Open(Folder!), retries)
         : await (Location with { Retries = retries }).OpenAsync(cancellation).ConfigureAwait(false);
 
+    /// <summary>The same, with credentials that may change while the store is open.</summary>
+    internal async Task<IObjectStore> OpenAsync(
+        Func<StoreKeys> keys, Func<HttpMessageHandler> transport, RetryPolicy retries, CancellationToken cancellation)
+    {
+        if (Location is null) return await OpenAsync(retries, cancellation).ConfigureAwait(false);
+        return new RetryingObjectStore(await RekeyingStore.OpenAsync(keys, ProbeAsync, cancellation).ConfigureAwait(false), retries);
+
+        Task<IObjectStore> ProbeAsync(StoreKeys current, CancellationToken token)
+        {
+            var location = With(current.AccessKey, current.SecretKey, transport).Location! with { Retries = retries };
+            return StoreProbe.PrepareAsync(StoreSchemes.Create(location), token);
+        }
+    }
+
     /// <summary>Opens the store without writing to it, so read-only credentials or a read-only mount are enough.</summary>
     public IObjectStore OpenForReading(RetryPolicy retries) => Location is null
         ? new RetryingObjectStore(FolderObjectStore.OpenForReading(Folder!), retries)

@@ -8,6 +8,7 @@ using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
 using Cluster.Server.Api.Restarts;
@@ -55,6 +56,8 @@ internal sealed class NodeApi(
 
     public required RestartEndpoint Restart { private get; init; }
 
+    public required KeysEndpoint Keys { private get; init; }
+
     public required ChangesEndpoint Changes { private get; init; }
 
     public required Func<HttpContext, FeedEndpoint> Feed { private get; init; }
@@ -101,7 +104,7 @@ internal sealed class NodeApi(
             new(Get, RemoteCommits.Path, pageLogs.RemoteCommits.ServeAsync, Right.SignedIn),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
-        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes()]),
+        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes(), .. Keys.Routes()]),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),

@@ -6,6 +6,7 @@ using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Restarts;
@@ -25,7 +26,7 @@ internal static class ApiWiring
 {
     public static NodeApi Create(
         RespServices resp, NodeHealth health, PeerClient peers, ClusterDatabases? sqlite = null, Lazy<ClusterBuckets>? buckets = null,
-        SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null)
+        SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null, NodeKeys? keys = null)
     {
         var self = resp.Node;
         var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
@@ -47,6 +48,7 @@ internal static class ApiWiring
             Config = new ConfigEndpoint(self, resp.Access, change => resp.Commit!(change), health.Settings),
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, health, alarms, peers),
+            Keys = new KeysEndpoint(self, keys),
             Changes = new ChangesEndpoint(self, peers, consumers),
             Feed = context => new FeedEndpoint(self, peers, consumers.StallTimeout, context),
             NewGuard = settings =>

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Cluster.Actors;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
@@ -17,6 +16,7 @@ using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Status;
@@ -92,7 +92,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private SharedConfigService? _sharedConfig;
     private Listeners? _listeners;
     private ActorSystemRunner? _actors;
-    private WatchedFile? _secretFile;
+    private SecretFile? _secretFile;
+    private NodeKeys? _keys;
     private WatchedFile? _aclFile;
     private NodeCertificate? _certificate;
     private CertificateIssuer? _issuer;
@@ -130,6 +131,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     /// <summary>Gives lines that follow the ready line.</summary>
     public Func<NodeEntry, IEnumerable<string>> Greeting { get; set; } = static _ => [];
+
+    /// <inheritdoc cref="StoredKeys.FindArchiveKey"/>
+    public Func<string?>? FindArchiveKey { get; set; }
+
+    /// <summary>A cluster without an archive gets the one that this node's files name.</summary>
+    public bool BringsArchive { get; set; }
 
     /// <summary>Its cluster has other settings, and it has served no client. A new host on its folder gets those (M46).</summary>
     public bool IsOutdated => _outdated.Task.IsCompleted;
@@ -237,6 +244,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"))
         {
             MayGoOn = HasNewestSettings,
+            Amendment = () => BringsArchive ? _configuration.WithOwnArchive() : null,
         };
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _health.Settings = new SettingsWatch(
@@ -244,7 +252,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             Verdict = () => _health.Verdict,
         };
-        _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig, _pageLogs);
+        _secretFile = KeyWiring.WatchSecret(_resp, _log);
+        var storedKeys = new StoredKeys(_configuration, _resp.Access, () => _node?.Topology?.Content, _resp.Commit!)
+        {
+            FindArchiveKey = FindArchiveKey,
+        };
+        _keys = KeyWiring.Create(_resp, _peers, storedKeys, _secretFile, _issuer, _certificate, _logs.CreateLogger("keys"));
+        _health.AdviceSources.Enqueue(_keys.Advice);
+        _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig, _pageLogs, _keys);
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
@@ -253,7 +268,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.Get(RespSection.FirstUsers), _resp.Access));
         HttpExposure.Watch(_settings, _resp.Access, _log);
         _resp.Admission = _admission.Task;
-        if (_settings.SecretFile.Length > 0) _secretFile = new WatchedFile(ReloadSecrets, _settings.SecretFile);
         _actors = new ActorSystemRunner(_settings, _configuration.InForce.AkkaConfig, _certificate, _logs, Populate);
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfFiles(
             [_aclFile?.Problem, _secretFile?.Problem, _certificate?.Problem, _actors.CertificateProblem], _settings.NodeName));
@@ -304,24 +318,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         var state = storage.Bootstrap.Load();
         if (state.Refusal(storage.Folder, storage.State.ClusterId, _levels) is { } reason) throw new NodeRefusedException(reason);
         return state.Committed;
-    }
-
-    /// <summary>Reloads the secrets. Authenticated links stay open. Returns why it has failed, or null.</summary>
-    private string? ReloadSecrets()
-    {
-        try
-        {
-            string text = File.ReadAllText(_settings.SecretFile);
-            if (!new SharedSecrets(text).AreNeeded) throw new FormatException("there is no secret in it");
-            _settings.Secret.Replace(text);
-            _log.LogInformation("reloaded the shared secrets from {File}", _settings.SecretFile);
-            return null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            _log.LogError("keeping the previous shared secrets: {File}: {Cause}", _settings.SecretFile, e.Message);
-            return $"{_settings.SecretFile}: {e.Message}";
-        }
     }
 
     void INodeHost.Refused(string line) => _refused.TrySetResult(line);
@@ -518,6 +514,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
         await _becomingReady.ConfigureAwait(false);
         if (_sharedConfig is not null) await _sharedConfig.DisposeAsync().ConfigureAwait(false);
+        if (_keys is not null) await _keys.DisposeAsync().ConfigureAwait(false);
         if (_testRestore is { } test) await test.DisposeAsync().ConfigureAwait(false);
         if (!OwnsProcess) _meter?.Dispose(); // The program exports once more after this.
         _listenerFailures?.Dispose();
@@ -567,6 +564,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Slots = new SlotManagerClient(_node),
         };
         _sharedConfig.Start();
+        _keys!.Start(() => _node.LeadsMeta);
         while (MayWait() && _resp.Access.IsBehind) await timer.WaitForNextTickAsync().ConfigureAwait(false);
         _admission.TrySetResult();
         _meter?.Publish();

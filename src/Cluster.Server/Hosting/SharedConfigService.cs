@@ -4,6 +4,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
 using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
@@ -43,6 +44,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
 
     /// <summary>Asked once the node knows the newest topology. After false, the node serves nobody until it starts again.</summary>
     public Func<bool> MayGoOn { private get; init; } = static () => true;
+
+    /// <summary>Gives settings that the node stores before it serves anybody, or null.</summary>
+    public Func<StoredSettings?> Amendment { private get; init; } = static () => null;
 
     /// <summary>Called before the node serves data.</summary>
     public void Attach(NodeContext node, TopologyContent first)
@@ -130,7 +134,8 @@ internal sealed class SharedConfigService : IAsyncDisposable
 
     private async Task<bool> TryCatchUpAsync(string? ownDefault)
     {
-        if (await SendAsync(new SharedChange { Fallback = ownDefault }).ConfigureAwait(false) is { Error: not null }) return false;
+        var change = new SharedChange { Fallback = ownDefault, Config = _resp.Access.IsBehind ? Amendment() : null };
+        if (await SendAsync(change).ConfigureAwait(false) is { Error: not null }) return false;
         if (!_resp.Access.IsBehind || !MayGoOn()) return true;
         lock (_copy)
         {

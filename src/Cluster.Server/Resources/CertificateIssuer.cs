@@ -47,12 +47,21 @@ internal sealed class CertificateIssuer : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    private IEnumerable<string> Hosts()
+    /// <summary>The names in that node's certificate.</summary>
+    public static IEnumerable<string> HostsOf(ClusterSettings settings) => HostsOf(
+        [settings.Remoting.Host, settings.Resp.Host, settings.RespAnnounced.Host, settings.Http.Host, .. settings.Authority!.Hosts]);
+
+    public static IEnumerable<string> HostsOf(string[] configured) =>
+        configured.Where(host => host.Length > 0 && !SettingsRules.IsAny(host)).Concat(["localhost", "127.0.0.1", "::1"]);
+
+    /// <summary>After a change of the authority. Returns <see cref="Failure"/>. Blocks.</summary>
+    public string? RenewNow()
     {
-        string[] configured = [_settings.Remoting.Host, _settings.Resp.Host, _settings.RespAnnounced.Host, _settings.Http.Host];
-        return configured.Where(host => host.Length > 0 && !SettingsRules.IsAny(host))
-            .Concat(_settings.Authority!.Hosts)
-            .Concat(["localhost", "127.0.0.1", "::1"]);
+        lock (_renewing)
+        {
+            Renew(_time.GetUtcNow());
+            return _failure;
+        }
     }
 
     /// <summary>A renewal that waits for the disk makes later checks return at once.</summary>
@@ -80,7 +89,7 @@ internal sealed class CertificateIssuer : IDisposable
         _triedAt = now;
         try
         {
-            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, Hosts(), now);
+            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now);
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
             Volatile.Write(ref _failure, null);
         }

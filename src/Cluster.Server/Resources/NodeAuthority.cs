@@ -1,11 +1,13 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Cluster.Actors.Remoting;
 
 namespace Cluster.Server.Resources;
 
 /// <summary>The certificate authority of a cluster's nodes. All texts are PEM.</summary>
-/// <param name="certificates">The issuing one, and then those up to its root.</param>
+/// <param name="certificates">The issuing one, and then those up to its root. During a rotation, another authority's follow.</param>
+/// <param name="key">That of the first certificate. During a rotation the other authority's is there too, in any order.</param>
 internal sealed class NodeAuthority(string certificates, string? key)
 {
     /// <summary>The first name of each node's certificate, by which nodes know each other. No public authority may issue it.</summary>
@@ -16,6 +18,9 @@ internal sealed class NodeAuthority(string certificates, string? key)
     public static readonly TimeSpan NodeLifetime = TimeSpan.FromDays(90);
 
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(30 * 365);
+
+    /// <summary>A clock that shows less is wrong.</summary>
+    private static readonly DateTimeOffset Earliest = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     /// <summary>Other machines' clocks may be behind.</summary>
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(1);
@@ -31,6 +36,10 @@ internal sealed class NodeAuthority(string certificates, string? key)
     /// <exception cref="CryptographicException">They cannot be read.</exception>
     public byte[] Pin => SHA256.HashData([.. Roots().SelectMany(certificate => certificate.RawData)])[..PinBytes];
 
+    /// <summary>The SHA-256 of each certificate, in their order.</summary>
+    public string[] Fingerprints => [.. Roots().Select(FingerprintOf)];
+
+    /// <summary>It is valid today also if the clock is years off.</summary>
     public static NodeAuthority Create(DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -39,7 +48,7 @@ internal sealed class NodeAuthority(string certificates, string? key)
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        using var certificate = request.CreateSelfSigned(now - Backdating, now + Lifetime);
+        using var certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, (now > Earliest ? now : Earliest) + Lifetime);
         return new(certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 
@@ -54,7 +63,7 @@ internal sealed class NodeAuthority(string certificates, string? key)
         if (!pem.Contains("PRIVATE KEY-----", StringComparison.Ordinal)) return new(certificates, null);
         if (pem.Contains("ENCRYPTED", StringComparison.Ordinal))
             throw new CryptographicException("its key has a passphrase, which `openssl pkey -in KEY` removes");
-        using var issuer = X509Certificate2.CreateFromPem(pem, pem);
+        using var issuer = new NodeAuthority(certificates, pem).Issuer();
         if (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is not { CertificateAuthority: true })
             throw new CryptographicException("its first certificate is not that of an authority");
         using var key = (AsymmetricAlgorithm?)issuer.GetECDsaPrivateKey() ?? issuer.GetRSAPrivateKey();
@@ -69,12 +78,44 @@ internal sealed class NodeAuthority(string certificates, string? key)
         return all.Count > 0 ? all : throw new CryptographicException("it holds no certificate in PEM format");
     }
 
+    /// <summary>The same, with the other's certificates and keys after its own.</summary>
+    public NodeAuthority Beside(NodeAuthority other) => new(
+        TextOf(Roots().Concat(other.Roots()).DistinctBy(FingerprintOf)), string.Concat(Keys().Union(other.Keys())));
+
+    /// <summary>The authority within this one that has those certificates, with only its own key. Null if one is missing.</summary>
+    /// <exception cref="CryptographicException">Its key is missing.</exception>
+    public NodeAuthority? Part(string[] fingerprints)
+    {
+        var known = Roots().DistinctBy(FingerprintOf).ToDictionary(FingerprintOf);
+        return fingerprints.All(known.ContainsKey) ? Parse(TextOf(fingerprints.Select(wanted => known[wanted])) + key) : null;
+    }
+
+    /// <summary>Issues a certificate for trial, and checks it as clients will.</summary>
+    /// <exception cref="CryptographicException">They would refuse it.</exception>
+    public void Try(IEnumerable<string> hosts, DateTimeOffset now)
+    {
+        string[] names = [.. hosts.Prepend(SharedName).Distinct(StringComparer.OrdinalIgnoreCase)];
+        if (!Roots()[0].Extensions.OfType<X509KeyUsageExtension>().Any())
+            throw new CryptographicException("it names no key usage, so Python and other strict clients would refuse it. "
+                + "With openssl, add -addext keyUsage=critical,keyCertSign");
+        var issued = new NodeAuthority(Issue("trial", names, now), key: null).Roots();
+        using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(Roots())! };
+        chain.ChainPolicy.ExtraStore.AddRange(issued);
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        chain.ChainPolicy.ApplicationPolicy.Add(ServerUse);
+        chain.ChainPolicy.VerificationTime = now.LocalDateTime;
+        if (chain.Build(issued[0])) return;
+        string causes = string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
+        throw new CryptographicException($"clients would refuse the certificates of this authority ({causes}). "
+            + $"It must be valid now, and permit the names {string.Join(", ", names)}");
+    }
+
     /// <summary>A node's certificate, those of the authority that are no roots, and a new key.</summary>
     /// <param name="hosts">Names and IP addresses.</param>
     /// <exception cref="CryptographicException">The authority has expired, or the key is not its own.</exception>
     public string Issue(string node, IEnumerable<string> hosts, DateTimeOffset now)
     {
-        using var issuer = X509Certificate2.CreateFromPem(certificates, key);
+        using var issuer = Issuer();
         var end = issuer.NotAfter < now + NodeLifetime ? issuer.NotAfter : now + NodeLifetime;
         if (end <= now) throw new CryptographicException($"the authority has expired at {issuer.NotAfter.ToUniversalTime():u}");
         using var own = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -89,6 +130,35 @@ internal sealed class NodeAuthority(string certificates, string? key)
         using var issued = request.Create(issuer.SubjectName, signer, now - Backdating, end, RandomNumberGenerator.GetBytes(16));
         var chain = Roots().Where(certificate => certificate.Subject != certificate.Issuer).Prepend(issued);
         return string.Join('\n', [.. chain.Select(certificate => certificate.ExportCertificatePem()), own.ExportPkcs8PrivateKeyPem(), ""]);
+    }
+
+    private static string FingerprintOf(X509Certificate2 certificate) => certificate.GetCertHashString(HashAlgorithmName.SHA256);
+
+    private static string TextOf(IEnumerable<X509Certificate2> all) => string.Concat(all.Select(one => one.ExportCertificatePem() + "\n"));
+
+    private IEnumerable<string> Keys()
+    {
+        for (string rest = key ?? ""; PemEncoding.TryFind(rest, out var found); rest = rest[found.Location.End..])
+            if (rest[found.Label].EndsWith("PRIVATE KEY", StringComparison.Ordinal)) yield return rest[found.Location] + "\n";
+    }
+
+    /// <summary>The first certificate with its key.</summary>
+    private X509Certificate2 Issuer()
+    {
+        Exception? mismatch = null;
+        foreach (string one in Keys())
+        {
+            try
+            {
+                return X509Certificate2.CreateFromPem(certificates, one);
+            }
+            catch (Exception e) when (e is CryptographicException or ArgumentException)
+            {
+                mismatch = e;
+            }
+        }
+
+        throw new CryptographicException("it lacks the key of its first certificate", mismatch);
     }
 
     private static CertificateRequest RequestOf(string node, IEnumerable<string> hosts, ECDsa key)

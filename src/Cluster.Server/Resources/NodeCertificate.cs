@@ -29,6 +29,7 @@ internal sealed class NodeCertificate : IDisposable
     private readonly Timer _expiry;
     private readonly TimeProvider _time;
     private readonly Lock _logging = new();
+    private readonly Lock _reloading = new();
     private volatile SslStreamCertificateContext _chain;
     private volatile ChainValidity _validity;
     private readonly Lock _judging = new();
@@ -90,8 +91,10 @@ internal sealed class NodeCertificate : IDisposable
         _expiry.Dispose();
     }
 
-    private string? Reload()
+    /// <summary>Reads the files now. Returns why they are of no use, or null. Blocks.</summary>
+    public string? Reload()
     {
+        using var onlyOne = _reloading.EnterScope();
         try
         {
             var renewed = Load(_files, mayHaveExpired: false);

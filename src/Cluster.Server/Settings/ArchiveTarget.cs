@@ -1,4 +1,5 @@
 using Cluster.Actors.Archive;
+using Cluster.ObjectStores.Stores;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Age;
@@ -17,6 +18,9 @@ public sealed record ArchiveTarget
     public required string? AccessKey { get; init; }
 
     public required string? SecretKey { get; init; }
+
+    /// <summary>Those in force: the two above, until a rotation sets others. Any thread.</summary>
+    internal StoreKeys Keys { get => Volatile.Read(ref field) ?? new(AccessKey, SecretKey); set => Volatile.Write(ref field, value); }
 
     public required IReadOnlyList<AgeRecipient> Recipients { get; init; }
 
@@ -40,11 +44,15 @@ public sealed record ArchiveTarget
     /// <summary>Decrypt the archive in test restores. If empty, only the hashes of an encrypted archive are checked.</summary>
     public required IReadOnlyList<AgeIdentity> TestRestoreIdentities { get; init; }
 
-    public IObjectStore OpenForReading(RetryPolicy retries) => Address.With(AccessKey, SecretKey).OpenForReading(retries);
+    public IObjectStore OpenForReading(RetryPolicy retries)
+    {
+        var keys = Keys;
+        return Address.With(keys.AccessKey, keys.SecretKey).OpenForReading(retries);
+    }
 
     /// <summary>Opens the store for an archiver.</summary>
     public Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation) =>
-        Address.With(AccessKey, SecretKey, UploadSockets.CreateHandler).OpenAsync(retries, cancellation);
+        Address.OpenAsync(() => Keys, UploadSockets.CreateHandler, retries, cancellation);
 
     /// <summary>Reads every key even if archiving is off, so that mistakes are reported early.</summary>
     internal static ArchiveTarget? Read(SettingsReader reader)

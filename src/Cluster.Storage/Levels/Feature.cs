@@ -198,4 +198,7 @@ internal enum Feature
 
     /// <summary>The writer of a SQLite database knows the state of its last sync by that sync's position.</summary>
     SyncedStateNames = 1010,
+
+    /// <summary>The topology holds the stages of key rotations, and the operator's reminders.</summary>
+    KeyRotation = 1030,
 }

@@ -29,6 +29,7 @@ public sealed partial class PeerLinkTests
             long? windowBytesMax)
         {
             Node = node;
+            Secrets = secrets;
             _system = ActorSystem.Create("links", ConfigurationFactory.ParseString($$"""
                 akka {
                   loglevel = ERROR
@@ -86,6 +87,8 @@ public sealed partial class PeerLinkTests
         }
 
         public Guid Node { get; }
+
+        public SharedSecrets Secrets { get; }
 
         public int Port { get; }
 

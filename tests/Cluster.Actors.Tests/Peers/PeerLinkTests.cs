@@ -226,6 +226,27 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         request.Release();
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task A_link_ends_with_its_secret_unless_both_nodes_have_the_next_and_then_loses_no_message()
+    {
+        const string Old = "the-old-secret-of-theirs", New = "the-new-secret-of-theirs";
+        var (a, b) = await Link($"{Old} {New}", $"{Old} {New}");
+        var (c, d) = await Link(Old, Old);
+        foreach (var side in (Side[])[a, b, c]) side.Secrets.Replace(New);
+
+        var lost = c.Events.Reader.ReadAsync().AsTask().WaitAsync(Limit);
+        for (int i = 1; !lost.IsCompleted; i++)
+        {
+            a.Peers.Send(b.Node, 7, Ack(i));
+            b.Peers.Send(a.Node, 7, Ack(-i));
+            Assert.Equal((i, -i), (await b.NextAck(), await a.NextAck()));
+        }
+
+        Assert.Equal(d.Node, Assert.IsType<PeerLost>(await lost).Node);
+        Assert.False(a.Events.Reader.TryRead(out _));
+        Assert.False(b.Events.Reader.TryRead(out _));
+    }
+
     [Theory]
     [InlineData("the-secret-of-the-one", "the-secret-of-the-other", "has a different shared secret")]
     [InlineData("the-secret-of-the-one", "", "has no shared secret")]

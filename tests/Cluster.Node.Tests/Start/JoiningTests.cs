@@ -47,7 +47,11 @@ public sealed class JoiningTests : IDisposable
         await _second.StartAsync(("CLUSTER_JOIN", file));
         await _second.StopAsync();
         File.Delete(file);
-        await _second.RefusesAsync("belongs to another cluster than the token", "--join", other.Text);
+        _second.More = ["--join", other.Text];
+        await _second.StartAsync();
+        await _second.StopAsync();
+        Assert.Contains("the token is ignored", _second.Log);
+        _second.More = [];
         await _second.StartAsync(("CLUSTER_JOIN", file));
         await _second.StopAsync();
         _second.More = ["--join", expired];
@@ -63,7 +67,7 @@ public sealed class JoiningTests : IDisposable
     {
         await KillAtEachAsync(
             _first, "admin.password.written", "admin.password.durable", "prometheus.password.durable", "archive.key.durable",
-            "authority.pem.durable", "first.conf.durable", "secret.durable", "authority.key.durable", "member.conf.durable",
+            "authority.key.durable", "authority.pem.durable", "first.conf.durable", "secret.durable", "member.conf.durable",
             "node.conf.durable", "access.json.durable");
         await KillOnceItHasAsync(_first, BootstrapFile.FileName);
         await _first.StartAsync();

@@ -1,3 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
 using Cluster.Node.CommandLine;
@@ -5,6 +9,7 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Start;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Layout;
@@ -18,6 +23,8 @@ namespace Cluster.Node.Tests.Start;
 /// <summary>What `cluster start` makes of a folder before the node runs.</summary>
 public sealed class StartRequestTests : IDisposable
 {
+    private static readonly string[] FreePorts = ["akka.remote.dot-netty.tcp.port=0", "cluster.resp.port=0", "cluster.http.port=0"];
+
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
@@ -65,7 +72,7 @@ public sealed class StartRequestTests : IDisposable
         var plain = SettingsLoader.Load([new StartFolder(_folder.Path).NodeFile], [], dataDir: null).Settings;
         var again = (await PrepareAsync(listen: null)).Settings;
         Assert.All([plain, again], settings => Assert.Equal(
-            (first.Settings.Secret.Hashes.Single(), "localhost", first.Settings.Tls),
+            (first.Settings.Secret.Hashes.Single(), "localhost-0", first.Settings.Tls),
             (settings.Secret.Hashes.Single(), settings.NodeName, settings.Tls)));
     }
 
@@ -107,6 +114,72 @@ public sealed class StartRequestTests : IDisposable
         Assert.Contains("--nodes", await RefusalAsync(listen: null));
     }
 
+    [Fact]
+    public async Task The_folder_keep_gets_the_key_of_the_authority_apart_from_the_file_for_clients()
+    {
+        await PrepareAsync("127.0.0.1");
+        var folder = new StartFolder(_folder.Path);
+        Assert.DoesNotContain("KEY", File.ReadAllText(folder.Keep.AuthorityFile));
+        Assert.Equal(File.ReadAllText(folder.AuthorityKeyFile).Trim(), OwnAuthority.Read(folder.Keep.Folder).Key);
+    }
+
+    [Theory]
+    [InlineData("cluster.resp.port")]
+    [InlineData("cluster.http.port")]
+    [InlineData("cluster.sentinel.port")]
+    public async Task A_port_that_is_taken_is_refused_before_anything_is_stored(string key)
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        Assert.StartsWith($"{key}: cannot listen", await RefusalAsync("127.0.0.1", $"{key}={((IPEndPoint)taken.LocalEndpoint).Port}"));
+        Assert.Empty(Directory.GetDirectories(_folder.Path));
+    }
+
+    [Theory, Trait("Platform", "Linux")]
+    [InlineData("constrained", "permit the names cluster.internal")]
+    [InlineData("future", "must be valid now")]
+    [InlineData("keyless", "without its key")]
+    public async Task An_authority_that_cannot_work_is_refused_before_anything_is_stored(string fault, string cause)
+    {
+        using var key = ECDsa.Create();
+        var request = new CertificateRequest("CN=corp", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        byte[] onlyOneDomain = [0x30, 0x12, 0xA0, 0x10, 0x30, 0x0E, 0x82, 0x0C, .. "corp.example"u8];
+        if (fault == "constrained") request.CertificateExtensions.Add(new X509Extension("2.5.29.30", onlyOneDomain, critical: true));
+        var now = DateTimeOffset.UtcNow;
+        using var root = request.CreateSelfSigned(now.AddDays(fault == "future" ? 3 : -3), now.AddYears(1));
+        string file = Path.Combine(_folder.Path, "corp.pem");
+        File.WriteAllText(file, $"{root.ExportCertificatePem()}\n{(fault == "keyless" ? "" : key.ExportPkcs8PrivateKeyPem())}");
+
+        var start = new StartRequest([], FreePorts, _folder.Path, "127.0.0.1", null, file);
+
+        Assert.Contains(cause, (await Assert.ThrowsAsync<NodeRefusedException>(start.PrepareAsync)).Message);
+        Assert.Empty(Directory.GetDirectories(_folder.Path));
+    }
+
+    [Fact]
+    public async Task A_node_that_is_not_in_its_cluster_yet_takes_the_name_of_a_corrected_line()
+    {
+        var identity = new Dictionary<string, string> { [StartFolder.NameKey] = "db2", ["cluster.bootstrap-expect"] = "0" };
+        var folder = new StartFolder(_folder.Path);
+        folder.WriteFirst([]);
+        folder.WriteMember("a-secret-from-a-token", NodeAuthority.Create(DateTimeOffset.UtcNow),
+            identity.Append(new("akka.cluster.seed-nodes", "[\"akka.ssl.tcp://cluster@127.0.0.1:1\"]")), hasJoined: true);
+        Assert.Equal("db3", (await PrepareAsync("127.0.0.1", $"{StartFolder.NameKey}=db3")).Settings.NodeName);
+        Assert.DoesNotContain("db2", File.ReadAllText(folder.In("member.conf")));
+    }
+
+    [Fact]
+    public void The_key_of_another_cluster_in_a_folder_keep_is_not_replaced()
+    {
+        var (keep, now) = (new KeepFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var kept = NodeAuthority.Create(now);
+        keep.Write(kept);
+        keep.RefuseOther(kept.Beside(NodeAuthority.Create(now)));
+        Assert.Throws<NodeRefusedException>(() => keep.RefuseOther(NodeAuthority.Create(now)));
+    }
+
     private static SharedConfig Founded(LoadedSettings loaded) =>
         SharedDocument.Founding(
             StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.Get(RespSection.FirstUsers), new AccessControl([])));
@@ -120,8 +193,7 @@ public sealed class StartRequestTests : IDisposable
     }
 
     private async Task<LoadedSettings> PrepareAsync(string? listen, params string[] more) =>
-        (await new StartRequest([], ["akka.remote.dot-netty.tcp.port=0", .. more], _folder.Path, listen, null, null).PrepareAsync())
-        .Settings;
+        (await new StartRequest([], [.. FreePorts, .. more], _folder.Path, listen, null, null).PrepareAsync()).Settings;
 
     private async Task<string> RefusalAsync(string? listen, params string[] more) =>
         (await Assert.ThrowsAsync<NodeRefusedException>(() => PrepareAsync(listen, more))).Message;

@@ -1,6 +1,8 @@
+using System.Net;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Resources;
 using Xunit;
 
 namespace Cluster.Node.Tests.Start;
@@ -39,6 +41,20 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public async Task StartAsync(params (string, string)[] variables) => await Launch(variables).ReadyAsync();
 
+    /// <summary>Waits for the end that a crash point has caused.</summary>
+    public async Task CrashesAsync() => Assert.Equal(137, await _process!.ExitCodeAsync());
+
+    public Task LogsAsync(string text) => Poll.UntilAsync($"{name} logs '{text}'", () => Log.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>For a node with --listen.</summary>
+    /// <exception cref="IOException">A client with that file of authorities does not trust it.</exception>
+    public Task<RespClient> DialAsync(string authorityFile)
+    {
+        var policy = Actors.Remoting.RemotingTls.PolicyOf(new NodeAuthority(File.ReadAllText(authorityFile), key: null).Roots());
+        return RespClient.ConnectAsync(
+            new(IPAddress.Loopback, Port), new() { TargetHost = "localhost", CertificateChainPolicy = policy }, RespClient.ReplyTimeout);
+    }
+
     public async Task StopAsync()
     {
         _process!.Terminate();
@@ -60,7 +76,17 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
         using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password)]);
         string output = await verb.RestAsync();
         int code = await verb.ExitCodeAsync();
+        VerbErrors = verb.Errors;
         return (code, code == 2 ? verb.Errors : output);
+    }
+
+    /// <summary>What the last verb has written to stderr.</summary>
+    public string VerbErrors { get; private set; } = "";
+
+    public async Task VerbRefusesAsync(string cause, params string[] words)
+    {
+        var (code, output) = await TryVerbAsync(words);
+        Assert.True(code == 2 && output.Contains(cause, StringComparison.Ordinal), $"{string.Join(' ', words)}: code {code}: {output}");
     }
 
     /// <summary>For verbs and commands.</summary>

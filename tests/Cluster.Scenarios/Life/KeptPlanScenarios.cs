@@ -67,5 +67,33 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         import-keys + fill-disk follower 5s + kill follower 2s
         """);
 
+    [Fact]
+    public Task Rotations_lose_no_write_when_a_node_and_the_verb_are_killed_at_each_stage() => LiveAsync("""
+        found 13
+        rotate-crashing secret
+        rotate-crashing credentials
+        rotate-crashing authority
+        restore before-rotation
+        """);
+
+    [Fact]
+    public Task Rotations_end_once_an_absent_node_is_replaced() => LiveAsync("""
+        found 15
+        rotate-without secret
+        rotate-without authority
+        rotate-without credentials
+        """);
+
+    [Fact]
+    public Task An_upgraded_cluster_retires_a_machine_and_its_keys_with_no_outcome_unknown() => LiveAsync("""
+        found 16 on-last-release
+        upgrade
+        restore recent
+        retire oldest
+        rotate secret
+        rotate authority
+        dismiss
+        """);
+
     private Task<Tally> LiveAsync(string plan) => output.LiveAsync(Plan.Parse(plan));
 }

@@ -48,4 +48,7 @@ internal sealed record World(
 internal sealed class RestorableTimes
 {
     public DateTime From { get; set; } = DateTime.MaxValue;
+
+    /// <summary>The moment at which the last rotation of a key began, and its timestamp.</summary>
+    public (DateTime Moment, long Stamp)? BeforeRotation { get; set; }
 }

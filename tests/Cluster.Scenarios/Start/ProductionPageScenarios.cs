@@ -1,26 +1,28 @@
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
 using Cluster.TestSupport;
+using StackExchange.Redis;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Start;
 
 /// <summary>Types the commands of docs/operations/production.md into machines that each have a network namespace and a folder.</summary>
-[Trait("Tier", "3"), Trait("Needs", "redis")]
+[Trait("Tier", "3"), Trait("Needs", "redis clients socat")]
 public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposable
 {
     private const string Bucket = "s3://example-backups/shop";
 
     private static readonly string[] Machines = ["db1", "db2", "db3", "db4", "db5", "laptop"];
     private static readonly string Page = Repository.Text("docs", "operations", "production.md").Replace("\\\n", "");
+    private static readonly string Security = Repository.Text("docs", "operations", "security.md").Replace("\\\n", "");
 
     private readonly Folder _folder = new();
     private readonly Network _network = new(Machines.Length);
     private readonly NodeLog _log = new("machines");
     private readonly Dictionary<string, NodeProcess> _nodes = [];
     private readonly Dictionary<string, string> _lines = [];
-    private string _token = "", _exports = "";
+    private string _token = "", _exports = "", _clientsHaveBoth = "";
 
     private string Archive => In("archive");
 
@@ -42,6 +44,8 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
         Assert.DoesNotContain("advice", await FollowAsync("Add two nodes"));
         Assert.Contains("cluster_alarms", await FollowAsync("Connect"));
         await WriteWithTheLibraryAsync();
+        await WriteThroughSentinelsAsync();
+        await OpenTheConsoleAsync();
         await CheckThatStrangersGetNothingAsync();
 
         await _nodes["db1"].KillAsync();
@@ -50,12 +54,33 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
         await RefusesAsync("db1", "cluster start --listen db1", "expects a member at db1:4053");
         Assert.Contains("can take the failure of one more node", await FollowAsync("Replace a lost machine"));
 
+        Assert.Contains("`cluster rotate secret`", await RunAsync("db2", "cluster status"));
+        string beforeRotation = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
+        Assert.DoesNotContain("advice", await FollowAsync("Rotate keys", Security));
+        await RunAsync("laptop", "REDISCLI_AUTH=$CLUSTER_PASSWORD redis-cli --tls --cacert keep/authority.pem -h db2 -p 7379 --user admin "
+            + "acl deluser prometheus");
+        string afterRotation = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
+        string restore = $"cluster archive restore --from {Archive} --identity keep/archive.key";
+        await RunAsync("laptop", $"{restore} --time {afterRotation} --to trial");
+
         string ofNodes = File.ReadAllText(In("db2/data/start/secret")).Trim();
         foreach (var node in _nodes.Values) await node.KillAsync();
         foreach (string machine in (string[])["db2", "db3", "db4"]) Directory.Delete(In($"{machine}/data"), recursive: true);
         Directory.Move(In("laptop/keep"), In("db5/keep"));
         Assert.Equal("hello", (await FollowAsync("Restore")).Trim());
         Assert.Contains("the cluster has no archive", await RunAsync("db5", "cluster status"));
+
+        await _nodes["db5"].KillAsync();
+        Directory.Delete(In("db5/data"), recursive: true);
+        string restored = await RunAsync("db5", $"{restore} --time {beforeRotation} --to data");
+        Assert.Contains("the user prometheus is back", restored);
+        string line = $"{_lines["db5"]} --archive {Archive}";
+        await RefusesAsync("db5", line, "If that is gone for good");
+        await StartNodeAsync("db5", $"{line} {Regex.Match(restored, "`(-D .*)`").Groups[1].Value}");
+        const string Get = "REDISCLI_AUTH=change-me redis-cli --tls --cacert keep/authority.pem -h db5 -p 7379 --user shop get greeting";
+        Assert.Equal("hello", (await RunAsync("db5", Get)).Trim());
+        await Poll.UntilAsync("the restored cluster has a backup", async () =>
+            await RunAsync("db5", "cluster status") is var status && status.Contains("restorable to") ? null : status, Poll.ByProcess);
 
         string[] kept = [.. Directory.GetFiles(In("db5/keep")).Where(file => !file.EndsWith(".pem", StringComparison.Ordinal))];
         string[] secrets = [ofNodes, "change-me", "PRIVATE KEY", .. kept.Select(file => File.ReadAllText(file).Trim())];
@@ -77,9 +102,9 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
     }
 
     /// <summary>Returns what the section's last command has printed.</summary>
-    private async Task<string> FollowAsync(string heading)
+    private async Task<string> FollowAsync(string heading, string? page = null)
     {
-        string section = Page.Split("\n## ").Single(text => text.StartsWith(heading + "\n", StringComparison.Ordinal));
+        string section = (page ?? Page).Split("\n## ").Single(text => text.StartsWith(heading + "\n", StringComparison.Ordinal));
         var steps = Regex.Matches(section, @"^    (\w+)\$ (.*)$", RegexOptions.Multiline);
         Assert.NotEmpty(steps);
         string printed = "";
@@ -90,6 +115,8 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
             else if (command.StartsWith("cluster start", StringComparison.Ordinal)) printed = await StartNodeAsync(machine, command);
             else if (command == "cluster status") printed = await UntilHealthyAsync(machine);
             else printed = await RunAsync(machine, command);
+            if (command == "cluster rotate authority") _clientsHaveBoth = File.ReadAllText(In("laptop/keep/authority.pem"));
+            if (command.StartsWith("cluster rotate authority", StringComparison.Ordinal)) await WriteWithBothAuthoritiesAsync();
             if (command == "cluster token") _token = printed.Trim();
             output.WriteLine($"{machine}$ {typed}\n{string.Join('\n', printed.Split('\n').Take(20))}");
         }
@@ -106,7 +133,7 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
     private async Task<string> StartNodeAsync(string machine, string command)
     {
         _lines[machine] = command;
-        var node = _nodes[machine] = Type(machine, $"exec {command} --with-parent");
+        var node = _nodes[machine] = Type(machine, $"exec {command} -D cluster.sentinel.port=26379 --with-parent");
         await node.LinesAsync("the start's advice", lines => lines.Any(line => line.StartsWith("add a node", StringComparison.Ordinal)));
         return string.Join('\n', node.Output);
     }
@@ -151,6 +178,55 @@ public sealed class ProductionPageScenarios(ITestOutputHelper output) : IDisposa
         await service.LinesAsync("the service's start", lines => lines.Any(line => line.Contains("Application started")));
         await RunAsync("laptop", "curl -fsS --noproxy '*' --retry 5 -X PUT http://127.0.0.1:5000/orders/1");
         Assert.DoesNotContain("false", await RunAsync("laptop", "curl -fsS --noproxy '*' http://127.0.0.1:5000/orders/1"));
+    }
+
+    /// <summary>
+    /// StackExchange.Redis as its page sets it up. The file of the first step serves before and after the second. This process has no
+    /// names for the machines, so it dials an address, and checks the certificate for that name.
+    /// </summary>
+    private async Task WriteWithBothAuthoritiesAsync()
+    {
+        Assert.Equal(2, Regex.Count(_clientsHaveBoth, "BEGIN CERTIFICATE"));
+        File.WriteAllText(In("both.pem"), _clientsHaveBoth);
+        var options = ConfigurationOptions.Parse($"{AddressOf("db2")}:7379,ssl=true,user=shop,password=change-me,connectTimeout=30000");
+        options.SslClientAuthenticationOptions = _ => Trust.Of(In("both.pem"), "db2");
+        await using var redis = await ConnectionMultiplexer.ConnectAsync(options);
+        Assert.True(await redis.GetDatabase().StringSetAsync("with-both", 1));
+    }
+
+    /// <summary>Runs the two examples of the page for Redis clients.</summary>
+    private async Task WriteThroughSentinelsAsync()
+    {
+        string section = Repository.Text("docs", "redis", "README.md").Split("\n## Sentinel clients")[1];
+        File.WriteAllText(In("laptop/shop.js"), $$"""
+            const Redis = require('ioredis'), fs = require('fs');
+            const sentinels = ['db1', 'db2', 'db3'].map(host => ({ host, port: 26379 }));
+            {{ExampleOf("js")}}
+            redis.on('error', error => { console.error(error); process.exit(1); });
+            redis.incr('visits').then(count => { console.log(count); process.exit(0); });
+            """);
+        File.WriteAllText(In("laptop/shop.py"), $"""
+            from redis.backoff import NoBackoff
+            from redis.retry import Retry
+            from redis.sentinel import Sentinel
+            nodes = [(host, 26379) for host in ("db1", "db2", "db3")]
+            {ExampleOf("python")}
+            print(redis.incr("visits"))
+            """);
+        Assert.Equal("1", await RunAsync("laptop", "node shop.js"));
+        Assert.Equal("2", await RunAsync("laptop", "/usr/bin/python3 shop.py"));
+
+        string ExampleOf(string language) => Regex.Match(section, $"```{language}\n(.*?)```", RegexOptions.Singleline).Groups[1].Value;
+    }
+
+    /// <summary>As a browser asks, which has no authority.</summary>
+    private async Task OpenTheConsoleAsync()
+    {
+        const string Curl = "curl -fsS -H 'Origin: http://127.0.0.1:8379' -H 'Sec-Fetch-Site: same-origin'";
+        using var tunnel = Type("laptop", $"exec {Regex.Match(Page, @"laptop\$ (socat .*)").Groups[1].Value}");
+        Assert.Contains("<html", await RunAsync("laptop", $"{Curl} --retry 9 --retry-connrefused http://127.0.0.1:8379/"));
+        string body = "\"{\\\"user\\\":\\\"admin\\\",\\\"password\\\":\\\"$(cat keep/admin.password)\\\"}\"";
+        Assert.Contains("session.", await RunAsync("laptop", $"{Curl} --json {body} http://127.0.0.1:8379/api/session"));
     }
 
     private async Task CheckThatStrangersGetNothingAsync()

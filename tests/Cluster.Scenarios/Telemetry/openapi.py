@@ -106,6 +106,8 @@ assert call("previewAdoption", defaults="0.5")["changes"]
 call("adoptDefaults", defaults="0.4", status=400)
 call("createToken", seconds=60, status=404)
 call("getAuthority", status=404)
+call("rotate", {"kind": "secret"}, status=400)
+call("dismiss", topics="secret", status=400)
 call("join", {"token": ""}, status=404)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
 

@@ -96,6 +96,30 @@ public sealed class CertificateIssuerTests : IDisposable
         Assert.Contains("root", Assert.Throws<CryptographicException>(() => NodeAuthority.Parse(middle.ExportCertificatePem())).Message);
     }
 
+    [Theory]
+    [InlineData(-365 * 50)]
+    [InlineData(3)]
+    [InlineData(365 * 50)]
+    public void An_authority_that_was_made_with_a_wrong_clock_issues_valid_certificates_afterwards(int days)
+    {
+        var authority = NodeAuthority.Create(_time.Now.AddDays(days));
+        authority.Try(["db1"], _time.Now.AddDays(days));
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        Trusted(settings, authority).Dispose();
+    }
+
+    [Fact]
+    public void Of_two_authorities_the_first_certificate_issues_whichever_key_comes_first()
+    {
+        var (old, next) = (NodeAuthority.Create(_time.Now), NodeAuthority.Create(_time.Now));
+        var settings = SettingsWith(new NodeAuthority(next.Beside(old).Certificates, old.Beside(next).Key));
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        Trusted(settings, next).Dispose();
+        Assert.Equal(next.Key!.Trim(), old.Beside(next).Part(next.Fingerprints)!.Key!.Trim());
+        Assert.Null(old.Part(next.Fingerprints));
+    }
+
     private static CertificateRequest AuthorityRequest(CertificateRequest request)
     {
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 
 namespace Cluster.TestSupport.ObjectStores;
 
@@ -57,6 +58,9 @@ internal sealed class S3Proxy : IDisposable
     /// <summary>Method and path.</summary>
     public Func<string, string, S3Fault> Fault { get; set; } = static (_, _) => S3Fault.None;
 
+    /// <summary>The access keys that are valid, in place of the server's own. Null passes every request on as it is.</summary>
+    public IReadOnlyCollection<string>? AccessKeys { get; set; }
+
     /// <summary>The probe does not listen: a child process that starts meanwhile would keep the port in use.</summary>
     public static Uri FreeEndpoint()
     {
@@ -99,7 +103,7 @@ internal sealed class S3Proxy : IDisposable
             var body = new MemoryStream();
             await request.InputStream.CopyToAsync(body);
             var fault = Fault(request.HttpMethod, request.RawUrl!);
-            if (Refusal(fault) is var (status, code))
+            if ((IsAdmitted(request) ? Refusal(fault) : (403, "InvalidAccessKeyId")) is var (status, code))
             {
                 Answer(context, status, code);
                 return;
@@ -130,6 +134,9 @@ internal sealed class S3Proxy : IDisposable
         }
     }
 
+    private bool IsAdmitted(HttpListenerRequest request) => AccessKeys?.Any(key =>
+        request.Headers["Authorization"]?.Contains($"Credential={key}/", StringComparison.Ordinal) == true) != false;
+
     private static (int Status, string Code)? Refusal(S3Fault fault) => fault switch
     {
         S3Fault.Error => (500, "InternalError"),
@@ -146,6 +153,7 @@ internal sealed class S3Proxy : IDisposable
         foreach (string name in request.Headers)
         {
             var value = request.Headers[name];
+            if (name == "Authorization" && AccessKeys is not null) value = Regex.Replace(value!, "(?<=Credential=)[^/]+", S3Server.Key);
             if (name is "Content-Length" or "Transfer-Encoding" or "Connection" or "Expect"
                 || (_conditions && name is "If-Match" or "If-None-Match"))
                 continue;

@@ -26,10 +26,13 @@ internal sealed class FrameSeal : IDisposable
     /// <param name="secret">The secret that authenticated the handshake.</param>
     public FrameSeal(byte[] secret, LinkTranscript transcript, bool isAsker)
     {
+        Secret = secret;
         _session = BinaryPrimitives.ReadInt64LittleEndian(HMACSHA256.HashData(secret, transcript.For(Purpose.Session)));
         _out = new AesGcm(HMACSHA256.HashData(secret, transcript.For(isAsker ? Purpose.AskerFrames : Purpose.AnswererFrames)), TagBytes);
         _in = new AesGcm(HMACSHA256.HashData(secret, transcript.For(isAsker ? Purpose.AnswererFrames : Purpose.AskerFrames)), TagBytes);
     }
+
+    public byte[] Secret { get; }
 
     public static long SessionOf(ReadOnlySpan<byte> frame) =>
         frame.Length > TrailerBytes ? BinaryPrimitives.ReadInt64LittleEndian(frame[^TrailerBytes..]) : 0;

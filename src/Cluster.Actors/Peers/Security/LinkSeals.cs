@@ -17,6 +17,17 @@ internal sealed class LinkSeals
         Newest = seal;
     }
 
+    /// <summary>Whether one of the two comes from a secret that has been removed.</summary>
+    public bool AreOutdated(SharedSecrets secrets) => IsOutdated(Newest, secrets) || IsOutdated(_earlier, secrets);
+
+    /// <summary>Returns false if the newest is outdated, so that the link must end.</summary>
+    public bool TryDropOutdated(SharedSecrets secrets)
+    {
+        _earlier?.Dispose();
+        _earlier = null;
+        return !IsOutdated(Newest, secrets);
+    }
+
     public void Drop()
     {
         Take(null);
@@ -32,4 +43,6 @@ internal sealed class LinkSeals
         var seal = Newest.IsOf(session) ? Newest : _earlier?.IsOf(session) == true ? _earlier : null;
         return seal?.TryOpen(bytes) == true ? bytes.Length - FrameSeal.TrailerBytes : 0;
     }
+
+    private static bool IsOutdated(FrameSeal? seal, SharedSecrets secrets) => seal is not null && !secrets.StillHave(seal.Secret);
 }

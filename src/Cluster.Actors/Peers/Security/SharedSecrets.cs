@@ -79,6 +79,14 @@ public sealed class SharedSecrets
         return found;
     }
 
+    /// <summary>Whether a secret that <see cref="Verify"/> has returned is still among them.</summary>
+    internal bool StillHave(byte[] secret)
+    {
+        foreach (byte[] key in _keys)
+            if (key.AsSpan().SequenceEqual(secret)) return true;
+        return false;
+    }
+
     /// <summary>Whether the bytes equal one of the secrets, as an HTTP caller sends it.</summary>
     public bool Contain(ReadOnlySpan<byte> shown)
     {

@@ -38,14 +38,17 @@ internal static class AdminClient
     public static Uri RootOf(string address) => new(UrlOf(address), address.EndsWith('/') ? "." : "/");
 
     /// <param name="ifAbsent">What it means if the server has no such route.</param>
+    /// <param name="document">The body, which is sent as JSON.</param>
     /// <exception cref="ApiErrorException">The node has sent an error in place of the document.</exception>
     public static async Task<T> AskAsync<T>(
-        Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation, string? ifAbsent = null)
+        Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation, string? ifAbsent = null,
+        object? document = null)
     {
         using var client = OpenHttp(node, patience, followsRedirects: true);
         try
         {
             using var request = new HttpRequestMessage(method, target.TrimStart('/'));
+            if (document is not null) request.Content = new StringContent(ApiJson.Indented(document), Encoding.UTF8, "application/json");
             using var response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             // A conflict lists the outcome of each shard.

@@ -8,12 +8,16 @@ namespace Cluster.Node.Verbs.Administration;
 /// </summary>
 internal static class ClusterVerbs
 {
+    private const string AfterForgetting = "Wipe that node's data folder. It keeps remains of the data, and whichever of these the node "
+        + "had there: the cluster's secret, the authority's key and the archive's credentials. They stay valid until `cluster rotate`.";
+
     public static IEnumerable<Command> Create()
     {
         yield return DrainVerb.Create(Node());
         yield return OfNode("replace",
             "Re-creates an unreachable node's replicas on other nodes, without waiting for cluster.replace-after.");
-        yield return OfNode("forget", "Permanently removes an empty node from the cluster. Its data folder cannot be used again.");
+        yield return OfNode(
+            "forget", "Permanently removes an empty node from the cluster. Its data folder cannot be used again.", AfterForgetting);
         yield return CreateRole();
         yield return Simple("rebalance", "Returns manually placed shards to automatic placement.", "CLUSTER", "REBALANCE");
         yield return Simple("placement", "Shows each node's replicas and the moves in progress.", "CLUSTER", "PLACEMENT");
@@ -49,17 +53,18 @@ internal static class ClusterVerbs
         return command;
     }
 
-    private static Command OfNode(string verb, string description)
+    private static Command OfNode(string verb, string description, string? remark = null)
     {
         var node = Node();
-        var command = Simple(verb, description, parsed => ["CLUSTER", verb.ToUpperInvariant(), parsed.GetValue(node)!]);
+        var command = Simple(verb, description, parsed => ["CLUSTER", verb.ToUpperInvariant(), parsed.GetValue(node)!], remark);
         command.Add(node);
         return command;
     }
 
     private static Command Simple(string verb, string description, params string[] order) => Simple(verb, description, _ => order);
 
-    private static Command Simple(string verb, string description, Func<ParseResult, string[]> orderOf)
+    /// <param name="remark">Follows a success, on stderr.</param>
+    private static Command Simple(string verb, string description, Func<ParseResult, string[]> orderOf, string? remark = null)
     {
         var at = SharedOptions.At();
         var command = new Command(verb, description) { at };
@@ -68,6 +73,7 @@ internal static class ClusterVerbs
             string[] order = orderOf(parsed);
             using var client = await AdminClient.OpenRespAsync(parsed.GetValue(at)!, "--at", cancellation).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(client.Call(order).TrimEnd());
+            if (remark is not null) parsed.InvocationConfiguration.Error.WriteLine(remark);
             return ExitCode.Ok;
         });
         return command;

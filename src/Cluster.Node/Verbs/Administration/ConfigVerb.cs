@@ -127,6 +127,7 @@ internal static class ConfigVerb
             output.WriteLine($"users that the cluster stores, and no file changes any more: {string.Join(", ", adoption.Users)}");
             output.WriteLine(isDry ? "nothing was changed" : $"The cluster has the defaults {adoption.Defaults}. "
                 + $"Nodes take the settings at their next start. {Restart}");
+            if (!isDry) output.WriteLine("Start and add nodes as before, by their files and seed nodes: an adoption gives no join tokens.");
             return ExitCode.Ok;
         });
         return command;

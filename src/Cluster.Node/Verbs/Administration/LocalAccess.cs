@@ -63,7 +63,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         var access = new LocalAccess(
             settings.RespTls ? $"{host}:{settings.Resp.Port}" : null, $"{host}:{settings.Http.Port}", settings.SecretFile,
             settings.Authority?.Certificates ?? folder.AuthorityFile);
-        folder.Write(folder.In(FileName), ApiJson.Indented(access) + "\n");
+        StartFolder.Write(folder.In(FileName), ApiJson.Indented(access) + "\n");
         if (UsualFolders.Contains(folder.Data)) return null;
         try
         {

@@ -7,6 +7,10 @@ namespace Cluster.Node.Verbs.Administration;
 /// <summary>`token`: prints only the token on stdout, so that a script can pass it on.</summary>
 internal static class TokenVerb
 {
+    private const string NoTokens = "takes no tokens, because `cluster start --listen` has not created its cluster. Start the new node "
+        + "as the others, with an empty folder, a new cluster.node-name and a running node in akka.cluster.seed-nodes "
+        + "(docs/older-setups.md)";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     public static Command Create()
@@ -27,7 +31,7 @@ internal static class TokenVerb
                 throw new NodeRefusedException($"--ttl: expected at least a second, with a unit such as s, m, h or d, got '{typed}'");
             var made = await AdminClient.AskAsync<TokenDocument>(
                 AdminClient.RootOf(parsed.GetValue(http)!), HttpMethod.Post, $"{JoinEndpoint.TokenPath}?seconds={(long)time.TotalSeconds}",
-                Patience, cancellation, "takes no tokens: start the first node with `cluster start --listen HOST`").ConfigureAwait(false);
+                Patience, cancellation, NoTokens).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(made.Token);
             parsed.InvocationConfiguration.Error.WriteLine($"any number of nodes can join with it until {made.ExpiresAt:u}");
             return ExitCode.Ok;

@@ -46,6 +46,8 @@ internal sealed class ArchiveArguments
         command.Add(_identity);
     }
 
+    public bool NamesGeneration(ParseResult parsed) => parsed.GetValue(_generation) is not null;
+
     /// <summary>Runs the action on the archive. A storage exception becomes one line and exit code 1. Ctrl+C and SIGTERM cancel.</summary>
     public Task<int> RunAsync(
         ParseResult parsed, string interrupted, CancellationToken cancellation, Func<OpenArchive, CancellationToken, Task<int>> action) =>

@@ -5,6 +5,8 @@ using Cluster.Actors.Topology;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
@@ -125,9 +127,11 @@ internal static class ArchiveRestoreVerb
                         progress) with { Waiting = parsed.InvocationConfiguration.Error.WriteLine }, request, token).ConfigureAwait(false);
                 progress.Dispose();
                 var took = TimeProvider.System.GetElapsedTime(began);
+                bool isNewest = request.IsLatest && !source.NamesGeneration(parsed);
+                string[] past = isNewest ? [] : await RestoredPast.FindAsync(archive, folder, token).ConfigureAwait(false);
                 output.WriteLine(parsed.GetValue(json)
-                    ? Json(request, report)
-                    : Describe(request, report, Path.GetFullPath(folder), took));
+                    ? Json(request, report, past)
+                    : Describe(request, report, past, Path.GetFullPath(folder), took));
                 return ExitCode.Ok;
             });
         });
@@ -152,7 +156,7 @@ internal static class ArchiveRestoreVerb
         Progress = (done, total) => progress.Show("restore", done, total),
     };
 
-    private static string Describe(RestoreRequest request, RestoreReport report, string folder, TimeSpan took)
+    private static string Describe(RestoreRequest request, RestoreReport report, string[] past, string folder, TimeSpan took)
     {
         var text = new StringWriter { NewLine = "\n" };
         foreach (var lacking in report.Lacking) text.WriteLine(RestorePlanText.Of(lacking));
@@ -161,19 +165,38 @@ internal static class ArchiveRestoreVerb
             CultureInfo.InvariantCulture,
             $"restored {report.Shards.Count} shards to {request}: {report.StoredBytes >> 20} MiB of the archive in "
             + $"{took.TotalSeconds:F1} s"));
+        foreach (string difference in past) text.WriteLine($"as of that moment: {difference}");
         text.WriteLine($"{folder} is the first node of a new cluster, {report.Cluster.Cluster}");
         text.Write(NextStep(folder));
         return text.ToString();
     }
 
+    /// <summary>How to start it, and all that it lacks until the operator has acted.</summary>
     public static string NextStep(string folder)
     {
-        bool hasSet = StoredTopology.In(folder) is { } topology && SharedDocument.SettingsOf(topology).AreKept;
-        return $"start it with `cluster {(hasSet ? "start" : "node")} --data {ShellWord.Of(folder)}`; "
-            + "nodes that join will replicate from it";
+        var topology = StoredTopology.In(folder);
+        var document = SharedDocument.Read(topology?.SharedConfig);
+        var stored = document.Config ?? StoredSettings.None;
+        List<string> lines =
+        [
+            $"start it with `cluster {(stored.AreKept ? "start" : "node")} --data {ShellWord.Of(folder)}`; "
+                + "nodes that join will replicate from it",
+        ];
+        if (!stored.AreKept) return lines[0];
+        if (!document.NeedsNoPassword)
+            lines.Add("that is on loopback and without TLS. To serve the old clients, add `--listen HOST --authority keep`, "
+                + "with your folder keep");
+        lines.Add("it has no backup until you add `--archive URL`" + (topology?.RestoredFrom is { } old
+            ? $". If that is the old one, and its cluster is gone for good, also add `-D 'cluster.archive.replaces=[\"{old}\"]'`"
+            : ""));
+        string policy = stored.Values.GetValueOrDefault(ReplicationSection.CommitPolicy.Key, "");
+        if (policy.Split(' ') is ["ack-n" or "regions", _])
+            lines.Add($"it REFUSES WRITES until its nodes meet the commit-policy '{policy}'. Add those, "
+                + "or run `cluster config set commit-policy quorum --restart`");
+        return string.Join('\n', lines);
     }
 
-    private static string Json(RestoreRequest request, RestoreReport report) => ApiJson.Indented(new
+    private static string Json(RestoreRequest request, RestoreReport report, string[] past) => ApiJson.Indented(new
     {
         request = request.ToString(),
         cluster = report.Cluster.Cluster,
@@ -182,5 +205,6 @@ internal static class ArchiveRestoreVerb
         shards = report.Shards.Select(shard => new { shard = shard.Shard, lsn = shard.Last.Value }),
         lacking = PlanDocument.LinesOf(report.Lacking),
         damage = PlanDocument.LinesOf(report.Damage),
+        past,
     });
 }

@@ -28,6 +28,8 @@ internal sealed record NodeValues(string Name, bool IsReader, Dictionary<string,
         var (settings, values) = (live.Loaded, live.InForce());
         foreach (string key in OwnKeys)
             values[key] = IsCredential(key) ? Digest(settings.InForce.ValueOf(key)) : settings.InForce.ValueOf(key);
+        foreach (string key in SettingScopes.ArchiveCredentials)
+            values[key] = Digest(settings.ArchiveCredentials.GetValueOrDefault(key, ""));
         values["cluster.secret"] = Digest(settings.InForce.Settings.Secret.Hashes.Order(StringComparer.Ordinal));
         var rules = access.Default.Rules;
         values[ClientSettings.PasswordKey] = rules.IsOpen ? Absent : Digest($"{rules}");

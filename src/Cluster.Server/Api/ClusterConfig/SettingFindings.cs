@@ -64,6 +64,7 @@ internal sealed class SettingFindings(NodeValues own)
 
     private static string Differing(string key, ILookup<string, NodeValues> byValue) => NodeValues.IsCredential(key)
         ? $"{key} differs between {string.Join(" and ", byValue.Select(Names))}. That is expected only during a rotation."
+            + (SettingScopes.ArchiveCredentials.Contains(key) ? " `cluster rotate credentials` gives all nodes the same." : "")
         : $"{key} differs: it is {string.Join(", and ", byValue.Select(group => $"{Shown(group.Key)} on {Names(group)}"))}. "
             + "Give all nodes the same, unless that is meant.";
 

@@ -115,7 +115,7 @@ internal sealed class JoinEndpoint(NodeHandle self, NodeSettings? loaded, AuditL
             [.. topology.Nodes.Select(node => node.Remote).Prepend(own).Where(IsSeed).Distinct()],
             loaded.Settings.Secret.Text,
             settings.Stored.Values.ToDictionary(),
-            SettingScopes.ArchiveCredentials.Where(key => loaded.ValueOf(key).Length > 0).ToDictionary(key => key, loaded.ValueOf),
+            settings.ArchiveCredentials,
             Authority().Key);
     }
 

@@ -2,6 +2,7 @@ using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
@@ -87,6 +88,10 @@ internal static class ApiOperations
             "createToken", "A token with which nodes join", Of<TokenDocument>(), Number("seconds", "Its lifetime, by default 3600.")),
         "GET /api/join/authority" => new("getAuthority", "The certificate authority of the nodes", Of<AuthorityDocument>()),
         "POST /api/join" => new("join", "Trade a token for all that a node needs", Of<JoinDocument>()) { Request = Of<JoinRequest>() },
+        "GET /api/rotations" => new("getRotations", "The rotations of keys, and what they wait for", Of<KeysDocument>()),
+        "POST /api/rotations" => new("rotate", "Begin or finish a rotation", Of<KeysDocument>()) { Request = Of<RotationRequest>() },
+        "POST /api/advice/dismissal" => new(
+            "dismiss", "End advice about keys", Of<KeysDocument>(), Text("topics", "As the advice names them, with commas.").Required()),
         "GET /replication" => new("getReplicationAlias", "The same as /api/replication", Of<ReplicationDocument>()),
         "GET /api/replication" => new("getReplication", "Replicas and links as this node knows them", Of<ReplicationDocument>()),
         "GET /api/status" => new("getStatus", "The cluster's nodes, shards and alarms", Of<ClusterStatus>()),

@@ -33,8 +33,9 @@ internal sealed class MachineMonitor(
             yield return Alarm.Of(AlarmKind.CertificateExpires, failure, $"Fix that cause on {node}, which tries again each minute.");
         if (certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid after {end:u}",
-                $"Replace the file of `cluster.tls.{(Issuer is null ? "certificate" : "authority")}` on {node}"
-                + (Issuer is null ? ", which reloads it." : ", and restart that node."));
+                Issuer is null
+                    ? $"Replace the file of `cluster.tls.certificate` on {node}, which reloads it."
+                    : "The authority ends then. Replace it on all nodes with `cluster rotate authority` (docs/operations/security.md).");
         if (certificate?.NotBefore is { } begin && begin > DateTime.UtcNow)
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid before {begin:u}",
                 $"Wait until then, or replace the file of `cluster.tls.certificate` on {node}.");

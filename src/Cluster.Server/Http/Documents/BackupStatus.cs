@@ -20,7 +20,13 @@ internal sealed record BackupStatus(
         TextOf(report.Restorable?.Through), TextOf(report.Restorable?.CheckedAt), TextOf(archive.VerifiedAt),
         TextOf(archive.Checks.RestoredAt), report.IsInDoubt || report.Restorable?.Problem is not null,
         report is { IsAiling: true, Failures.Count: > 0 },
-        archive.Checks.TestedAt > archive.Checks.RestoredAt ? TextOf(archive.Checks.TestedAt) : null);
+        archive.Checks.TestedAt > archive.Checks.RestoredAt ? TextOf(archive.Checks.TestedAt) : null)
+    {
+        NeedsKey = archive.Archiver.Encrypts,
+    };
+
+    /// <summary>The archive is encrypted. No check shows that the operator has its key.</summary>
+    public bool NeedsKey { get; init; }
 
     /// <summary>
     /// The newest check counts, unless one has found the archive short: the others learn of damage in the contents only at their next.
@@ -50,7 +56,7 @@ internal sealed record BackupStatus(
 
     private string Finding => RestorableTo is null ? "NOT RESTORABLE"
         : IsOutdated ? $"UNKNOWN while the store fails; it had everything up to {RestorableTo}"
-        : $"restorable to {RestorableTo}";
+        : $"restorable to {RestorableTo}{(NeedsKey ? " if you have its key" : "")}";
 
     private static string? TextOf(long? time) => time > 0 ? RestorePlanner.Moment(time.Value) : null;
 

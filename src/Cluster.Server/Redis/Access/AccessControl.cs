@@ -102,6 +102,12 @@ internal sealed class AccessControl
     /// <summary>A connection outlives its password, as in Redis. That must not hold for one that outdated users have let in.</summary>
     public void RecheckSignIns() => Interlocked.Increment(ref _generation);
 
+    /// <summary>Unlike a password, a secret ends with all that was signed in with it. The caller closes those connections.</summary>
+    public void NoteNewSecrets() => Changed?.Invoke();
+
+    public bool HasLostSecret(ClientSession session) =>
+        session.User == User.SecretHolder && Secret?.Hashes.Contains(session.PasswordHash) != true;
+
     /// <summary>Called by a connection before each round. Returns false while <see cref="IsBehind"/>.</summary>
     public bool Review(ClientSession session)
     {

@@ -29,7 +29,7 @@ internal static class ClientKill
         foreach (var session in services.Clients.All)
         {
             bool hasLostChannel = session.User.Restrictions is { } rules && session.Connection?.Subscriber?.IsAllowedBy(rules) == false;
-            if (session.User.IsDeleted || hasLostChannel) Close(services, session, caller);
+            if (session.User.IsDeleted || hasLostChannel || services.Access.HasLostSecret(session)) Close(services, session, caller);
         }
     }
 

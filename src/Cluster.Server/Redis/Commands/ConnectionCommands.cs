@@ -118,7 +118,7 @@ internal static class ConnectionCommands
         var access = router.Services.Access;
         if (access.Authenticate(name, password) is { } user)
         {
-            (router.Session.User, router.Session.IsKnown, router.Session.PasswordHash) = (user, true, UserRules.HashOf(password));
+            (router.Session.PasswordHash, router.Session.User, router.Session.IsKnown) = (UserRules.HashOf(password), user, true);
             return true;
         }
 

@@ -28,7 +28,13 @@ internal sealed record SharedChange
     /// <summary>Lines by name. A user that the cluster keeps already stays as it is.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<string, string>? NewUsers { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public KeysChange? Keys { get; init; }
 }
+
+/// <summary>Refused unless it is the next revision, and its sender has known of every member (M61).</summary>
+internal sealed record KeysChange(KeyState State, Guid[] Members);
 
 /// <param name="Start">The line that the rules apply to if the cluster does not keep that user yet.</param>
 internal sealed record UserChange(string Name, string[] Rules, string? Start, bool StartsWithAllChannels)

@@ -35,6 +35,10 @@ internal sealed class SharedDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StoredSettings? Config { get; set; }
 
+    /// <summary>Null before the first rotation or reminder.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public KeyState? Keys { get; set; }
+
     public Dictionary<Guid, Receipt> Receipts { get; init; } = [];
 
     public static SharedDocument Read(SharedConfig? stored) =>
@@ -59,6 +63,7 @@ internal sealed class SharedDocument
         var document = Read(archived);
         if (document.Config is null) return archived;
         document.Config = document.Config.ForRestoredCluster();
+        document.Keys = null;
         return document.Write();
     }
 
@@ -75,7 +80,10 @@ internal sealed class SharedDocument
         if (change.User is { } user && document.Set(user) is { } error) return (error.Reply, null);
         if (change.Config is { } config && config.Revision != (document.Config?.Revision ?? 0) + 1)
             return ("ERR the cluster's settings have changed meanwhile: look at them, and repeat the command", null);
+        if (change.Keys is { } keys && !document.IsFollowedBy(keys, content))
+            return ("ERR the cluster's keys or members have changed meanwhile: repeat the command", null);
         document.Config = change.Config ?? document.Config;
+        document.Keys = change.Keys?.State ?? document.Keys;
         foreach (var (name, line) in change.NewUsers ?? []) document.Users.TryAdd(name, line);
         foreach (var (name, value) in change.Settings) document.Settings[name] = value;
         document.Fallback = change.Fallback ?? document.Fallback;
@@ -89,6 +97,9 @@ internal sealed class SharedDocument
     }
 
     private SharedConfig Write() => new(JsonSerializer.Serialize(this, Json));
+
+    private bool IsFollowedBy(KeysChange change, TopologyContent content) =>
+        change.State.Revision == (Keys?.Revision ?? 0) + 1 && content.Nodes.All(node => change.Members.Contains(node.Id));
 
     private RuleError? Set(UserChange change)
     {

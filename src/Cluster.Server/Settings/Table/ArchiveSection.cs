@@ -23,6 +23,7 @@ internal static class ArchiveSection
 
     public static readonly Setting<string> AccessKey = ArchiveGroup.Add("access-key", Empty, OfNode, Credential, """
     The access key for s3://. Empty = the AWS SDK searches the environment, the profile and the machine role.
+    Those of `cluster rotate credentials` override both keys.
     """, comesWithToken: true);
 
     public static readonly Setting<string> SecretKey = ArchiveGroup.Add("secret-key", Empty, OfNode, Credential, """

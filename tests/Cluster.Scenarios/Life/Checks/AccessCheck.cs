@@ -1,4 +1,7 @@
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
+using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Machines;
 
 namespace Cluster.Scenarios.Life.Checks;
@@ -29,11 +32,51 @@ internal static class AccessCheck
         {
             using var client = await administrator.DialAsync(world.Fleet.Any());
             bool isSignedIn = (await client.CallAsync("AUTH", "(secret)", retired.Secret)).IsOk;
-            bool isTold = world.Fleet.HasPrinted("secret")
-                || (await world.Fleet.StatusAsync()).Warnings.Contains("secret", StringComparison.Ordinal);
-            if (isSignedIn && !isTold)
-                world.Report.Found("access", $"the folder of the forgotten node {retired.Node} still signs in, and nothing has said so");
+            bool isAdvised = (await world.Fleet.StatusAsync()).Warnings.Contains("`cluster rotate secret`", StringComparison.Ordinal);
+            if (isSignedIn && !isAdvised)
+                world.Report.Found("access", $"the folder of the forgotten node {retired.Node} still signs in, and status does not say so");
         }
+
+        while (world.Fleet.RotatedKeys.TryDequeue(out var old))
+        {
+            if (old.Kind == "secret") await ExpectNoAccessAsync(world, old);
+            if (old.Kind == "authority") ExpectNoTrust(world, old);
+            if (old.Kind == "credentials") ExpectNewCredentials(world);
+            else await ExpectNoJoinAsync(world, old);
+        }
+    }
+
+    private static async Task ExpectNoAccessAsync(World world, OldKeys old)
+    {
+        foreach (var node in world.Fleet.Members)
+        {
+            using var client = await world.Administrator.DialAsync(node);
+            Expect(world, "the old secret", "WRONGPASS", (await client.CallAsync("AUTH", "(secret)", old.Secret)).ToString());
+            await ExpectAsync(world, node, OwnPaths[0], $":{old.Secret}", HttpStatusCode.Unauthorized);
+        }
+    }
+
+    private static async Task ExpectNoJoinAsync(World world, OldKeys old)
+    {
+        var laptop = world.Site.Laptop;
+        string[] line = [world.Fleet.Program, "start", "--listen", laptop.Name, "--join", old.Token, "--data", "joining", "--with-parent"];
+        Expect(world, "a token from before", "no node of the token has admitted this one", (await laptop.RunAsync(line)).Text);
+    }
+
+    private static void ExpectNoTrust(World world, OldKeys old)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(old.Certificate);
+        using var chain = new X509Chain { ChainPolicy = Trust.Of(world.Site.Authority).CertificateChainPolicy! };
+        if (chain.Build(certificate)) world.Report.Found("access", "the clients' file still vouches for a certificate from before");
+    }
+
+    /// <summary>The archive of a life is a folder, so no request shows them.</summary>
+    private static void ExpectNewCredentials(World world)
+    {
+        string given = File.ReadAllText(Path.Combine(world.Site.Keep, "store.conf"));
+        string secretKey = Regex.Match(given, @"secret-key = (\w+)").Groups[1].Value;
+        foreach (var node in world.Fleet.Members)
+            Expect(world, $"the file of {node.Name}", secretKey, File.ReadAllText(Path.Combine(node.Data, "start", "credentials.json")));
     }
 
     private static async Task ExpectAsync(World world, NodeMachine node, string path, string? credentials, HttpStatusCode refusal)

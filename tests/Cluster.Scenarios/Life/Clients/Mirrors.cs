@@ -58,7 +58,11 @@ internal sealed class Mirrors(Site site, Fleet fleet) : IDisposable
     public async Task DeployAsync()
     {
         if (Ended is null && !_hosts.Except(fleet.Members.Select(member => member.Name)).Any()) return;
+        await StartAgainAsync();
+    }
 
+    public async Task StartAgainAsync()
+    {
         // The consumer reads the pipe to its end, so this loses nothing.
         await _changes!.KillAsync();
         await Consumer!.ExitCodeAsync();

@@ -37,6 +37,15 @@ internal sealed class Shops : IDisposable
         await Task.WhenAll(All.Select(application => application.WorksAsync()));
     }
 
+    /// <summary>After a change of the authority's file.</summary>
+    public async Task StartAgainAsync()
+    {
+        _balancer?.Dispose();
+        StartBalancer();
+        foreach (var application in All) application.Restart();
+        await Task.WhenAll(All.Select(application => application.WorksAsync()));
+    }
+
     /// <summary>Gives all addresses to each application that names a node which is gone. The others keep running.</summary>
     public async Task DeployAsync()
     {

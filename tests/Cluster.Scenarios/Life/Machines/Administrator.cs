@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Cluster.Scenarios.Harness;
@@ -24,7 +25,6 @@ internal sealed class Administrator : IDisposable
         _http = new(() => new HttpClient(new SocketsHttpHandler
         {
             UseProxy = false,
-            SslOptions = Trust.Of(site.Authority),
             ConnectCallback = ConnectByNameAsync,
         })
         {
@@ -112,7 +112,10 @@ internal sealed class Administrator : IDisposable
         {
             string address = _site.Servers.Single(server => server.Name == context.DnsEndPoint.Host).Machine.Address;
             await socket.ConnectAsync(IPAddress.Parse(address), context.DnsEndPoint.Port, cancel);
-            return new NetworkStream(socket, ownsSocket: true);
+            // The file changes with the authority, so each connection reads it.
+            var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
+            await stream.AuthenticateAsClientAsync(Trust.Of(_site.Authority, context.DnsEndPoint.Host), cancel);
+            return stream;
         }
         catch
         {

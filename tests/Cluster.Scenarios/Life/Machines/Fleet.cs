@@ -24,6 +24,11 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>The secret in the folder of each node that has been forgotten, as a disk that leaves the house would have it.</summary>
     public ConcurrentQueue<(string Node, string Secret)> RetiredSecrets { get; } = [];
 
+    /// <summary>The keys that rotations have ended since the last check.</summary>
+    public ConcurrentQueue<OldKeys> RotatedKeys { get; } = [];
+
+    public bool WasFoundedOnLastRelease => founding.IsOnLastRelease;
+
     /// <summary>False while the operator lacks the archive's key. The test has a copy, so that it can check every restore.</summary>
     public bool HasTakenKeys { get; private set; }
 

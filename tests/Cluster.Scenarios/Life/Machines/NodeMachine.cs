@@ -32,6 +32,13 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
 
     public bool Runs => Node is { Runs: true, IsStopped: false, WasEnded: false };
 
+    /// <summary>Where the node kills itself, from its next start on.</summary>
+    public string? CrashPoint
+    {
+        get => _variables.GetValueOrDefault("CLUSTER_CRASH_POINT");
+        set => _variables["CLUSTER_CRASH_POINT"] = value;
+    }
+
     public static bool IsReadyLine(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
 
     /// <summary>Only the holder may start, stop or pause the node. Whoever needs several takes them in the order of their places.</summary>

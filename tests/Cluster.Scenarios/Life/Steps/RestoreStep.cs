@@ -17,13 +17,19 @@ internal static class RestoreStep
     /// <summary>Two leaders may each be off by cluster.max-clock-skew.</summary>
     public static readonly TimeSpan Skew = TimeSpan.FromSeconds(1);
 
-    /// <summary>The argument is <c>named</c> for the moment that status names, <c>recent</c> for this moment, or <c>standby</c>.</summary>
+    /// <summary>
+    /// The argument is <c>named</c> for the moment that status names, <c>recent</c> for this moment, <c>before-rotation</c> for the
+    /// moment before the last rotation of a key, or <c>standby</c>.
+    /// </summary>
     public static async Task RunAsync(World world, Step step)
     {
         var status = await world.Fleet.StatusAsync();
         SeeToKey(world, status);
         var now = DateTime.UtcNow;
         long stamp = Stopwatch.GetTimestamp();
+        if (step.Arguments[0] == "before-rotation" && world.Restorable.BeforeRotation is { } before
+            && before.Moment > world.Restorable.From)
+            (now, stamp) = before;
         bool isNamed = step.Arguments[0] == "named" && status.Backup?.RestorableTo > world.Restorable.From;
         var moment = isNamed ? status.Backup!.RestorableTo!.Value : now;
         long from = stamp + Ticks(moment - now - Skew), to = stamp + Ticks(moment - now + Skew);
@@ -46,7 +52,8 @@ internal static class RestoreStep
         }
 
         string name = world.Site.Servers[0].Name;
-        using var node = spare.Start([world.Fleet.Program, "start", "--listen", name, "--with-parent"]);
+        string[] kept = await KeptAuthorityAsync(world);
+        using var node = spare.Start([world.Fleet.Program, "start", "--listen", name, .. kept, "--with-parent"]);
         await node.LinesAsync("the restored node is ready", lines => lines.Any(NodeMachine.IsReadyLine));
         string authority = await TrustedAsync(world, name) ? world.Site.Authority : Path.Combine(data, "start", "authority.pem");
         await Task.WhenAll(world.Shops.All.DistinctBy(shop => shop.Kind).Select(async shop =>
@@ -60,14 +67,26 @@ internal static class RestoreStep
 
     public static string TextOf(DateTime moment) => moment.ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture);
 
+    /// <summary>The folder keep of the last release lacks the key, so the operator completes it after the upgrade.</summary>
+    private static async Task<string[]> KeptAuthorityAsync(World world)
+    {
+        if (world.Report.IsOnLastRelease) return [];
+        if (world.Fleet.WasFoundedOnLastRelease && !File.Exists(Path.Combine(world.Site.Keep, "authority.key")))
+            await world.Fleet.RunAsync("keep", "--keep", world.Site.Keep);
+        return ["--authority", world.Site.Keep];
+    }
+
     /// <summary>An operator who has put off taking the key does so if status advises it.</summary>
     private static void SeeToKey(World world, Status status)
     {
         if (world.Fleet.HasTakenKeys) return;
-        var holder = world.Fleet.Members.Find(node => status.Warnings.Contains(Path.Combine(node.Data, "keep"), StringComparison.Ordinal));
+        var holder = world.Fleet.Members.Find(node => Path.Combine(node.Data, "keep") is var keep && Directory.Exists(keep)
+            && status.Warnings.Contains(keep, StringComparison.Ordinal));
+        bool isAdvised = status.Warnings.Contains("the archive's private key", StringComparison.Ordinal);
         if (holder is not null) world.Fleet.TakeKeys(holder);
-        else if (status.IsHealthy && status.Backup?.RestorableTo is not null && !status.Warnings.Contains(" key", StringComparison.Ordinal))
-            world.Report.Found("restore", "status names a restorable moment and says nothing of a key, and nobody has the archive's key");
+        else if (status.IsHealthy && status.Backup?.RestorableTo is not null && !isAdvised)
+            world.Report.Found("restore", "status says nothing of the archive's key, which nobody has"
+                + (world.Fleet.WasFoundedOnLastRelease ? ", in a cluster that the last release has founded" : ""));
     }
 
     private static long Ticks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);

@@ -10,6 +10,7 @@ internal static class StepKinds
 
     private static readonly string[] Targets = ["leader", "leader", "follower"], Cuts = ["silently", "with-resets"];
     private static readonly string[] Applications = ["redis", "sql-1", "sql-2", "documents", "journal", "export", "consumer"];
+    private static readonly string[] Keys = ["secret", "authority", "credentials"];
     private static readonly string[] Leaps = [.. WallClock.OffsetsInSeconds.Select(seconds => $"{seconds}")];
 
     private static readonly string[] Settings =
@@ -48,9 +49,17 @@ internal static class StepKinds
         new("upgrade", RestartSteps.UpgradeAsync) { Seconds = 16, Weight = 0, IsPlanned = true, Verbs = ["level raise"] },
         new("restore", RestoreStep.RunAsync)
         {
-            Choices = [["named", "recent", "standby"]], Seconds = 14, Weight = 2, Uses = "archive",
-            Verbs = ["archive restore", "archive follow", "archive open"],
+            Choices = [["named", "recent", "standby", "before-rotation"]], Seconds = 14, Weight = 2, Uses = "archive",
+            Verbs = ["archive restore", "archive follow", "archive open", "keep"],
         },
+        new("rotate", KeySteps.RotateAsync)
+        {
+            Choices = [Keys], Seconds = 10, Weight = 3, IsPlanned = true, Uses = "applications",
+            Verbs = ["rotate", "rotate secret", "rotate authority", "rotate credentials"],
+        },
+        new("rotate-crashing", KeySteps.RotateCrashingAsync) { Choices = [Keys], Seconds = 35, IsAlone = true },
+        new("rotate-without", KeySteps.RotateWithoutAsync) { Choices = [Keys], Seconds = 30, IsAlone = true },
+        new("dismiss", KeySteps.DismissAsync) { Verbs = ["dismiss"] },
         new("undo", ArchiveSteps.UndoAsync) { Seconds = 8, Uses = "archive" },
         new("snapshot", ArchiveSteps.SnapshotAsync) { Seconds = 6, IsPlanned = true, Verbs = ["archive snapshot", "archive retention"] },
         new("damage-tail", ArchiveSteps.DamageTailAsync) { Seconds = 20, Uses = "archive" },

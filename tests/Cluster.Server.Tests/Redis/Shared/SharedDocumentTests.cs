@@ -65,6 +65,27 @@ public sealed class SharedDocumentTests
     }
 
     [Fact]
+    public void The_state_of_the_keys_has_the_form_of_the_golden_file()
+    {
+        var state = KeyState.None.WithForgotten(1).Beginning(KeyState.Secret, "0123") with { Revision = 1 };
+        Assert.Equal("", Send(One, new() { Stamp = 1, Keys = new(state, [One, Two]) }));
+        string golden = Repository.Text("tests", "fixtures", "key-state-v1", "document.json").ReplaceLineEndings("");
+        Assert.Equal(golden, _content.SharedConfig!.Json);
+        Assert.Equal(state.Rotations, SharedDocument.Read(new SharedConfig(golden)).Keys!.Rotations);
+    }
+
+    [Fact]
+    public void A_stage_is_refused_if_a_member_was_not_asked_or_another_change_came_first()
+    {
+        var first = KeyState.None.Beginning(KeyState.Secret, "first") with { Revision = 1 };
+        Assert.StartsWith("ERR", Send(One, new() { Stamp = 1, Keys = new(first, [One]) }));
+        Assert.Equal("", Send(One, new() { Stamp = 2, Keys = new(first, [One, Two]) }));
+        Assert.StartsWith("ERR", Send(Two, new() { Stamp = 1, Keys = new(first.Beginning(KeyState.Secret, "second"), [One, Two]) }));
+        Send(Two, Set(2, "app on >p"));
+        Assert.Equal("first", Document.Keys!.Rotations[KeyState.Secret].Id);
+    }
+
+    [Fact]
     public void A_wrong_rule_or_a_full_document_changes_nothing()
     {
         Assert.Contains("'+nothing'", Send(One, Set(1, "app on +nothing")));

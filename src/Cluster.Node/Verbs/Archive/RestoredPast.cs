@@ -1,0 +1,89 @@
+using System.Text;
+using Cluster.Actors.Shards;
+using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
+using Cluster.Storage;
+using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Log;
+
+namespace Cluster.Node.Verbs.Archive;
+
+/// <summary>Which users and settings a restore brings back that the newest state in the archive no longer has.</summary>
+internal static class RestoredPast
+{
+    private const string RecipientsKey = "cluster.archive.recipients";
+
+    /// <summary>One line for each difference. The restore itself is complete, so a failure here is a line too.</summary>
+    public static async Task<string[]> FindAsync(OpenArchive archive, string folder, CancellationToken cancellation)
+    {
+        try
+        {
+            var restored = SharedDocument.Read(StoredTopology.In(folder)?.SharedConfig);
+            return [.. Between(restored, await ReadNewestAsync(archive, cancellation).ConfigureAwait(false))];
+        }
+        catch (Exception e) when (e is StorageException or AgeException)
+        {
+            return [$"its users and settings could not be compared with the newest ({e.Message.ReplaceLineEndings(" ")})"];
+        }
+    }
+
+    /// <summary>It shows no password's hash.</summary>
+    public static IEnumerable<string> Between(SharedDocument restored, SharedDocument newest)
+    {
+        foreach (var (name, then, later) in Differing(restored.Users, newest.Users))
+        {
+            string difference = then is null ? "is missing: it was added later"
+                : later is null ? "is back: it was removed later"
+                : Words(then, arePasswords: false) == Words(later, arePasswords: false) ? "has its earlier passwords"
+                : Words(then, arePasswords: true) == Words(later, arePasswords: true) ? "has its earlier rules"
+                : "has its earlier passwords and rules";
+            yield return $"the user {Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))} {difference}";
+        }
+
+        var (old, last) = (restored.Config ?? StoredSettings.None, newest.Config ?? StoredSettings.None);
+        if (old.AreKept != last.AreKept) yield return "the cluster has no set of defaults: it adopted one later";
+        var settings = old.AreKept == last.AreKept ? Differing(old.Values, last.Values) : [];
+        foreach (var (key, then, later) in settings.Concat(Differing(restored.Settings, newest.Settings)))
+        {
+            string remark = key != RecipientsKey ? ""
+                : then == "[]" ? ", so a new archive is not encrypted"
+                : ", so a new archive needs the old key";
+            yield return $"{key} is {Shown(then)}, and was later {Shown(later)}{remark}";
+        }
+
+        static string Shown(string? value) => value is null ? "the default" : SettingFindings.Shown(value);
+
+        static string Words(string line, bool arePasswords) =>
+            string.Join(' ', line.Split(' ').Where(word => (word is ['#', ..] or "nopass") == arePasswords));
+    }
+
+    private static IEnumerable<(string Key, string? Then, string? Later)> Differing(
+        IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> newest) =>
+        from key in restored.Keys.Union(newest.Keys).Order(StringComparer.Ordinal)
+        let pair = (Key: key, Then: restored.GetValueOrDefault(key), Later: newest.GetValueOrDefault(key))
+        where pair.Then != pair.Later
+        select pair;
+
+    /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
+    private static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
+    {
+        var roots = await ArchiveRoots.FindAsync(archive.Store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
+        var newest = archive with { Root = ArchiveRoots.Choose(roots, archive.Address.Text, archive.Root.Cluster, generation: null) };
+        var catalog = await ArchiveCatalog.ReadAsync(newest.Store, newest.Root, newest.Retries, cancellation).ConfigureAwait(false);
+        var planning = new RestorePlanSession(newest.Store, catalog, newest.Identities, newest.Retries);
+        var plan = await planning.PlanAsync(RestoreRequest.Latest, cancellation).ConfigureAwait(false);
+        if (plan.Shards.FirstOrDefault(shard => shard.Shard == ShardId.Meta)?.Through is not { } last)
+            throw new RestoreRefusedException(plan.Problems, planning.Damage);
+
+        using var scratch = ScratchFolder.Create(Path.GetTempPath());
+        using var writers = new WriterPool();
+        using var progress = new ProgressLine(TextWriter.Null);
+        var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
+        var request = RestoreRequest.AtRecord(ShardId.Meta, last, onlyShard: true);
+        await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
+        return SharedDocument.Read(StoredTopology.In(scratch.Content)?.SharedConfig);
+    }
+}

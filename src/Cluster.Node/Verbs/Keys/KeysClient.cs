@@ -1,0 +1,51 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using Cluster.Server.Api.Joining;
+using Cluster.Server.Api.Keys;
+using Cluster.Server.Resources;
+
+namespace Cluster.Node.Verbs.Keys;
+
+/// <summary>The requests of `rotate`, `keep` and `dismiss`. A refusal is an exception, as with <see cref="AdminClient"/>.</summary>
+internal sealed class KeysClient(string address, CancellationToken cancellation)
+{
+    private const string TooOld = "runs a release without rotations: upgrade all nodes, and run `cluster level raise`";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    public static void WriteAdvice(KeysDocument keys, ParseResult parsed)
+    {
+        foreach (string advice in keys.Advice) parsed.InvocationConfiguration.Output.WriteLine($"advice: {advice}");
+    }
+
+    public Task<KeysDocument> ReadAsync() => AskAsync<KeysDocument>(HttpMethod.Get, KeysEndpoint.Path, TooOld);
+
+    public Task<KeysDocument> OrderAsync(RotationRequest request) =>
+        AskAsync<KeysDocument>(HttpMethod.Post, KeysEndpoint.Path, TooOld, request);
+
+    public Task<KeysDocument> DismissAsync(params string[] topics) =>
+        AskAsync<KeysDocument>(HttpMethod.Post, $"{KeysEndpoint.DismissalPath}?topics={string.Join(',', topics)}", TooOld);
+
+    /// <summary>Asks as a node that joins does, so that no second route gives the key away.</summary>
+    public async Task<NodeAuthority> FetchAuthorityAsync()
+    {
+        const string NoAuthority = "has no authority of `cluster start --listen`. Keep the files that its nodes are configured with";
+        var token = await AskAsync<TokenDocument>(HttpMethod.Post, $"{JoinEndpoint.TokenPath}?seconds=120", NoAuthority)
+            .ConfigureAwait(false);
+        var shown = await AskAsync<AuthorityDocument>(HttpMethod.Get, JoinEndpoint.AuthorityPath, NoAuthority).ConfigureAwait(false);
+        var admission = await AskAsync<JoinDocument>(HttpMethod.Post, JoinEndpoint.Path, NoAuthority, new JoinRequest(token.Token))
+            .ConfigureAwait(false);
+        try
+        {
+            NodeAuthority.Parse(shown.Certificates + admission.AuthorityKey);
+            return new NodeAuthority(shown.Certificates, admission.AuthorityKey);
+        }
+        catch (CryptographicException e)
+        {
+            throw new NodeRefusedException($"the node's authority is of no use, or is changing just now: {e.Message}");
+        }
+    }
+
+    private Task<T> AskAsync<T>(HttpMethod method, string target, string ifAbsent, object? document = null) =>
+        AdminClient.AskAsync<T>(AdminClient.RootOf(address), method, target, Patience, cancellation, ifAbsent, document);
+}

@@ -1,0 +1,85 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Cluster.Node.Configuration;
+using Cluster.ObjectStores.Stores;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings;
+using Cluster.Storage.Archive.Stores;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Api.Keys;
+
+/// <summary>The archive's credentials from their last rotation. They override the node's configuration, which it cannot rewrite.</summary>
+internal sealed class CredentialsFile(NodeSettings settings) : KeyFiles
+{
+    private readonly string _path = Path.Combine(settings.InForce.Settings.DataDir, "start", "credentials.json");
+
+    public override string? Obstacle => null;
+
+    public override bool AreInFolder => settings.ArchiveCredentials.Count > 0;
+
+    /// <summary>Called before the archive is opened. A damaged file is fetched again from the other nodes.</summary>
+    public void Load(ILogger log)
+    {
+        if (Read() is not { } content)
+        {
+            if (File.Exists(_path)) log.LogError("{File} is damaged, so the configured credentials hold until a peer sends it", _path);
+            return;
+        }
+
+        settings.UseArchiveCredentials(content.Keys);
+        log.LogInformation("the archive's credentials are those of `cluster rotate credentials`, and override the configured ones");
+    }
+
+    /// <summary>The id is random, because a hash would confirm a guess at a weak password.</summary>
+    public override async Task<NewKey> CreateAsync(RotationRequest request, CancellationToken cancellation)
+    {
+        if (string.IsNullOrEmpty(request.SecretKey)) throw ConsoleRequest.Invalid("the new cluster.archive.secret-key is missing");
+        var keys = new StoreKeys(request.AccessKey is "" ? null : request.AccessKey, request.SecretKey);
+        try
+        {
+            if (settings.Stored.ApplyTo(settings.Own).Settings.Archive is { } archive) await TryAsync(archive).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is ObjectStoreException or SettingsException)
+        {
+            throw ConsoleRequest.Invalid($"the archive does not work with the new credentials, so nothing was changed: {e.Message}");
+        }
+
+        string id = RandomNumberGenerator.GetHexString(32);
+        return new NewKey(id, ApiJson.Indented(new Content(id, keys)) + "\n");
+
+        async Task TryAsync(ArchiveTarget archive)
+        {
+            if (archive.Address.Bucket is not null && keys.AccessKey is null)
+                throw ConsoleRequest.Invalid("the new cluster.archive.access-key is missing");
+            var trial = archive with { Keys = keys };
+            var store = await trial.OpenAsync(new RetryPolicy { Attempts = 2 }, cancellation).ConfigureAwait(false);
+            await store.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    public override string? Find(string id) => Read() is { } content && content.Id == id ? ApiJson.Indented(content) + "\n" : null;
+
+    public override void Take(RotationStage stage, NewKey key)
+    {
+        Write(_path, key.Text);
+        settings.UseArchiveCredentials(ApiJson.Read<Content>(Encoding.UTF8.GetBytes(key.Text)).Keys);
+    }
+
+    /// <summary>Null if it is missing or damaged.</summary>
+    private Content? Read()
+    {
+        try
+        {
+            return File.Exists(_path) ? ApiJson.Read<Content>(File.ReadAllBytes(_path)) : null;
+        }
+        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Content(string Id, StoreKeys Keys);
+}

@@ -1,0 +1,62 @@
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Shared;
+using Cluster.Server.Settings;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Api.Keys;
+
+/// <summary>The <see cref="KeyState"/> of one topology.</summary>
+/// <param name="Stored">As that topology has it.</param>
+/// <param name="State">With the reminders that this node knows to be due or over. They count before they are stored.</param>
+internal sealed record KeysView(TopologyContent Topology, KeyState Stored, KeyState State);
+
+/// <summary>Reads and changes the cluster's <see cref="KeyState"/>. Thread-safe.</summary>
+/// <param name="topology">Returns null until the node is in a cluster.</param>
+internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Func<TopologyContent?> topology, SharedCommit commit)
+{
+    private volatile Parsed? _parsed;
+
+    /// <summary>Only on the cluster's first node. It says where the archive's key lies, or returns null if it is gone.</summary>
+    public Func<string?>? FindArchiveKey { private get; init; }
+
+    /// <summary>
+    /// Null in a cluster without a set of defaults, and until the node knows that its topology is the newest. An older one may have a
+    /// stage that the files are past (M62).
+    /// </summary>
+    public KeysView? Current
+    {
+        get
+        {
+            if (access.IsBehind || !settings.Stored.AreKept || topology() is not { } content) return null;
+            var parsed = _parsed;
+            if (parsed is null || !ReferenceEquals(parsed.Of, content.SharedConfig))
+                _parsed = parsed = new(content.SharedConfig, SharedDocument.Read(content.SharedConfig).Keys ?? KeyState.None);
+            var state = parsed.State.WithForgotten(content.Life?.Left.Length ?? 0);
+            if (FindArchiveKey is { } find) state = state.Reminding(KeyState.ArchiveKey, find());
+            return new(content, parsed.State, state);
+        }
+    }
+
+    /// <summary><see cref="Current"/>, for a change.</summary>
+    /// <exception cref="RequestRefusedException">The cluster cannot store one.</exception>
+    public KeysView Require()
+    {
+        if (access.IsBehind) throw new RequestRefusedException(Status503ServiceUnavailable, AccessControl.BehindText);
+        var view = Current ?? throw ConsoleRequest.Invalid(
+            "this cluster has no set of defaults, so its keys are changed in each node's files (docs/older-setups.md)");
+        return view.Topology.Features.Allows(Feature.KeyRotation)
+            ? view
+            : throw ConsoleRequest.Invalid($"this needs {Features.Lacking(Feature.KeyRotation)}");
+    }
+
+    /// <exception cref="RequestRefusedException">It was refused, or its outcome is unknown.</exception>
+    public async Task ChangeAsync(KeysView from, KeyState to)
+    {
+        var change = new KeysChange(to with { Revision = from.Stored.Revision + 1 }, [.. from.Topology.Nodes.Select(node => node.Id)]);
+        if (await commit(new SharedChange { Keys = change }).ConfigureAwait(false) is ({ } error, _))
+            throw new RequestRefusedException(Status503ServiceUnavailable, error);
+    }
+
+    private sealed record Parsed(SharedConfig? Of, KeyState State);
+}

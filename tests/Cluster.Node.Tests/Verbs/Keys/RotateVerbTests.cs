@@ -1,0 +1,223 @@
+using Cluster.Node.Start;
+using Cluster.Node.Tests.Start;
+using Cluster.Scenarios.Harness;
+using Cluster.Server.Resources;
+using Cluster.TestSupport.ObjectStores;
+using Xunit;
+
+namespace Cluster.Node.Tests.Verbs.Keys;
+
+/// <summary>Two nodes, of which the first has every vote of the meta shard. The life run has three, under clients.</summary>
+[Trait("Tier", "2"), Trait("Platform", "Linux")]
+public sealed class RotateVerbTests : IDisposable
+{
+    private static readonly string[] Listen = ["start", "--listen", "127.0.0.1"];
+
+    private readonly StartedNode _first = new("first", Listen), _second = new("second", Listen);
+    private readonly Folder _laptop = new();
+
+    private KeepFolder Keep => new(In("keep"));
+
+    public void Dispose()
+    {
+        _first.Dispose();
+        _second.Dispose();
+        _laptop.Dispose();
+    }
+
+    [Fact]
+    public async Task The_old_secret_ends_with_its_connections_and_tokens_and_no_secret_reaches_a_log_or_the_archive()
+    {
+        await FoundAsync("--archive", In("archive"));
+        await _first.VerbAsync("config", "set", "archive.recipients", "[]", "archive.compress", "off");
+        await _first.StopAsync();
+        await _first.StartAsync(("CLUSTER_CRASH_POINT", "secret.written"));
+        await JoinAsync();
+        var (old, token) = (Read(_first, "secret"), await _first.VerbAsync("token"));
+
+        // The new secret is lost with the node that has made it.
+        Assert.NotEqual(0, (await _first.TryVerbAsync("rotate", "secret", "--timeout", "1s")).Code);
+        await _first.CrashesAsync();
+        await _first.StartAsync();
+        await LinkedAsync();
+        using var before = await (await _second.DialAsync(Keep.AuthorityFile)).SignInAsync("(secret)", old);
+        await _second.VerbAsync("rotate", "secret");
+
+        string secret = Read(_first, "secret");
+        Assert.Equal((secret, 64), (Read(_second, "secret"), secret.Length));
+        await Assert.ThrowsAnyAsync<IOException>(() => before.CallAsync("PING"));
+        using var after = await _first.DialAsync(Keep.AuthorityFile);
+        Assert.StartsWith("WRONGPASS", (await after.CallAsync("AUTH", "(secret)", old)).Text);
+        using var third = new StartedNode("third", Listen);
+        await third.RefusesAsync("not made with this cluster's present secret", "--join", token);
+
+        await _first.VerbAsync("rotate", "authority", "--keep", Keep.Folder);
+        File.WriteAllText(In("store.conf"), "cluster.archive { access-key = the-access-key, secret-key = the-secret-key }");
+        await _first.VerbAsync("rotate", "credentials", "--config", In("store.conf"));
+        await _first.VerbAsync("diagnose", In("diagnosis.json"));
+        await Poll.UntilAsync("the rotations are archived", () => Archived().Any(text => text.Contains("\"credentials\":{\"id\"")));
+        string[] keyLines = [.. Read(_first, "authority.key").Split('\n').Where(line => line.Length == 64)];
+        string[] secrets = [old, secret, "the-access-key", "the-secret-key", .. keyLines];
+        string[] texts = [_first.Log, _second.Log, File.ReadAllText(In("diagnosis.json")), .. Archived()];
+        Assert.DoesNotContain(secrets, one => texts.Any(text => text.Contains(one, StringComparison.Ordinal)));
+
+        IEnumerable<string> Archived() => Directory.GetFiles(In("archive"), "*", SearchOption.AllDirectories).Select(File.ReadAllText);
+    }
+
+    [Fact]
+    public async Task A_rotation_waits_for_an_absent_node_until_that_is_forgotten_and_its_folder_is_then_good_for_nothing()
+    {
+        await FoundAsync("-D", "cluster.replicas=1");
+        await JoinAsync();
+        await _first.VerbAsync("drain", "second", "--lose-copies");
+        await _second.StopAsync();
+
+        Assert.Equal(1, (await _first.TryVerbAsync("rotate", "secret", "--timeout", "1s")).Code);
+        Assert.Contains("second: it does not answer", _first.VerbErrors);
+        await Poll.UntilAsync("second is forgotten", async () =>
+            await _first.TryVerbAsync("forget", "second") is (not 0, var why) ? why : null);
+        Assert.Contains("the cluster's secret", _first.VerbErrors);
+        await Poll.UntilAsync("the rotation ends without a verb", () => !Read(_first, "secret").Contains(Read(_second, "secret")));
+        await AdviceAsync(advice =>
+            advice.Contains("`cluster rotate secret` and `cluster rotate authority`") && !advice.Contains("not finished"));
+        _second.Launch();
+        await _second.LogsAsync("needs an empty folder and a new token");
+
+        Assert.Contains("Run `cluster rotate authority`.", await _first.VerbAsync("rotate", "secret"));
+        await _first.VerbRefusesAsync("the first step is not complete", "rotate", "authority", "--finish", "--keep", Keep.Folder);
+        await _first.VerbAsync("rotate", "authority", "--keep", Keep.Folder);
+        (await _second.DialAsync(Keep.AuthorityFile)).Dispose();
+        Assert.DoesNotContain("advice", await _first.VerbAsync("rotate", "authority", "--finish", "--keep", Keep.Folder));
+        (await _first.DialAsync(Keep.AuthorityFile)).Dispose();
+        await Assert.ThrowsAsync<IOException>(() => _second.DialAsync(Keep.AuthorityFile));
+        Assert.Equal(Read(_first, "authority.key"), File.ReadAllText(Keep.AuthorityKeyFile).Trim());
+        Assert.Single((await _first.StatusAsync(_ => true)).Nodes);
+    }
+
+    [Fact]
+    public async Task A_kill_between_the_two_files_of_an_own_authority_is_mended_and_the_first_line_still_starts_the_node()
+    {
+        var (old, next) = (NodeAuthority.Create(DateTimeOffset.UtcNow), NodeAuthority.Create(DateTimeOffset.UtcNow));
+        File.WriteAllText(In("old.pem"), old.Certificates + old.Key);
+        File.WriteAllText(In("next.pem"), next.Certificates + next.Key);
+        await FoundAsync("--authority", In("old.pem"));
+        string[] rotate = ["rotate", "authority", "--keep", Keep.Folder, "--timeout", "1s"];
+        await _first.VerbRefusesAsync("has that authority already", [.. rotate, "--authority", In("old.pem")]);
+        await _first.StopAsync();
+
+        await _first.StartAsync(("CLUSTER_CRASH_POINT", "authority.key.durable"));
+        await _first.TryVerbAsync([.. rotate, "--authority", In("next.pem")]);
+        await _first.CrashesAsync();
+        await _first.StartAsync(("CLUSTER_CRASH_POINT", "rotation.end"));
+        await _first.VerbAsync([.. rotate[..^2], "--authority", In("next.pem")]);
+        await _first.TryVerbAsync([.. rotate, "--finish"]);
+        await _first.CrashesAsync();
+        await _first.StartAsync();
+
+        await AdviceAsync(advice => advice.Contains("`cluster keep`"));
+        Assert.Contains("--authority has no effect", _first.Log);
+        await _first.VerbAsync("keep", "--keep", Keep.Folder);
+        await AdviceAsync(advice => !advice.Contains("`cluster keep`"));
+        Assert.Equal(next.Fingerprints, OwnAuthority.Read(Keep.Folder).Fingerprints);
+        (await _first.DialAsync(In("next.pem"))).Dispose();
+    }
+
+    [Fact, Trait("Needs", "s3rver")]
+    public async Task New_credentials_are_tried_reach_the_running_archiver_and_a_later_node_and_outlast_the_configured_ones()
+    {
+        using var server = new S3Server();
+        using var store = new S3Proxy(server.Endpoint, conditions: true) { AccessKeys = ["old", "new"] };
+        foreach (string key in (string[])["old", "new", "wrong"])
+            File.WriteAllText(In(key), $"cluster.archive {{ access-key = {key}, secret-key = {S3Server.Key} }}");
+        string url = $"s3://{S3Server.Bucket}/shop?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";
+        await FoundAsync("--archive", url, "--config", In("old"));
+
+        await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--config", In("wrong"));
+        await _first.VerbAsync("rotate", "credentials", "--config", In("new"));
+        store.AccessKeys = ["new"];
+        await UploadsAsync();
+        await _first.StopAsync();
+        await _first.StartAsync();
+        await UploadsAsync();
+        await JoinAsync("--config", In("old"));
+        await _second.LogsAsync("rotation of the credentials");
+        await AdviceAsync(advice => !advice.Contains("differs"));
+
+        async Task UploadsAsync()
+        {
+            string key = $"key-{Guid.NewGuid()}";
+            using var client = await (await _first.DialAsync(Keep.AuthorityFile)).SignInAsync("(secret)", Read(_first, "secret"));
+            Assert.True((await client.CallAsync("SET", key, "value")).IsOk);
+            string[] find = ["archive", "find", "--from", url, "--identity", Keep.ArchiveKeyFile, "--key", key];
+            await Poll.UntilAsync("the write is archived", async () =>
+            {
+                using var verb = Support.NodeProcess.Start(find, [("AWS_ACCESS_KEY_ID", "new"), ("AWS_SECRET_ACCESS_KEY", S3Server.Key)]);
+                string found = await verb.RestAsync();
+                return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.Errors;
+            }, Poll.ByProcess);
+        }
+    }
+
+    [Fact]
+    public async Task A_cluster_with_a_node_of_an_older_release_refuses_and_its_files_can_still_be_changed_by_hand()
+    {
+        (string, string) older = ("CLUSTER_FEATURE_LEVELS", "1-9");
+        await _first.StartAsync(older);
+        await JoinAsync();
+        await _second.VerbRefusesAsync("upgrade all nodes and run `cluster level raise`", "rotate", "secret");
+        await _second.VerbAsync("keep", "--keep", Keep.Folder);
+
+        var (old, secret) = (Read(_first, "secret"), "a-secret-that-the-operator-made");
+        foreach (string text in (string[])[$"{old}\n{secret}", $"{secret}\n{old}", secret])
+        {
+            foreach (var node in (StartedNode[])[_first, _second])
+            {
+                int reloads = node.Log.Split("reloaded the shared secrets").Length;
+                File.WriteAllText(PathOf(node, "secret.new"), text);
+                File.Move(PathOf(node, "secret.new"), PathOf(node, "secret"), overwrite: true);
+                await Poll.UntilAsync("the file is reloaded", () => node.Log.Split("reloaded the shared secrets").Length > reloads);
+            }
+        }
+
+        var (was, next) = (OwnAuthority.Read(Keep.Folder), NodeAuthority.Create(DateTimeOffset.UtcNow));
+        NodeAuthority[] steps =
+            [new(was.Certificates + next.Certificates, was.Key), new(next.Certificates + was.Certificates, next.Key), next];
+        foreach (var step in steps)
+        {
+            foreach (var node in (StartedNode[])[_first, _second])
+            {
+                await node.StopAsync();
+                File.WriteAllText(PathOf(node, "authority.pem"), step.Certificates);
+                File.WriteAllText(PathOf(node, "authority.key"), step.Key);
+                await node.StartAsync();
+            }
+
+            await LinkedAsync();
+        }
+
+        await Assert.ThrowsAsync<IOException>(() => _second.DialAsync(Keep.AuthorityFile));
+    }
+
+    private static string PathOf(StartedNode node, string file) => new StartFolder(node.Data).In(file);
+
+    private static string Read(StartedNode node, string file) => File.ReadAllText(PathOf(node, file)).Trim();
+
+    private string In(string name) => Path.Combine(_laptop.Path, name);
+
+    private async Task FoundAsync(params string[] options)
+    {
+        _first.More = options;
+        await _first.StartAsync();
+        Directory.Move(Path.Combine(_first.Data, "keep"), Keep.Folder);
+    }
+
+    private async Task JoinAsync(params string[] options)
+    {
+        _second.More = ["--join", await _first.VerbAsync("token"), .. options];
+        await _second.StartAsync();
+    }
+
+    private Task LinkedAsync() => _second.StatusAsync(status => status.Shards is [{ InService: 2 }]);
+
+    private Task AdviceAsync(Func<string, bool> holds) => _first.StatusAsync(status => holds(string.Join('\n', status.Advice ?? [])));
+}

@@ -1,0 +1,46 @@
+using Cluster.Server.Api.Keys;
+using Cluster.Server.Settings;
+using Xunit;
+
+namespace Cluster.Server.Tests.Settings;
+
+public sealed class KeyStateTests
+{
+    [Theory]
+    [InlineData(KeyState.Secret, "Accept Use End Done")]
+    [InlineData(KeyState.Authority, "Accept Pause Use End Done")]
+    [InlineData(KeyState.Credentials, "Accept Done")]
+    public void Each_kind_takes_its_stages_in_order(string kind, string expected)
+    {
+        List<KeyState> states = [KeyState.None.Beginning(kind, "id")];
+        while (states[^1].Unfinished.Any()) states.Add(states[^1].Advancing(kind));
+        Assert.Equal(expected, string.Join(' ', states.Select(state => state.Rotations[kind].Stage)));
+    }
+
+    [Fact]
+    public void A_rotation_ends_the_reminder_of_its_kind_for_nodes_that_were_forgotten_before_it()
+    {
+        var state = Finished(KeyState.None.WithForgotten(1).Beginning(KeyState.Secret, "id"));
+        Assert.Equal([KeyState.Authority, KeyState.Credentials], state.WithForgotten(1).Reminders.Keys);
+        Assert.Contains(KeyState.Secret, state.WithForgotten(2).Reminders.Keys);
+    }
+
+    [Fact]
+    public void A_node_that_is_forgotten_during_a_rotation_keeps_the_reminder() => Assert.Contains(
+        KeyState.Secret, Finished(KeyState.None.WithForgotten(1).Beginning(KeyState.Secret, "id").WithForgotten(2)).Reminders.Keys);
+
+    [Fact]
+    public void A_new_authority_reminds_of_the_folder_keep() => Assert.Contains(
+        "`cluster keep`", Assert.Single(KeyAdvice.Of(Finished(KeyState.None.Beginning(KeyState.Authority, "id")), _ => true)));
+
+    [Fact]
+    public void The_advice_names_only_keys_that_data_folders_have()
+    {
+        var state = KeyState.None.WithForgotten(1);
+        Assert.Contains("`cluster dismiss secret authority`", Assert.Single(KeyAdvice.Of(state, kind => kind != KeyState.Credentials)));
+        Assert.Empty(KeyAdvice.Of(state, _ => false));
+    }
+
+    private static KeyState Finished(KeyState state) =>
+        state.Unfinished.FirstOrDefault().Key is { } kind ? Finished(state.Advancing(kind)) : state;
+}

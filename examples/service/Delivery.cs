@@ -28,9 +28,6 @@ internal sealed class Delivery : ReceivePersistentActor
 
     public override string PersistenceId { get; }
 
-    public static Task<bool> AskAsync(ActorSystem actors, string order, object request) =>
-        actors.ActorOf(Props.Create<Delivery>(order)).Ask<bool>(request, TimeSpan.FromMinutes(1));
-
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
 
     private void Reply(bool isShipped)
@@ -38,4 +35,10 @@ internal sealed class Delivery : ReceivePersistentActor
         Sender.Tell(isShipped);
         Context.Stop(Self);
     }
+}
+
+internal static class Deliveries
+{
+    public static Task<bool> AskAsync(ActorSystem actors, string order, object request) =>
+        actors.ActorOf(Props.Create<Delivery>(order)).Ask<bool>(request, TimeSpan.FromMinutes(1));
 }

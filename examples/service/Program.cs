@@ -33,7 +33,7 @@ app.MapPut("/orders/{id}", async (string id, IConnectionMultiplexer redis, Shop 
         await redis.GetDatabase().SetAddAsync("open-orders", id);
         await shop.PlaceAsync(id);
         await documents.Collection<Invoice>().UpsertAsync(new Invoice { Id = id });
-        await Delivery.AskAsync(actors, id, new Ship());
+        await Deliveries.AskAsync(actors, id, new Ship());
         return Results.NoContent();
     }
     catch (Exception error) when (ClusterErrors.OutcomeOf(error) is { } outcome)
@@ -47,6 +47,6 @@ app.MapGet("/orders/{id}", async (string id, IConnectionMultiplexer redis, Shop 
     IsOpen = await redis.GetDatabase().SetContainsAsync("open-orders", id),
     IsPlaced = await shop.Orders.AnyAsync(order => order.Id == id),
     IsInvoiced = await documents.Collection<Invoice>().GetAsync(id) is not null,
-    IsShipped = await Delivery.AskAsync(actors, id, new IsShipped()),
+    IsShipped = await Deliveries.AskAsync(actors, id, new IsShipped()),
 });
 app.Run();

@@ -276,7 +276,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
             total += length;
             var kind = (ReplyKind)header[0];
             bool isKnown = kind is > ReplyKind.None and <= ReplyKind.Resp && (kind != ReplyKind.Deferred || batch.Allowance.IsPresent
-                || BinaryPrimitives.ReadInt64LittleEndian(header[8..]) == BatchReplies.MovedMark);
+                || batch.IsCombined || BinaryPrimitives.ReadInt64LittleEndian(header[8..]) == BatchReplies.MovedMark);
             if (!isKnown || length < 0 || total > bytes.Length)
                 throw new CommandFormatException("a reply does not have the documented shape");
         }

@@ -92,6 +92,9 @@ public sealed class CommandBatch
 
     public bool HasDeferred => IsDeferred(Count - 1);
 
+    /// <summary>Its commands are of different connections (C29), of this node or of the one that has forwarded it.</summary>
+    internal bool IsCombined => Owner is CombinedBatch || Progress.ForwardedLane < 0;
+
     /// <summary>Of the queue that it was submitted to.</summary>
     internal ShardRouter? Router { get; set; }
 

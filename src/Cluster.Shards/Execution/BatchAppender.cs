@@ -227,6 +227,7 @@ internal sealed class BatchAppender
         keys.Keyspace.StringPageBits = Keyspace.StringPageBits;
         keys.Accesses.Traffic = _staged.Accesses.Traffic;
         var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store, mailbox);
+        Stager.Gate?.Begin(batch); // Other batches may have been evaluated since this one.
         command.Stager.Open(KeyView.Frozen, batch, _clock.Now);
         return command;
     }

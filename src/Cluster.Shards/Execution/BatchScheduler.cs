@@ -183,6 +183,7 @@ internal sealed class BatchScheduler(
         !move.Serves || move.HoldsWrites ? ShardErrors.BeingMoved
         : RunsAlone || IsTurnSpent ? ShardErrors.LongCommand
         : throttle.Reason is { IsEmpty: false } throttled ? throttled
+        : Long.HasWaitingWriters ? ShardErrors.LongCommand
         : _held.FetchBytes > 0 || Long.Any ? ShardErrors.ReadersBusy
         : ShardErrors.NotAccepted;
 
@@ -267,7 +268,7 @@ internal sealed class BatchScheduler(
 
         if (need is Need.Turn or Need.Log or Need.Code) return;
         _held.SetFetch(held, null);
-        if (held.Batch is { Owner: CombinedBatch, Attempt.MayBeAppended: false })
+        if (held.Batch is { IsCombined: true, Attempt.MayBeAppended: false })
         {
             // C29: its other clients must not wait for this command, or fail with it.
             wanted?.Release();

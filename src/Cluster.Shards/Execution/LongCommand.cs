@@ -45,6 +45,9 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     /// <summary>Null if it has held the shard from its start.</summary>
     public RunBeside? Beside => Stager.Staged.Beside;
 
+    /// <summary>All commands of the shard wait for it, or the long writes do.</summary>
+    public bool HoldsUpOthers => Beside is null or { Place: RunBeside.WriterPlace };
+
     /// <summary>Where it is listed while it runs.</summary>
     public LongScripts? Scripts { get; set; }
 
@@ -52,12 +55,12 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
 
     public bool AwaitsCode => Stager.Staged.Nested.AwaitsCode;
 
-    /// <summary>No key has changed since it began.</summary>
-    public bool IsUndisturbed => _keysVersion == _store.KeysVersion;
+    /// <summary>Once it has run: the shard would come to the same result now.</summary>
+    public bool Counts =>
+        _isStopped || (Beside is null ? _keysVersion == _store.KeysVersion : Beside is { Reads.HasConflict: false, WasFutile: false });
 
-    /// <summary>Once it has run: the shard would come to the same result now. Writes may use page owners that others have taken.</summary>
-    public bool Counts => _isStopped || IsUndisturbed
-        || (Beside is { Reads.HasConflict: false, WasFutile: false } && Stager.Staged.Writes.Operations.IsEmpty);
+    /// <summary>Once it has run: it has made so many owners of pages that a run beside the shard may have the same.</summary>
+    public bool HasTakenOthersOwners => Beside is null && Stager.Staged.Keyspace.Note.NewestOwner.Number >= RunBeside.OwnersFrom;
 
     /// <summary>The kind of script that a request to kill has ended while it held the shard. Valid once it has run.</summary>
     public ScriptKind Killed => Beside is null && StandIn.IsRefused(0) ? _killing : ScriptKind.None;
@@ -98,6 +101,8 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         {
             Scripts?.Add(Stager.Staged.Keyspace, StandIn);
             Stager.TryRun(StandIn, 0, out _);
+            // A key may be written without a lookup, and have got pages meanwhile.
+            foreach (ref readonly var written in Stager.Staged.Writes.Hashes) Beside?.Reads.NoteRead(written);
         }
         catch (Exception e)
         {

@@ -13,9 +13,6 @@ namespace Cluster.Shards.Execution;
 /// </summary>
 internal sealed class LongCommands(ReplicaContext context, BatchAppender appender, HeldBatches batches)
 {
-    /// <summary>Each makes every write a little dearer, and may hold a large reply.</summary>
-    private const int BesideMax = 4;
-
     /// <summary>For one command. It then runs alone.</summary>
     private const int RunsBesideMax = 3;
 
@@ -27,7 +24,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     private readonly List<HeldBatch> _begun = [];
 
     /// <summary>They wait for a place beside the shard. An entry counts only while its batch is long and has no run.</summary>
-    private readonly Queue<HeldBatch> _queued = [];
+    private readonly Queue<HeldBatch> _queued = [], _queuedWriters = [];
 
     /// <summary>Runs beside the shard have Lua states of their own, so that the actor keeps its compiled scripts.</summary>
     private ScriptHost? _spareScripts;
@@ -39,6 +36,8 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
 
     public bool Any => _begun.Count > 0;
 
+    public bool HasWaitingWriters => _queuedWriters.Count > 0;
+
     /// <summary>A retry of such a batch would need the stored replies of its earlier commands (C20).</summary>
     public bool HasWritten => _begun.Exists(static held => !held.Batch.Attempt.NewestRecord.IsNone);
 
@@ -49,25 +48,25 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         ? (long)limit.TotalMicroseconds
         : context.WriteTimeoutMicros / 5 * 4;
 
-    /// <param name="isWarmWrite">It writes, and has not met the disk. A run beside the shard would gain nothing.</param>
+    /// <param name="isWarmWrite">It writes, and has not met the disk.</param>
     public void Add(HeldBatch held, bool isWarmWrite)
     {
         held.IsLong = true;
-        if (isWarmWrite || held.RunsBeside > 0 || !MayOutlastTimeout) Alone = held;
-        else _queued.Enqueue(held);
+        if (held.RunsBeside > 0 || !MayOutlastTimeout) Alone = held;
+        else (isWarmWrite ? _queuedWriters : _queued).Enqueue(held);
         Start();
     }
 
     /// <summary>Starts what has a place, and whose earlier writes are committed.</summary>
     public void Start()
     {
-        if (Alone is { Run: null } alone && _store.LastPendingLsn.IsNone) Begin(alone, isBeside: false);
-        while (_store.ReadSets.Count < BesideMax && _queued.TryDequeue(out var next))
-            if (next is { IsLong: true, Run: null } && next != Alone) Begin(next, isBeside: true);
+        if (Alone is { Run: null } alone && _store.LastPendingLsn.IsNone) Begin(alone, beside: null);
+        for (int place = 0; place < RunBeside.SharedPlaces; place++) Fill(place, _queued);
+        if (Alone is null) Fill(RunBeside.WriterPlace, _queuedWriters);
         foreach (var held in _begun)
         {
             if (held.Run is not { IsStarted: false } run || run.StartsAfter > _store.CommitLsn) continue;
-            run.IsStarted = run.Beside is null ? context.Workers.TryRunLong(run) : context.Workers.TryRunBeside(run);
+            run.IsStarted = run.HoldsUpOthers ? context.Workers.TryRunLong(run) : context.Workers.TryRunBeside(run);
         }
     }
 
@@ -76,11 +75,12 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     {
         if (_begun.Find(one => one.Run == run) is not { } held) return null;
         run.ApplyStop();
+        if (run.HasTakenOthersOwners) _store.ReadSets.ForEach(static reads => reads.NoteWriteOfAll());
         if (run.Killed != default) appender.Keyspace.Scripts.Killed = run.Killed;
         // Code is as fresh as the time of submission. A command that kept outliving its code would never time out.
         bool restarts = MayOutlastTimeout && !run.AwaitsCode;
         if (held != Alone && !run.Counts && !run.AwaitsCode && TryRepeat(held, run)) return null;
-        if (restarts) RestartTimeouts(held);
+        if (restarts) RestartTimeouts(held, run);
         Leave(held);
         return held;
     }
@@ -97,7 +97,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     {
         foreach (var begun in _begun)
             if (MayOutlastTimeout) batches.RestartTimeouts(begun.Lane, context.Clock.Now);
-        while (_queued.TryDequeue(out var held)) End(held);
+        while (_queued.TryDequeue(out var held) || _queuedWriters.TryDequeue(out held)) End(held);
         while (_begun.Count > 0) End(_begun[^1]);
         if (Alone is { } alone) End(alone);
     }
@@ -120,7 +120,6 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
             if (now - (MayOutlastTimeout ? held.LongSince : held.Batch.Progress.SubmittedAt) > LimitMicros) StopAtLimit(held);
             else if (context.Leadership.IsNodeLeaving && now - held.LongSince > context.WriteTimeoutMicros / 5 * 4)
                 held.Run!.Stop("ERR the command was stopped and changed nothing: the shard's leader is shutting down");
-            if (Alone is null && held.Run is { Beside.IsWarmWrite: true, IsUndisturbed: true }) Alone = held;
         }
 
         if (Alone is { Run: not null } alone && now - alone.LongSince >= AlarmMicros && context.Cell.HeldBy is null)
@@ -148,9 +147,21 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         return name is "EVALSHA" or "EVALSHA_RO" or "FCALL" or "FCALL_RO" ? $"{name} {arguments.Text(1)}" : name;
     }
 
-    private void Begin(HeldBatch held, bool isBeside)
+    private void Fill(int place, Queue<HeldBatch> queued)
     {
-        var beside = isBeside ? new RunBeside(LongCommand.MustWrite(held.Batch, held.Next)) : null;
+        while (queued.Count > 0 && !IsTaken(place))
+            if (queued.Dequeue() is { IsLong: true, Run: null } next && next != Alone) Begin(next, new RunBeside(place));
+    }
+
+    private bool IsTaken(int place)
+    {
+        foreach (var held in _begun)
+            if (held.Run!.Beside?.Place == place) return true;
+        return false;
+    }
+
+    private void Begin(HeldBatch held, RunBeside? beside)
+    {
         var scripts = appender.Keyspace.Scripts;
         if (beside is not null)
         {
@@ -163,7 +174,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         held.Run.Scripts = context.Scripts;
         _begun.Add(held);
         // The runs beside the shard share one limit.
-        if (!isBeside || held.RunsBeside == 1) held.LongSince = context.Clock.Now;
+        if (beside is null || held.RunsBeside == 1) held.LongSince = context.Clock.Now;
         // A worker that does not notice its stop by then is given up.
         if (MayOutlastTimeout) held.SparedUntil = held.LongSince + LimitMicros + context.WriteTimeoutMicros / 5;
     }
@@ -175,7 +186,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         bool staysBeside = run.Beside is { HasMetDisk: true, IsGivenUp: false } && held.RunsBeside < RunsBesideMax
             && run.Stager.Staged.Writes.Operations.IsEmpty;
         Drop(held, run, hasRun: true);
-        if (staysBeside) Begin(held, isBeside: true);
+        if (staysBeside) Begin(held, new RunBeside(run.Beside!.Place));
         else if (Alone is null) Alone = held;
         else return false;
         held.SparedUntil = Math.Max(held.SparedUntil, context.Clock.Now + context.WriteTimeoutMicros);
@@ -207,11 +218,11 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// A write that is appended at the end of its timeout would be unknown, although it commits. So those that have waited behind a long
     /// run keep half a timeout. A second such run outlasts that, so nobody is spared twice.
     /// </summary>
-    private void RestartTimeouts(HeldBatch held)
+    private void RestartTimeouts(HeldBatch held, LongCommand run)
     {
         var (now, half) = (context.Clock.Now, context.WriteTimeoutMicros / 2);
         batches.RestartTimeouts(held.Lane, now);
-        if (held != Alone || now - held.LongSince < half)
+        if (!run.HoldsUpOthers || now - held.LongSince < half)
         {
             (held.Batch.Owner as ForwardOrigin)?.ReportPending(held.Batch);
             return;

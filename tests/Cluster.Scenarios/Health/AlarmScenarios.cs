@@ -393,10 +393,18 @@ public sealed class AlarmScenarios : IDisposable
         using var node = await AloneAsync("cluster.command-time-limit=10m");
         using var client = node.Connect();
         var endless = client.CallAsync("EVAL", "redis.call('set', 'k', 'v') while true do end", "0");
+
+        // A write of its key makes it run alone. The next one then waits.
+        using var other = node.Connect();
+        var held = Task.Run(async () =>
+        {
+            while (!endless.IsCompleted && (await other.CallAsync("SET", "k", "w")).IsOk) continue;
+        });
         Assert.Contains("a long EVAL holds", (await node.AlarmAsync("long-command", "`SCRIPT KILL`")).Text);
         await node.ProbeAsync("serving");
         await node.SendAsync("SCRIPT", "KILL");
         Assert.Contains("Script killed", (await endless).Text);
+        await held;
         await node.IsHealthyAsync();
     }
 

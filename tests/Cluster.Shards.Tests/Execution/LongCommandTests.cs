@@ -65,6 +65,9 @@ public sealed class LongCommandTests : PartTestKit
         Node.RunDiskWork();
         Store.AppendPut(Core.Term, Store.Log.LastTimestamp, session: default, "h"u8, "string"u8);
         Finish();
+        Assert.True(Scheduler.RunsAlone);
+        Posted.Clear();
+        Finish();
         Assert.StartsWith("WRONGTYPE", Replies[1]);
     }
 

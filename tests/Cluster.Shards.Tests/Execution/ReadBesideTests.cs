@@ -45,16 +45,6 @@ public sealed class ReadBesideTests()
         Assert.Equal((expected, 2), (Await(reader), LongRuns));
     }
 
-    [Theory, InlineData(false, 1), InlineData(true, 2)]
-    public void A_script_that_turns_out_to_write_counts_only_if_nothing_else_was_written(bool isDisturbed, int runs)
-    {
-        var writer = Send("eval", Slowly + "redis.log(redis.LOG_WARNING, 'ran') return redis.call('incr', 'n')", "0");
-        Node.RunDiskWork();
-        if (isDisturbed) WriteMeanwhile("set", "b", "2");
-        Assert.Equal((":1", runs), (Await(writer), LongRuns));
-        Assert.Single(Node.Lines, line => line == "script: ran");
-    }
-
     [Fact]
     public void A_forwarded_long_read_holds_only_the_batches_of_its_own_connection()
     {
@@ -71,10 +61,12 @@ public sealed class ReadBesideTests()
     }
 
     [Fact, Trait("Guarantee", "G35")]
-    public void A_long_write_outlasts_the_write_timeout_while_others_get_a_definite_error_and_an_alarm_names_it()
+    public void A_write_that_runs_alone_outlasts_the_timeout_while_others_get_a_definite_error_and_an_alarm_names_it()
     {
         var origin = new ForwardOrigin(Third, shard: 0, stream: 9, Core.Term.Value, Self, Node);
         Forward(origin, number: 1, lane: 7, "eval", "redis.call('incr', 'n') " + Slowly, "0");
+        Assert.Equal(":1", WriteMeanwhile("incr", "n"));
+        RunWorkers();
         var other = Send("incr", "n");
         for (int second = 0; second < 30; second += 2) Pass(seconds: 2);
         Assert.StartsWith("TRYAGAIN the shard is busy", other.Reply);
@@ -84,7 +76,7 @@ public sealed class ReadBesideTests()
         Pass(seconds: 0.1);
         Commit();
         Assert.Equal("$-1", TestClient.Text(Node.LastSent<ForwardReply>().Batch!, 0));
-        Assert.Equal(("$1 1", null), (Run("get", "n"), Node.Cell.HeldBy));
+        Assert.Equal(("$1 2", null), (Run("get", "n"), Node.Cell.HeldBy));
     }
 
     [Theory, InlineData("redis.call('incr', 'n') "), InlineData("")]
@@ -107,10 +99,10 @@ public sealed class ReadBesideTests()
     }
 
     [Fact]
-    public void A_queue_of_long_writes_keeps_another_client_waiting_for_less_than_two_timeouts()
+    public void Long_writes_take_turns_while_other_clients_go_on_and_one_without_a_turn_gets_a_definite_error()
     {
         var scripts = Enumerable.Range(0, 4).Select(_ => Send("eval", "redis.call('incr', 'n') " + Slowly, "0")).ToList();
-        var other = Send("set", "a", "1");
+        Assert.Equal("+OK", WriteMeanwhile("set", "a", "1"));
         for (int run = 0; run < 3; run++)
         {
             Pass(seconds: 3);
@@ -119,8 +111,9 @@ public sealed class ReadBesideTests()
             Commit();
         }
 
-        Assert.Equal("$-1", scripts[0].Reply);
-        Assert.StartsWith("TRYAGAIN", other.Reply);
+        Assert.Equal(("$-1", "$-1", 2), (scripts[0].Reply, scripts[1].Reply, LongRuns));
+        Assert.StartsWith("TRYAGAIN the shard is busy with a long", scripts[3].Reply);
+        Assert.Equal("$1 2", Run("get", "n"));
     }
 
     [Fact]
@@ -143,14 +136,6 @@ public sealed class ReadBesideTests()
         Leadership.IsNodeLeaving = true;
         Pass(seconds: 4.1);
         Assert.EndsWith("the shard's leader is shutting down", Await(endless));
-    }
-
-    private string? WriteMeanwhile(params string[] command)
-    {
-        Parts.Execution.BeginTurn();
-        var writer = Send(command);
-        Commit();
-        return writer.Reply;
     }
 
     private void Pass(double seconds)

@@ -116,7 +116,7 @@ internal sealed class MemoryNetwork(int seed)
                 request.Batch.WriteCommands(bytes);
                 var batch = CommandBatch.Rent();
                 batch.ReadCommands(bytes);
-                return new ForwardRequest(request.Stream, request.Number, request.Term, batch);
+                return new ForwardRequest(request.Stream, request.Number, request.Term, batch) { Lane = request.Lane };
             }
 
             case ForwardReply { Batch: { } answered } reply:

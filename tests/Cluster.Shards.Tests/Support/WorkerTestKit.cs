@@ -57,6 +57,15 @@ public abstract class WorkerTestKit : PartTestKit
         }
     }
 
+    /// <summary>Returns null if the command is held. No worker runs meanwhile.</summary>
+    protected string? WriteMeanwhile(params string[] command)
+    {
+        Parts.Execution.BeginTurn();
+        var writer = Send(command);
+        Commit();
+        return writer.Reply;
+    }
+
     /// <summary>Pushes all earlier records out of the log's buffer.</summary>
     protected void Cool()
     {

@@ -52,8 +52,8 @@ internal static class ReplicationSection
 
     public static readonly Setting<TimeSpan?> CommandTimeLimit = Top.Add(
         "command-time-limit", "auto", Stored, OrAuto(Duration("100ms", "1h")), """
-    A command, transaction or script is stopped without effects after it has run for this long. One that writes holds its shard meanwhile:
-    other commands wait, and get -TRYAGAIN after write-timeout. auto = four fifths of write-timeout. Unit: duration.
+    A command, transaction or script is stopped without effects after it has run for this long. If its keys change, it runs again
+    alone: other commands wait, and get -TRYAGAIN after write-timeout. auto = four fifths of write-timeout. Unit: duration.
     """);
 
     public static readonly Setting<TimeSpan> ElectionTimeout = Top.Add("election-timeout", "750ms", Stored, Duration("100ms", "60s"), """

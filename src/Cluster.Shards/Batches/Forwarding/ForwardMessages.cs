@@ -35,7 +35,10 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     /// <summary>R22: the incarnation of the sender's replica, which was in <see cref="Term"/> after this read began. 0: none.</summary>
     internal long Endorsement { get; init; }
 
-    /// <summary>C6: the batches of one connection have the same number. 0 without <see cref="Feature.ForwardedLanes"/>.</summary>
+    /// <summary>
+    /// C6: the batches of one connection have the same number. That of a combined batch is negative (C29). 0 without
+    /// <see cref="Feature.ForwardedLanes"/>.
+    /// </summary>
     internal int Lane { get; init; }
 
     /// <summary>Sending side: where its bytes count until it is released.</summary>

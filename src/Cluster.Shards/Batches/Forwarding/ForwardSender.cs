@@ -10,7 +10,8 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// A batch in flight was sent in the current stream and has no reply yet.
 /// A batch in doubt has no stamp and was sent in an earlier stream. It may have been appended, so it is never sent again.
 /// Invariants:
-/// F1 Batches are sent in the order of submission. When a stream ends, those that may be repeated are queued again in order.
+/// F1 Batches are sent in the order of submission, except that a small read passes other lanes' batches that wait for room in the link.
+/// When a stream ends, those that may be repeated are queued again in the order in which they were sent.
 /// F2 A stream is bound to one leader in one term.
 /// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome. The timeout starts again
 /// while the batch waits in a link that has not broken under it, or the leader reports progress. A lost reply is older than any batch that
@@ -35,6 +36,9 @@ internal sealed class ForwardSender(
 
     /// <summary>F5: after a burst of rejected streams, one begins per interval.</summary>
     private const long RestartMicros = 200_000, RestartBurst = 32;
+
+    /// <summary>F1: the arguments of a read that needs no room in the link.</summary>
+    private const int PassingBytesMax = 4 << 10;
 
     private readonly RingDeque<CommandBatch> _queued = new();
     private readonly RingDeque<InFlight> _inFlight = new();
@@ -100,6 +104,8 @@ internal sealed class ForwardSender(
 
     private long StreamTerm => _drain?.Term ?? _term;
 
+    private bool MaySend => _usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax;
+
     /// <summary>The nodes to ask while no leader is known.</summary>
     public void SetReplicas(Guid[] replicas) => _replicas = replicas;
 
@@ -107,6 +113,9 @@ internal sealed class ForwardSender(
     {
         _queued.PushBack(batch);
         Pump();
+
+        // Only a full link leaves batches queued while they may be sent.
+        if (MaySend && MayPass(batch)) Send(_queued.PopBack(), bytes: 0);
     }
 
     /// <summary>Puts a batch back that this node took under a leadership that is over.</summary>
@@ -288,7 +297,7 @@ internal sealed class ForwardSender(
             _namesLanes = true;
         }
 
-        while (_usable && !_isPaced && CanTakeQueued && _inFlight.Count < settings.ForwardsInFlightMax)
+        while (MaySend)
         {
             var batch = _queued.PopFront();
             if (batch.Attempt.FollowsDeferred)
@@ -305,22 +314,42 @@ internal sealed class ForwardSender(
                 return;
             }
 
-            long number = _nextNumber++;
-            _inFlight.PushBack(new InFlight(batch, number));
-            batch.Attempt.NoteDispatch();
-            batch.Trace?.Enter(WriteTrace.Forward, self);
-            batch.Retain();
-            bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
-            var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
-            {
-                Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = _namesLanes ? LaneOf(batch) : 0,
-            };
-            peers.Send(_leader, shard, request);
+            Send(batch, bytes);
         }
     }
 
+    /// <summary>F1: it is the last of the queue, and the only one of its lane there.</summary>
+    private bool MayPass(CommandBatch batch)
+    {
+        if (_queued[_queued.Count - 1] != batch) return false;
+        if (batch is not { OnlyReads: true, Blocked: null, ArgumentBytes: <= PassingBytesMax, Owner: { } owner }) return false;
+        for (int i = _queued.Count - 2; i >= 0; i--)
+            if (_queued[i].Owner?.Lane == owner.Lane) return false;
+        return !batch.Attempt.FollowsDeferred;
+    }
+
+    /// <param name="bytes">What it has taken of the backlog.</param>
+    private void Send(CommandBatch batch, int bytes)
+    {
+        long number = _nextNumber++;
+        _inFlight.PushBack(new InFlight(batch, number));
+        batch.Attempt.NoteDispatch();
+        batch.Trace?.Enter(WriteTrace.Forward, self);
+        batch.Retain();
+        bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
+        var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
+        {
+            Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = _namesLanes ? LaneOf(batch) : 0,
+        };
+        peers.Send(_leader, shard, request);
+    }
+
     /// <summary>Two connections that get the same number merely wait for each other.</summary>
-    private static int LaneOf(CommandBatch batch) => RuntimeHelpers.GetHashCode(batch.Owner?.Lane);
+    private static int LaneOf(CommandBatch batch)
+    {
+        int number = RuntimeHelpers.GetHashCode(batch.Owner?.Lane) & int.MaxValue;
+        return batch.IsCombined ? ~number : number;
+    }
 
     /// <summary>A try of a blocking command changes who waits at the leader, so it is more than a read.</summary>
     private long EndorsementOf(CommandBatch batch) =>

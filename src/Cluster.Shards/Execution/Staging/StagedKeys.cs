@@ -153,7 +153,7 @@ internal sealed class StagedKeys : IStagedKeys
     public void Open(KeyView view, int shard, long now, ValueFetch? fetched = null)
     {
         (_view, Shard, ClusterTime, _openedAt, _fetched) = (view, shard, now, now, fetched);
-        (_ownerLsn, _owners, _steps, _readBytes, Seen) = (_store.LastLsn.Value + 1, 0, 0, 0, Lsn.None);
+        (_ownerLsn, _owners, _steps, _readBytes, Seen) = (_store.LastLsn.Value + 1, Beside?.FirstOwner ?? 0, 0, 0, Lsn.None);
         _database = _space = 0;
         Table.Open(view);
         Keyspace.Note.IsOn = _store.ReplicationSlots.Newest.WantsElements;
@@ -382,12 +382,16 @@ internal sealed class StagedKeys : IStagedKeys
 
     void IStagedKeys.SetHeat(ReadOnlySpan<byte> key, KeyHeat heat) => Accesses.Restore(_store.HashOf(Stored(key)), heat);
 
-    public PageOwner NewOwner() => Keyspace.Note.NewestOwner = new(_ownerLsn, _owners++);
+    public PageOwner NewOwner()
+    {
+        Beside?.NoteOwner(_owners);
+        return Keyspace.Note.NewestOwner = new(_ownerLsn, _owners++);
+    }
 
     public void Checkpoint()
     {
         if (StopReason is { } reason) throw new CommandLimitException(reason);
-        Beside?.Checkpoint(hasWritten: !Writes.Operations.IsEmpty);
+        Beside?.Checkpoint();
         TurnSteps += Keyspace.StepsPerCheckpoint;
         if ((_steps += Keyspace.StepsPerCheckpoint) > StepsMax && _view != KeyView.Frozen && (!IsShort || HasReadStringPages))
             throw new CommandInterruptedException();

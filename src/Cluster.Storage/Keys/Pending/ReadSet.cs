@@ -4,7 +4,7 @@ namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>
 /// The keys that one reader has looked up, and those that were written since it began. The reader and the store's owner fill it.
-/// Pages are left out, because each change of one also writes its head (C18).
+/// Pages are left out, because each change of one also writes its head (C18). A reader of a page without a head conflicts with any write.
 /// Invariant: both sets only grow, so a key that is in both is noticed in whichever order they get it.
 /// </summary>
 internal sealed class ReadSet
@@ -19,15 +19,15 @@ internal sealed class ReadSet
 
     private volatile bool _hasConflict;
     private volatile bool _hasWrites;
+    private volatile bool _hasReadHeadless;
 
     /// <summary>The reader may have seen different commits, or an outdated one.</summary>
-    public bool HasConflict => _hasConflict;
-
-    /// <summary>Any key or page was written.</summary>
-    public bool HasWrites => _hasWrites;
+    public bool HasConflict => _hasConflict || (_hasReadHeadless && _hasWrites);
 
     public void NoteRead(in KeyHash hash)
     {
+        if (hash.IsPage && PageKey.OwnerOf(hash).Lsn == 0)
+            _hasReadHeadless = true;
         if (hash.IsPage || _hasConflict)
             return;
         lock (_gate)
@@ -51,11 +51,7 @@ internal sealed class ReadSet
     }
 
     /// <summary>A flush or a swap of databases changes what any name means.</summary>
-    public void NoteWriteOfAll()
-    {
-        _hasWrites = true;
-        _hasConflict = true;
-    }
+    public void NoteWriteOfAll() => _hasConflict = true;
 
     private void Add(in KeyHash hash, ref HashSet<ulong>? to, HashSet<ulong>? others)
     {

@@ -89,6 +89,27 @@ public sealed class CombinedWriteTests : ShardTestKit
     }
 
     [Fact]
+    public async Task A_long_command_does_not_hold_the_writes_that_a_follower_has_combined_with_it()
+    {
+        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with { CommandTimeLimit = TimeSpan.FromSeconds(15) });
+        shards.StartAll();
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
+        var leader = await LeaderOf(shards);
+        var node = shards.Nodes.First(other => other != leader);
+        await node.Client().SetUntilAcknowledged(0, "first", "2");
+
+        var writes = new Task<string>[3];
+        var all = Together(node.Router, 3, (client, i) =>
+            writes[i] = i == 1 ? client.Call(0, "eval", "while true do end", "1", "other") : client.Call(0, "rpush", "list", "v"));
+        Assert.Equal([1, 2], (await Task.WhenAll(writes[0], writes[2])).Select(NumberOf));
+        Assert.False(writes[1].IsCompleted);
+        Assert.Equal(3, node.Router.Combiners.Counters.Combined);
+
+        while (!all.IsCompleted) await node.Client().Call(0, "script", "kill");
+        Assert.Contains("Script killed", await writes[1]);
+    }
+
+    [Fact]
     public async Task A_queue_without_a_shard_refuses_each_write_definitely()
     {
         var router = new ShardRouter(1, new ShardSettings(), _time);

@@ -52,6 +52,38 @@ public class MemoryScenarios(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_node_whose_limit_was_lowered_stays_within_it_under_large_replies_merges_SQL_and_documents_at_once()
+    {
+        using var folder = new Folder();
+        using var node = new Member("node-1", folder.Path, 0, ShortLog);
+        var load = new LargeWorkLoad(node);
+        await node.StartAsync();
+        await load.StoreAsync();
+        await node.KillAsync();
+
+        await using var container = new Container(node, 512);
+        try
+        {
+            await node.StartAsync();
+            long oldest = node.OldestLsn;
+            await load.RunAsync();
+            await Poll.UntilAsync("the merge of the largest values", () => node.OldestLsn > oldest);
+            await load.CheckAsync();
+
+            Assert.InRange(container.PeakMebibytes, 1, 511);
+            Assert.Empty(node.Log.Find(0, "OutOfMemory"));
+            Assert.All(load.Outcomes, one => Assert.Matches("^(ok$|TRYAGAIN |OOM |503 |SQLITE_NOMEM )", one.Outcome));
+            Assert.All(
+                (string[])["small", "large", "wide", "update", "documents"],
+                kind => Assert.Contains((kind, LargeWorkLoad.Ok), load.Outcomes));
+        }
+        finally
+        {
+            output.WriteLine($"peak {container.PeakMebibytes} of 512 MiB\n{load}\n{node.Log.Tail()}");
+        }
+    }
+
+    [Fact]
     public async Task Leaders_refuse_what_a_smaller_replica_has_no_memory_for_even_while_it_is_down()
     {
         using var nodes = new ThreeNodes(ShortLog);

@@ -1,3 +1,4 @@
+using Cluster.Storage.Memory;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Documents;
@@ -102,13 +103,15 @@ internal sealed class DocumentWriter
             while (matches.MoveNext()) records.Add(matches.Record);
         if (inAnyOrder && query.Sort is []) records.Sort();
         if (records.Count > 1) _pending = [.. _indexes.Select(_ => new PendingEntries())];
+        using var memory = new MemoryTurn(MemoryBudget.OfProcess);
         foreach (long record in records)
         {
             _cancellation.ThrowIfCancellationRequested();
             byte[] before = Load(record);
             byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
             if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
-            if (_pending?.Sum(entries => entries.Bytes) > PendingBytesMax) ApplyPending();
+            long pendingBytes = _pending?.Sum(entries => entries.Bytes) ?? 0;
+            if (pendingBytes > PendingBytesMax || !memory.TryCoverSpare(pendingBytes)) ApplyPending();
         }
 
         ApplyPending();
@@ -247,8 +250,9 @@ internal sealed class DocumentWriter
 
     private void Fill(int position)
     {
+        using var memory = new MemoryTurn(MemoryBudget.OfProcess);
         for (long next = 1; next <= _counters.LastRecord;)
-            foreach (var (key, record) in ReadSortedRun(position, ref next)) AddEntry(_indexes[position], key, record);
+            foreach (var (key, record) in ReadSortedRun(position, memory, ref next)) AddEntry(_indexes[position], key, record);
     }
 
     public static byte[] KeepId(byte[] before, byte[] after)
@@ -378,18 +382,22 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>Keys for an index, from a record on. Adding them in order visits each page of the index once per run.</summary>
-    private List<(byte[] Key, long Record)> ReadSortedRun(int position, ref long next)
+    private List<(byte[] Key, long Record)> ReadSortedRun(int position, MemoryTurn memory, ref long next)
     {
         var run = new List<(byte[] Key, long Record)>();
         var start = new NumberKey(next);
         using var documents = new TreeCursor(_pages, _counters.DocumentRoot);
         bool more = documents.Seek(start);
-        for (; more && run.Count < KeysPerSortedRun; more = documents.Move(1))
+        for (long bytes = 0; more && run.Count < KeysPerSortedRun && memory.TryCoverSpare(bytes); more = documents.Move(1))
         {
             _cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(documents.Key);
             AddTraits(position, _indexes[position].GetKeys(documents.Value, record, _newKeys));
-            foreach (byte[] key in _newKeys) run.Add((key, record));
+            foreach (byte[] key in _newKeys)
+            {
+                run.Add((key, record));
+                bytes += PendingEntries.BytesPerEntry + key.Length;
+            }
         }
 
         next = more ? NumberKey.Read(documents.Key) : long.MaxValue;

@@ -6,7 +6,7 @@ namespace Cluster.Buckets.Documents;
 /// </summary>
 internal sealed class PendingEntries
 {
-    private const int BytesPerEntry = 64;
+    public const int BytesPerEntry = 64;
 
     private readonly List<(byte[] Key, long Record, bool IsRemoval)> _entries = [];
 

@@ -1,3 +1,5 @@
+using Cluster.Storage.Memory;
+
 namespace Cluster.Buckets.Pages;
 
 /// <summary>The pages that the writer has changed or received. Nothing is visible before the commit. After a failure, dispose it.</summary>
@@ -13,6 +15,7 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
 
     /// <summary>The changes before the savepoint. They stay in memory, so the WAL has only what a rollback to it drops.</summary>
     private readonly Dictionary<int, Page> _saved = [];
+    private readonly MemoryTurn _memory = new(MemoryBudget.OfProcess);
     private int _savedPageCount;
 
     public CommitId Before => before.Commit;
@@ -77,7 +80,7 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     /// <summary>Moves the changed pages to the WAL if there are too many. The caller must hold no page that it has changed.</summary>
     public void LimitMemory()
     {
-        if (_dirty.Count > pager.DirtyPagesMax) Spill();
+        if (_dirty.Count > pager.DirtyPagesMax || !_memory.TryCoverSpare((long)_dirty.Count * Page.Size)) Spill();
     }
 
     /// <summary>Moves the savepoint here. Needs <see cref="CanSave"/>.</summary>
@@ -128,11 +131,13 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     {
         pager.Commit(_dirty, _received, state, sync);
         _dirty.Clear();
+        _memory.Dispose();
     }
 
     public void Dispose()
     {
         _dirty.Clear();
+        _memory.Dispose();
         pager.Wal.Rollback();
     }
 

@@ -46,6 +46,7 @@ internal readonly record struct OverflowChain(int Length, int First)
     public byte[] Read(IPageReader pages)
     {
         if ((uint)Length / Page.Size > pages.PageCount) throw BucketException.Corrupt($"the value in page {First} exceeds the bucket");
+        DocumentMemory.Admit(Length);
         byte[] value = GC.AllocateUninitializedArray<byte>(Length);
         foreach (var (index, page) in Pages(pages).Index()) page.Payload[..page.Used].CopyTo(value.AsSpan(index * Page.PayloadSize));
         return value;

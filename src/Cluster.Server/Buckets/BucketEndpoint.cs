@@ -5,6 +5,7 @@ using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Documents;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -23,7 +24,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
 {
     public const string Path = "/api/buckets";
 
-    private const int SmallBodyBytes = 64 << 10, WriteAttemptsMax = 5;
+    private const int SmallBodyBytes = 64 << 10, SliceBytes = 256 << 10, WriteAttemptsMax = 5;
 
     private static readonly TimeSpan ChangeSpacing = TimeSpan.FromMilliseconds(20);
 
@@ -158,13 +159,14 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         var shard = host.ShardOf(name);
         if (mayForward && await Buckets.Forwarding.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
         var write = isDrop || request.Command == "vacuum" ? null : await AdmitAsync(request, body, head).ConfigureAwait(false);
+        using var memory = new DocumentMemory(MemoryBudget.OfProcess, MemoryTurn.Patience, Aborted);
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
             if (isDrop)
                 await bucket.DeleteAsync(KeepsState ? time => Buckets.RegisterAsync(name, horizon: time) : null).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
-            else reply = await bucket.WriteAsync(head, write).ConfigureAwait(false);
+            else reply = await bucket.WriteAsync(head, write.Within(memory)).ConfigureAwait(false);
             Buckets.Forwarding.OpenOnReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
         }).ConfigureAwait(false);
         await SendAsync([reply], isAll: true, request.Form).ConfigureAwait(false);
@@ -253,9 +255,12 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
 
     private async Task SendAsync(List<byte[]> documents, bool isAll, JsonForm form = default)
     {
-        var lines = new ArrayBufferWriter<byte>();
+        // A buffer that doubles would hold a large document three times, and the transport copies all that it gets at once.
+        int bytes = documents.Sum(static document => document.Length);
+        var lines = new ArrayBufferWriter<byte>(bytes + bytes / 8 + 256);
         JsonText.WriteLines(lines, documents, form);
         if (isAll) context.Response.ContentLength = lines.WrittenCount;
-        await context.Response.Body.WriteAsync(lines.WrittenMemory, Aborted).ConfigureAwait(false);
+        for (var rest = lines.WrittenMemory; !rest.IsEmpty; rest = rest[Math.Min(rest.Length, SliceBytes)..])
+            await context.Response.Body.WriteAsync(rest[..Math.Min(rest.Length, SliceBytes)], Aborted).ConfigureAwait(false);
     }
 }

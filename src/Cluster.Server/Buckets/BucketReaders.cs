@@ -1,5 +1,6 @@
 using Cluster.Buckets;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Documents;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Buckets;
@@ -21,16 +22,19 @@ internal sealed class BucketReaders
     public async Task<bool> StreamAsync(
         BucketCommand command, Bucket bucket, Func<List<byte[]>, bool, Task> send, CancellationToken cancellation)
     {
-        if (await _lookups.RunAsync(() => TryLookUp(command, bucket), cancellation).ConfigureAwait(false) is { } all)
+        using var memory = new DocumentMemory(MemoryBudget.OfProcess, MemoryTurn.Patience, cancellation) { MayBlock = false };
+        if (await _lookups.RunAsync(() => memory.Run(() => TryLookUp(command, bucket)), cancellation).ConfigureAwait(false) is { } all)
         {
             if (all.Count > 0) await send(all, true).ConfigureAwait(false);
             return all.Count > 0;
         }
 
+        await memory.AwaitLackedAsync().ConfigureAwait(false);
+        memory.MayBlock = true;
         using var results = new CommandResults(command, bucket, cancellation);
         for (bool isFirst = true; !results.IsAtEnd; isFirst = false)
         {
-            var some = await RunAsync(results.ReadSome, cancellation).ConfigureAwait(false);
+            var some = await RunAsync(() => memory.Run(results.ReadSome), cancellation).ConfigureAwait(false);
             if (some.Count == 0) return !isFirst;
             await send(some, isFirst && results.IsAtEnd).ConfigureAwait(false);
         }
@@ -38,7 +42,7 @@ internal sealed class BucketReaders
         return true;
     }
 
-    /// <summary>Null if the read takes long, or has more than one large document or portion.</summary>
+    /// <summary>Null if the read takes long, lacks memory, or has more than one large document or portion.</summary>
     private static List<byte[]>? TryLookUp(BucketCommand command, Bucket bucket)
     {
         using var limit = new CancellationTokenSource(LookupTime);

@@ -85,7 +85,7 @@ internal sealed class StorageLog(ILogger log, TimeProvider time) : IStorageEvent
 
     public void MergeFailed(int shard, Exception cause) =>
         log.LogError(cause, "shard {Shard}: merging has failed. The shard still serves, but its disk will fill up: "
-            + "fix the cause. After a disk error merging resumes by itself; otherwise restart the node",
+            + "fix the cause. After a disk error or a lack of memory merging resumes by itself; otherwise restart the node",
             ShardId.TextOf(shard));
 
     public void DamagedFileRewritten(string path) =>

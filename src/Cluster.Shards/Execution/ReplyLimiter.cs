@@ -22,8 +22,17 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>An ended chain matters only while its batches are in flight.</summary>
     private const int EndedMax = 512;
 
+    /// <summary>The lanes of closed connections stay behind while a shortage lasts.</summary>
+    private const int BuiltInVainMax = 16 << 10;
+
     private readonly HashSet<Chain> _ended = [];
     private readonly Queue<Chain> _endedInOrder = new();
+
+    /// <summary>
+    /// By the hash of a lane: the size of the reply that its last command has built in vain. That command comes again every few ms, and
+    /// must not build it again while there is no room. Lanes that share a hash merely wait for each other.
+    /// </summary>
+    private readonly Dictionary<int, long> _builtInVain = [];
 
     private readonly record struct Chain(object? Lane, int Number, bool ReadOnly);
 
@@ -57,16 +66,28 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         }
 
         if (command.Kind == CommandKind.Scan) batch.Replies.ColdBytes += ScanBytes;
-        if (isJoined || !memory.IsShort) return true;
-        long bytes = SizeOf(batch, index, fetched);
+        if (isJoined) return true;
+        bool isShort = memory.IsShort;
+        if (!isShort || _builtInVain.Count > BuiltInVainMax) _builtInVain.Clear();
+        if (!isShort && !store.Memory.IsTight) return true;
+        if (BuildsReply(command))
+            return HasRoom(batch, index, index == 0 && _builtInVain.Remove(Lane.Of(batch).GetHashCode(), out long built) ? built : 0);
+        long first = SizeOf(batch, index, fetched), bytes = first;
         for (int i = index + 1; i < batch.Count && batch[i].IsJoined; i++) bytes += SizeOf(batch, i, fetched);
-        return HasRoom(batch, index, bytes);
+        if (!HasRoom(batch, index, bytes)) return false;
+
+        // The value is not leased, so the process itself must have room. The rest of a large MGET comes in later steps.
+        long allocated = Math.Min(bytes, Math.Max(StepBytesOf(batch), first));
+        if (allocated <= MemoryLease.SmallBytes || store.Memory.Admits(allocated + store.Memory.AwaitedBytes)) return true;
+        Defer(batch, index);
+        return false;
     }
 
     /// <summary>False if the node holds too many replies of that size. The command is deferred then.</summary>
     public bool HasRoom(CommandBatch batch, int index, long bytes)
     {
         if (!batch.Allowance.IsPresent || memory.AccountFor(batch.Replies.ExpectedBytes + bytes) is not { IsFull: true }) return true;
+        if (bytes > 0 && BuildsReply(batch[index])) _builtInVain[Lane.Of(batch).GetHashCode()] = bytes;
         Defer(batch, index);
         return false;
     }
@@ -97,7 +118,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>A command that lacks the head of its string is interrupted, and asks again with it.</summary>
     private int SizeOf(CommandBatch batch, int index, ValueFetch? fetched)
     {
-        if (batch[index].Kind is CommandKind.Scan or CommandKind.Transaction or CommandKind.Call) return 0;
+        if (batch[index].Kind == CommandKind.Scan) return 0;
         var key = batch.ReadOnly
             ? store.Databases.CommittedKeyOf(batch[index].Database, batch.Key(index))
             : store.Databases.KeyOf(batch[index].Database, batch.Key(index));
@@ -111,6 +132,9 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - BatchCodec.RepliesHeadBytes(batch.Count));
 
     private static Chain ChainOf(CommandBatch batch) => new(batch.Owner?.Lane, batch.Allowance.Chain, batch.ReadOnly);
+
+    /// <summary>The size of its reply is known only when it has run.</summary>
+    private static bool BuildsReply(in Command command) => command.Kind is CommandKind.Call or CommandKind.Transaction;
 
     private static bool ReturnsBytes(in Command command) => command.Kind switch
     {

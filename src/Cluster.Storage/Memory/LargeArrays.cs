@@ -63,6 +63,14 @@ public static class LargeArrays
         return GC.AllocateUninitializedArray<byte>((int)Math.Min(Array.MaxLength, ((long)bytes + Step - 1) / Step * Step));
     }
 
+    /// <summary>For background work that must go on. It blocks while other work has the memory, but not beyond a turn's patience.</summary>
+    internal static byte[] RentInTurn(int bytes)
+    {
+        using var turn = new MemoryTurn(MemoryBudget.OfProcess);
+        if (MemoryBudget.OfProcess.Resident is not null) turn.CoverAsync(bytes, MemoryTurn.Patience, default).GetAwaiter().GetResult();
+        return Rent(bytes);
+    }
+
     /// <summary>The caller must own the array exclusively. It need not come from this pool.</summary>
     public static void Return(byte[] array)
     {

@@ -2,13 +2,18 @@ namespace Cluster.Storage.Memory;
 
 /// <summary>
 /// Counts the memory of keys and of work against a <see cref="MemoryPlan"/>. Work is what clients hold, and leases. Either takes at most
-/// two thirds of it, so neither starves the other. Any thread.
+/// two thirds of it, so neither starves the other. A <see cref="MemoryTurn"/> gets what those leave. Any thread.
 /// </summary>
 internal sealed class MemoryBudget(MemoryPlan plan)
 {
+    /// <summary>Work that has nothing to wait for may fill the process this far.</summary>
+    private const int LoneWorkPercent = 96;
+
+    private readonly Lock _takingTurn = new();
     private long _keyBytes;
     private long _clientBytes;
     private long _leasedBytes;
+    private long _turnBytes;
 
     /// <summary>The nodes of a process share it, as they share the pools and caches.</summary>
     public static MemoryBudget OfProcess { get; } = new(MemoryPlan.OfContainer());
@@ -23,6 +28,21 @@ internal sealed class MemoryBudget(MemoryPlan plan)
     public long ClientBytes => Volatile.Read(ref _clientBytes);
 
     public long LeasedBytes => Volatile.Read(ref _leasedBytes);
+
+    public long TurnBytes => Volatile.Read(ref _turnBytes);
+
+    public long TurnBytesMax => WorkBytes / 3;
+
+    /// <summary>What the first turn in line waits for. Work that waits elsewhere leaves it free.</summary>
+    public long AwaitedBytes { get => Volatile.Read(ref field); internal set => Volatile.Write(ref field, value); }
+
+    /// <summary>The process may lack the room for the largest value.</summary>
+    public bool IsTight => Resident is { IsTight: true };
+
+    /// <summary>The first of the turns that wait holds it.</summary>
+    internal SemaphoreSlim Line { get; } = new(1);
+
+    private long BusyBytes => ClientBytes + LeasedBytes + TurnBytes;
 
     /// <summary>What the cache of values has taken.</summary>
     public static long CacheBytes => Storage.Keys.CollectionCache.OfProcess.Bytes;
@@ -56,6 +76,26 @@ internal sealed class MemoryBudget(MemoryPlan plan)
 
     /// <summary>Precedes an allocation that is not leased, so that garbage makes room. False: it may pass the limit.</summary>
     public bool Expect(long bytes) => Resident?.TryMakeRoom(bytes, isOptional: false) != false;
+
+    /// <summary>Whether work that can wait may allocate that much now. It goes near the limit only if no other work will end.</summary>
+    public bool Admits(long bytes) => Resident is not { } process || process.TryMakeRoom(bytes, isOptional: true)
+        || (BusyBytes < WorkBytes / 8 && process.Bytes + bytes <= Plan.Bytes / 100 * LoneWorkPercent);
+
+    /// <param name="mayExceedShare">Only the size of the process limits it.</param>
+    internal bool TryTakeTurn(long bytes, bool mayExceedShare)
+    {
+        lock (_takingTurn)
+        {
+            bool isWithinShare = TurnBytes + bytes <= TurnBytesMax && BusyBytes + bytes <= WorkBytes;
+            // The other turns may not have allocated anything yet, so the size of the process need not show them.
+            if (!(isWithinShare || mayExceedShare) || !Admits(TurnBytes + bytes))
+                return false;
+            Interlocked.Add(ref _turnBytes, bytes);
+            return true;
+        }
+    }
+
+    internal void EndTurn(long bytes) => Interlocked.Add(ref _turnBytes, -bytes);
 
     internal void ChargeKeys(long bytes) => Charge(ref _keyBytes, bytes);
 

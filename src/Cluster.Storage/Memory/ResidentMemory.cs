@@ -27,6 +27,7 @@ internal sealed class ResidentMemory
     private double _lowestLoad;
     private long _restsUntil;
     private volatile bool _isExhausted;
+    private volatile bool _isTight;
 
     public ResidentMemory(MemoryPlan plan)
     {
@@ -39,6 +40,9 @@ internal sealed class ResidentMemory
 
     /// <summary>The process is near its limit even after a release.</summary>
     public bool IsExhausted => _isExhausted;
+
+    /// <summary>At the last measurement, the largest value would have been refused.</summary>
+    public bool IsTight => _isTight;
 
     /// <summary>Call it now and then, for growth that nobody has announced.</summary>
     public void Review() => Measure(0, RefuseAbove);
@@ -66,6 +70,7 @@ internal sealed class ResidentMemory
             }
 
             (_lowestLoad, _isExhausted) = (Math.Min(_lowestLoad, now), now > RefuseAbove);
+            _isTight = then + (double)KeyOperationFormat.ValueBytesMax / Math.Min(_plan.Bytes, _plan.HeapBytes) > RefuseOptionalAbove;
             return then <= loadMax;
         }
     }

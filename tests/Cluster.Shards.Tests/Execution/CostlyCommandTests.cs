@@ -30,7 +30,7 @@ public sealed class CostlyCommandTests : PartTestKit
     public void A_short_command_that_writes_many_pages_spends_the_turn()
     {
         Scheduler.Execute(Calls(1, ["rpush", "list", .. Enumerable.Repeat(new string('e', 201), 300)]));
-        Assert.False(Scheduler.RunsAlone);
+        Assert.False(Scheduler.Long.Any);
         Assert.True(Parts.Execution.Appender.IsTurnSpent);
     }
 
@@ -51,7 +51,7 @@ public sealed class CostlyCommandTests : PartTestKit
     public void A_script_that_copies_large_strings_leaves_the_actor(string script)
     {
         Scheduler.Execute(Calls(1, "eval", script, "0"));
-        Assert.True(Scheduler.RunsAlone);
+        Assert.True(Scheduler.Long.Any);
         FinishLongCommand();
         Assert.Equal(["$-1"], Replies);
     }
@@ -66,6 +66,29 @@ public sealed class CostlyCommandTests : PartTestKit
         Assert.True(Scheduler.Long.Any);
         FinishLongCommand();
         Assert.Equal(["deferred"], Replies);
+    }
+
+    [Fact]
+    public void A_reply_that_has_found_no_memory_is_built_again_only_when_there_is_some()
+    {
+        var account = Node.Services.ReplyMemory.AccountFor(2_000_000)!;
+        account.Add(1L << 30);
+        Submit();
+        FinishLongCommand();
+        Submit();
+        Submit();
+        Assert.Equal((3, false), (Replies.Count(reply => reply == "deferred"), Scheduler.Long.Any));
+
+        account.Add(-(1L << 30));
+        Submit();
+        Assert.True(Scheduler.Long.Any);
+
+        void Submit()
+        {
+            var batch = Calls(1, "eval", "return string.rep('x', 2000000)", "0");
+            batch.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
+            Scheduler.Execute(batch);
+        }
     }
 
     [Fact, Trait("Tier", "2")]

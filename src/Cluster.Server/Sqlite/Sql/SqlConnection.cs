@@ -57,7 +57,7 @@ internal sealed class SqlConnection : IDisposable
             if (!mayWrite) _connection.Execute("PRAGMA query_only=ON");
             _connection.SetBusyTimeout(TimeSpan.Zero);
             sqlite3_set_authorizer(_db, (strdelegate_authorizer)_authorizer.Authorize, null);
-            sqlite3_progress_handler(_db, StepsPerCheck, _ => Watch.MustStop ? 1 : 0, null);
+            sqlite3_progress_handler(_db, StepsPerCheck, _ => Watch.MustStop() ? 1 : 0, null);
             sqlite3_commit_hook(_db, _ => Watch.End() is null && _committer?.MayCommit() == true ? 0 : 1, null);
         }
         catch

@@ -19,6 +19,9 @@ internal sealed class StatementWatch(sqlite3 db, string folder, SqlLimits limits
     /// <summary>A statement may take this much of the reserve, so that rows can be deleted on a disk that is nearly full.</summary>
     public const long DiskGraceBytes = 32 << 20;
 
+    /// <summary>A statement looks at the heap only in every so many calls of the progress handler, so a short one never does.</summary>
+    private const int ChecksPerHeapCheck = 8;
+
     /// <summary>Where SQLite sorts, and keeps temporary tables.</summary>
     private static readonly string SortFolder = Array.Find(
         [Environment.GetEnvironmentVariable("SQLITE_TMPDIR"), Environment.GetEnvironmentVariable("TMPDIR"), "/var/tmp"], Directory.Exists)
@@ -30,11 +33,19 @@ internal sealed class StatementWatch(sqlite3 db, string folder, SqlLimits limits
     private (int Length, int Columns)? _lowered;
     private volatile StatementException? _cause;
     private bool _mayForce;
+    private int _checks;
 
     public StatementException? Cause => _cause;
 
-    /// <summary>For SQLite's progress handler.</summary>
-    public bool MustStop => _timeout is { } timeout && (_cause ?? timeout()) is { } cause && (_cause = cause) is not null;
+    /// <summary>For SQLite's progress handler. It may wait for memory.</summary>
+    public bool MustStop()
+    {
+        if (_timeout is not { } timeout) return false;
+        var cause = _cause ?? timeout();
+        if (cause is null && ++_checks % ChecksPerHeapCheck == 0) cause = SqlHeap.OfProcess.AwaitRoom(timeout);
+        if (cause is not null) _cause = cause;
+        return cause is not null;
+    }
 
     /// <summary>Null if the folder has room.</summary>
     public static StatementException? CheckDisk(string folder, long freeBefore = long.MaxValue) =>
@@ -46,7 +57,7 @@ internal sealed class StatementWatch(sqlite3 db, string folder, SqlLimits limits
     /// <param name="mayForce">False for a statement that can take effect without a commit hook.</param>
     public void Begin(Func<StatementException?> timeout, bool mayForce)
     {
-        lock (_gate) (_timeout, _mayForce, _first, _cause) = (timeout, mayForce, null, null);
+        lock (_gate) (_timeout, _mayForce, _first, _cause, _checks) = (timeout, mayForce, null, null, 0);
     }
 
     /// <summary>Returns why the statement was stopped.</summary>

@@ -155,7 +155,7 @@ internal sealed class DataFileReader : IDisposable
     {
         if (_buffer.Length >= length)
             return;
-        var larger = LargeArrays.Rent(length);
+        var larger = _values ? LargeArrays.RentInTurn(length) : LargeArrays.Rent(length);
         _buffer.AsSpan(0, keep).CopyTo(larger);
         if (_buffer.Length > 0)
             LargeArrays.Return(_buffer);

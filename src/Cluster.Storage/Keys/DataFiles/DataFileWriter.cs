@@ -71,11 +71,15 @@ internal sealed class DataFileWriter : IDisposable
     {
         var kind = operation.HasExpiry ? DataEntryKind.PutWithExpiry : DataEntryKind.Put;
         Add(kind, lsn, operation.Key, bytes.Length, operation.ExpiresAt, operation.Tag);
+        _valueBytes += bytes.Length;
         if (_valuesLength + bytes.Length > _values.Length)
-            Grow(ref _values, _valuesLength, _valuesLength + bytes.Length);
+        {
+            WriteSection(lastValue: bytes);
+            return;
+        }
+
         bytes.CopyTo(_values.AsSpan(_valuesLength));
         _valuesLength += bytes.Length;
-        _valueBytes += bytes.Length;
         WriteSectionIfFull();
     }
 
@@ -166,22 +170,28 @@ internal sealed class DataFileWriter : IDisposable
             WriteSection();
     }
 
-    private void WriteSection()
+    /// <param name="lastValue">A large one. It is written from where it is, because a copy would double the memory of its merge.</param>
+    private void WriteSection(ReadOnlySpan<byte> lastValue = default)
     {
         if (_sectionEntries == 0)
             return;
         var values = _values.AsSpan(0, _valuesLength);
         var head = _index.AsSpan(0, _indexLength);
-        var section = new DataSection(_sections, _sectionEntries, head.Length - DataSection.Bytes, values.Length, Crc32C.Compute(values),
-            _sectionFirst, _sectionLast);
+        var checksum = ~Crc32C.Update(Crc32C.Update(~0u, values), lastValue);
+        var section = new DataSection(
+            _sections, _sectionEntries, head.Length - DataSection.Bytes, values.Length + lastValue.Length, checksum, _sectionFirst,
+            _sectionLast);
         section.Write(head);
         var extent = section.ToExtent(Written, head);
         extent.Sums = new BlockSums(section.Length / section.Entries, section.Length);
         extent.Sums.Append(head);
         extent.Sums.Append(values);
+        extent.Sums.Append(lastValue);
         _extents.Add(extent);
         Write(head);
         Write(values);
+        if (!lastValue.IsEmpty)
+            Write(lastValue);
         _sections++;
         _sectionEntries = 0;
         _indexLength = DataSection.Bytes;

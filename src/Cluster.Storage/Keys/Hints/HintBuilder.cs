@@ -99,7 +99,7 @@ internal sealed class HintBuilder : IStorageParticipant
 
             _lane!.ScheduleAfter(this, waits ? MergePolicy.Fresh : Pause);
         }
-        catch (Exception error) when (error is StorageException)
+        catch (Exception error) when (error is StorageException or OutOfMemoryException)
         {
             // Hints are optional. The next open reads the segment instead and reports any damage.
             Volatile.Write(ref _done, Math.Max(_done, _working.Value));
@@ -196,7 +196,7 @@ internal sealed class HintBuilder : IStorageParticipant
                 throw;
             }
 
-            _scanner = new BatchScanner(segment.File!, segment.Header);
+            _scanner = new BatchScanner(segment.File!, segment.Header) { TakesTurns = true };
         }
 
         public Segment Segment { get; }

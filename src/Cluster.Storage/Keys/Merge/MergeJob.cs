@@ -195,7 +195,7 @@ internal sealed class MergeJob : IDisposable
 
     private void LogPiece(Segment segment, long end)
     {
-        _scanner ??= new BatchScanner(segment.File!, segment.Header);
+        _scanner ??= new BatchScanner(segment.File!, segment.Header) { TakesTurns = true };
         while (BytesDone < end)
         {
             while (CopySalvaged(segment.Checked, _scanner.Offset) is { } skipped)

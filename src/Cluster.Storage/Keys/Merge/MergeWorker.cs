@@ -193,6 +193,11 @@ internal sealed class MergeWorker : IStorageParticipant
         {
             Wait(Retry);
         }
+        catch (OutOfMemoryException error) when (_phase == MergePhase.Copying)
+        {
+            // A record may be from a time when the node had more memory.
+            Fail(error);
+        }
         catch (Exception error) when (error is StorageException or InvariantViolatedException)
         {
             var files = _relocator?.Files.Select(static file => file.Checked) ?? _job?.Plan.Inputs;
@@ -489,7 +494,7 @@ internal sealed class MergeWorker : IStorageParticipant
     {
         if (Interlocked.Exchange(ref _failure, error) is null)
             _options.Log.Environment.Events.MergeFailed(_options.Log.Shard, error);
-        if (error is StorageFailedException)
+        if (error is StorageFailedException or OutOfMemoryException)
             Wait(Retry * (1 << Math.Min(_failures++, 8)));
         else
             End();

@@ -19,6 +19,9 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
     private long _windowStart;
     private int _windowLength;
 
+    /// <summary>A large batch waits for its memory.</summary>
+    public bool TakesTurns { get; init; }
+
     /// <summary>Where the next batch begins; after the end, where the valid part ends.</summary>
     public long Offset { get; private set; } = SegmentHeader.Bytes;
 
@@ -124,8 +127,9 @@ internal sealed class BatchScanner(IDataFile file, SegmentHeader segment) : IDis
         needed = (int)Math.Min(needed, available);
         if (needed > _window.Length)
         {
-            LargeArrays.Return(_window);
-            _window = LargeArrays.Rent(needed);
+            // If there is no memory, the disposal must not return the old window again.
+            Dispose();
+            _window = TakesTurns ? LargeArrays.RentInTurn(needed) : LargeArrays.Rent(needed);
         }
 
         _windowStart = Offset;

@@ -345,16 +345,18 @@ public class MergeGarbageTests
     }
 
     [Theory]
-    [InlineData("data-")]
-    [InlineData("shard.manifest")]
-    public void A_merge_is_repeated_after_a_failed_sync(string file)
+    [InlineData("data-", false)]
+    [InlineData("data-", true)]
+    [InlineData("shard.manifest", false)]
+    public void A_merge_is_repeated_after_a_failed_sync_or_a_lack_of_memory(string file, bool lacksMemory)
     {
         using var bench = Opened();
         Fill(bench);
         var failures = 0;
-        bench.Bench.Files.Fault = made => made.Name == "sync" && made.Path.Contains(file, StringComparison.Ordinal) && failures++ == 0
-            ? new StorageFailedException(StorageFailure.Io, made.Name, made.Path)
-            : null;
+        bench.Bench.Files.Fault = made =>
+            made.Name != (lacksMemory ? "write" : "sync") || !made.Path.Contains(file, StringComparison.Ordinal) || failures++ > 0 ? null
+            : lacksMemory ? new InsufficientMemoryException()
+            : new StorageFailedException(StorageFailure.Io, made.Name, made.Path);
         MergeBench.Settle(bench, new Lsn(long.MaxValue));
         bench.Bench.Time.Advance(TimeSpan.FromSeconds(1));
         MergeBench.Settle(bench, new Lsn(long.MaxValue));

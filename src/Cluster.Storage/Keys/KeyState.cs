@@ -4,6 +4,7 @@ using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
@@ -28,6 +29,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     /// <summary>The bytes by which this store's writes have grown the cache.</summary>
     private long _cacheGrowth;
+
+    private WrittenStrings? _written;
 
     public KeyDirectory Directory { get; } = new(options.Epochs) { Usage = new FileUsage(), Live = new LiveData(options.Epochs) };
 
@@ -75,7 +78,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
     /// Copies of deleted strings stay until reads displace them, so writes alone must not grow the cache far past the live data. A split
     /// leaves its rings half full.
     /// </summary>
-    private bool MayGrowCache => _cacheGrowth < 2 * Directory.Usage!.AllLiveBytes;
+    private long CacheGrowthLeft => 2 * Directory.Usage!.AllLiveBytes - _cacheGrowth;
 
     /// <summary>Any thread.</summary>
     public Lsn CommitLsn => new(Volatile.Read(ref _commit));
@@ -95,15 +98,33 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public KeyHash Hash(ReadOnlySpan<byte> key) => options.Hasher.Hash(key);
 
-    /// <summary>Follows the put in the overlay. Heads and small pages are soon read again, so only they displace others.</summary>
+    /// <summary>
+    /// Follows the put in the overlay. Heads and small pages are soon read again, so only they displace others. A large string enters the
+    /// cache when it is read, because its copy costs more than the system call that it might save.
+    /// </summary>
     public void CachePut(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (hash.IsPage)
             _cachedPageChanges++;
-        if ((hash.IsPage || location.Tag != 0) && key.Length + value.Length <= CollectionCache.EntryBytesMax)
-            Cache?.Put(NumberInCache, hash, location, key, value, CacheGeneration);
-        else if (Cache is not null && (hash.IsPage || !hash.IsHidden))
-            _cacheGrowth += Cache.PutIfRoom(NumberInCache, hash, location, key, value, CacheGeneration, MayGrowCache);
+        if (Cache is null)
+            return;
+        var bytes = key.Length + value.Length;
+        if (bytes > CollectionCache.EntryBytesMax)
+        {
+            if (hash.IsPage)
+                _cacheGrowth += Cache.PutIfRoom(NumberInCache, hash, location, key, value, CacheGeneration, CacheGrowthLeft > 0);
+        }
+        else if (hash.IsPage || location.Tag != 0)
+        {
+            Cache.Put(NumberInCache, hash, location, key, value, CacheGeneration);
+        }
+        else if (!hash.IsHidden)
+        {
+            _written ??= new WrittenStrings(Cache, NumberInCache);
+            if (!_written.HasRoom(bytes))
+                CacheWrittenStrings();
+            _written.Add(hash, location, key, value);
+        }
     }
 
     /// <summary>Follows the delete in the overlay.</summary>
@@ -276,6 +297,7 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
 
     public void CommitThrough(Lsn commit)
     {
+        CacheWrittenStrings();
         // Published first: a reader that sees a directory change must find its record at or below this LSN.
         Volatile.Write(ref _committing, commit.Value);
         if (Overlay.Operations > 0)
@@ -307,6 +329,8 @@ internal sealed class KeyState(ShardStoreOptions options) : IRecordReplay, IDisp
         Directory.Dispose();
         DataFiles.Close();
     }
+
+    private void CacheWrittenStrings() => _cacheGrowth += _written?.MoveToCache(CacheGrowthLeft) ?? 0;
 
     private void Feed(DirectoryFeeder feeder, in RecordView record, RecordLocation location)
     {

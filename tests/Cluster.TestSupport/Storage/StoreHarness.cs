@@ -19,14 +19,16 @@ internal sealed class StoreHarness : IDisposable, ILogListener
     private readonly MergeOptions _merge;
 
     /// <summary>Outlives the store, as that of a process outlives a replica which a snapshot replaces.</summary>
-    private readonly CollectionCache _cache = new(8 << 10, 8 << 10);
+    private readonly CollectionCache _cache;
 
     private SimulatedFileLayer _files;
     private ManualScheduler _scheduler;
 
     public StoreHarness(
-        int seed, KeyHasher? hasher = null, int pendingOperationsMax = 1 << 20, long segmentBytes = 16 << 10, MergeOptions? merge = null)
+        int seed, KeyHasher? hasher = null, int pendingOperationsMax = 1 << 20, long segmentBytes = 16 << 10, MergeOptions? merge = null,
+        CollectionCache? cache = null)
     {
+        _cache = cache ?? new CollectionCache(8 << 10, 8 << 10);
         _random = new Random(seed);
         _hasher = hasher ?? new SipKeyHasher(7, 8);
         _files = new SimulatedFileLayer();

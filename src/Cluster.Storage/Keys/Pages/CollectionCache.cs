@@ -198,22 +198,31 @@ public sealed class CollectionCache
     /// <summary>Overlaps the processor's cache misses for values that are about to be read.</summary>
     internal void Prefetch(uint store, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
     {
-        if (!Sse.IsSupported)
-            return;
         foreach (ref readonly var hash in hashes)
-        {
-            var address = AddressOf(store, hash);
-            _places[address.Place].PrefetchSet(address.Bits);
-        }
-
+            PrefetchSet(store, hash);
         for (var i = 0; i < hashes.Length; i++)
         {
-            if (!found[i].Found)
-                continue;
-            var address = AddressOf(store, hashes[i]);
-            using var held = Hold(address.Place);
-            held.Ring.PrefetchCopy(address.Bits, found[i].Location.Length);
+            if (found[i].Found)
+                PrefetchCopy(store, hashes[i], found[i].Location.Length);
         }
+    }
+
+    internal void PrefetchSet(uint store, in KeyHash hash)
+    {
+        if (!Sse.IsSupported)
+            return;
+        var address = AddressOf(store, hash);
+        _places[address.Place].PrefetchSet(address.Bits);
+    }
+
+    /// <summary>Reads the key's set, so it should follow <see cref="PrefetchSet"/> at some distance.</summary>
+    internal void PrefetchCopy(uint store, in KeyHash hash, int bytes)
+    {
+        if (!Sse.IsSupported)
+            return;
+        var address = AddressOf(store, hash);
+        using var held = Hold(address.Place);
+        held.Ring.PrefetchCopy(address.Bits, bytes);
     }
 
     private bool Takes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>

@@ -216,15 +216,24 @@ public class CollectionCacheTests
         Assert.Equal("one"u8, value);
     }
 
-    [Fact]
-    public void A_string_that_was_just_written_is_in_the_cache()
+    [Theory, InlineData(1, 3, true), InlineData(100, 10, true), InlineData(6, 3_900, true), InlineData(3, 16 << 10, false)]
+    public void Written_strings_are_in_the_cache_at_their_commit_unless_they_are_large(int count, int bytes, bool areCached)
     {
-        using var harness = new StoreHarness(1);
-        var (store, value) = (harness.Store, new byte[3]);
-        store.AppendPut(harness.Term, harness.Now, session: default, "key"u8, "one"u8);
+        using var harness = new StoreHarness(1, cache: new CollectionCache(4 << 20, 4 << 20));
+        var (store, value) = (harness.Store, new byte[bytes]);
         var state = (KeyState)typeof(ShardStore).GetField("_state", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(store)!;
-        Assert.True(state.Cache!.TryRead(state.NumberInCache, store.HashOf("key"u8), store.Find("key"u8).Location, "key"u8, value));
-        Assert.Equal("one"u8, value);
+        for (var i = 0; i < count; i++)
+            store.AppendPut(harness.Term, harness.Now, session: default, Bytes($"key{i}"), Bytes($"{i}".PadRight(bytes)));
+
+        store.AdvanceCommit(store.LastLsn);
+
+        Assert.Equal(areCached, state.Cache!.Bytes > 0);
+        for (var i = 0; areCached && i < count; i++)
+        {
+            var key = Bytes($"key{i}");
+            Assert.True(state.Cache.TryRead(state.NumberInCache, store.HashOf(key), store.Find(key).Location, key, value));
+            Assert.Equal(Bytes($"{i}".PadRight(bytes)), value);
+        }
     }
 
     [Fact]

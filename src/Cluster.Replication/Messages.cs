@@ -140,6 +140,9 @@ public record struct PullAnswer
     /// <summary>No pull has asked for it. It starts where the reply before it ends, and has the number of the newest pull.</summary>
     internal bool IsAhead { get; set; }
 
+    /// <summary>The next pull may wait until these records are flushed. A later stamp of the leader ends that wait (R26).</summary>
+    internal bool DefersPull { get; set; }
+
     /// <summary>The bytes of the record after Last that the replica holds once it has used this reply.</summary>
     internal readonly int NextPartOffset => Last == After ? PartOffset + PartLength : 0;
 }

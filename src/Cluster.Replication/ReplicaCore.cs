@@ -203,7 +203,7 @@ public sealed class ReplicaCore
         if (_roles.ServingLeader is { } leader)
             _roles.ResignIfLost(leader.AdvanceCommit(now), now);
         else
-            _follower.Acknowledge();
+            _follower.Flushed(now);
         Finish();
     }
 
@@ -264,8 +264,11 @@ public sealed class ReplicaCore
     public bool TryCompleteAnswerWithPart(ref PullAnswer answer, int length, int total) =>
         _roles.ServingLeader?.Pulls.TryCompleteWithPart(ref answer, length, total) ?? false;
 
-    /// <summary>The completed reply of an AnswerWithRecords is on its way. Without this call the next one waits for a pull.</summary>
-    internal void AnswerSent(Guid to, in PullAnswer answer, int bytes, long now) => _roles.Leader?.Pulls.AnswerSent(to, answer, bytes, now);
+    /// <summary>
+    /// The completed reply of an AnswerWithRecords is sent next, as this call leaves it. Without the call the next one waits for a pull.
+    /// </summary>
+    internal void SendsAnswer(Guid to, ref PullAnswer answer, int bytes, long now) =>
+        _roles.Leader?.Pulls.SendsAnswer(to, ref answer, bytes, now);
 
     // Reads
 

@@ -64,7 +64,7 @@ public sealed class ReaderTests
         var leader = new TestReplica(WithReader, 0).LeadHeard();
         leader.Do(core => core.Receive(Reader, leader.Pull(1, 0, incarnation: 2), leader.Now));
         var first = leader.CompleteLastAnswer(leader.Core.Last);
-        leader.Do(core => core.AnswerSent(Reader, first, bytes: 100, leader.Now));
+        leader.Do(core => core.SendsAnswer(Reader, ref first, bytes: 100, leader.Now));
         leader.Do(core => core.Receive(Reader, leader.Pull(2, 1, incarnation: 2), leader.Now));
 
         Assert.Empty(leader.Append(1).Of(EffectKind.AnswerWithRecords));

@@ -20,7 +20,7 @@ public sealed class WriteCostScenarios(ITestOutputHelper output)
     ];
 
     /// <summary>By the length of the pipeline, in the order of the metrics. Lower a budget when a change lowers the count.</summary>
-    private static readonly (int Pipeline, double[] Budgets)[] Rows = [(1, [50_000, 8, 1700, 800]), (32, [2400, 0.26, 390, 1100])];
+    private static readonly (int Pipeline, double[] Budgets)[] Rows = [(1, [50_000, 5, 1700, 800]), (32, [2400, 0.26, 390, 1100])];
 
     [Fact]
     public async Task A_replicated_write_stays_within_its_budgets_of_allocations_frames_and_bytes()

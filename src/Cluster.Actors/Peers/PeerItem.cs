@@ -201,7 +201,7 @@ internal static partial class PeerItem
     private const byte DiskFullBit = 0x80, ClockWrongBit = 0x40, NoHeadroomBit = 0x20;
 
     /// <summary>In the outcome of a pull answer.</summary>
-    private const byte NoLeaseBit = 0x80, AheadBit = 0x40, ShortLeaseBit = 0x20;
+    private const byte NoLeaseBit = 0x80, AheadBit = 0x40, ShortLeaseBit = 0x20, DefersPullBit = 0x10;
 
     private static ReplicaStatusMessage ReadStatus(ref WireReader from)
     {
@@ -258,7 +258,7 @@ internal static partial class PeerItem
         to.I64(answer.Number);
         to.I64(answer.Term.Value);
         to.U8((byte)((byte)answer.Outcome | (answer.HasNoLease ? NoLeaseBit : 0) | (answer.IsAhead ? AheadBit : 0)
-            | (answer.HasShortLease ? ShortLeaseBit : 0)));
+            | (answer.HasShortLease ? ShortLeaseBit : 0) | (answer.DefersPull ? DefersPullBit : 0)));
         to.I64(answer.After.Value);
         to.I64(answer.Last.Value);
         Write(answer.TermStarts, to);
@@ -295,10 +295,11 @@ internal static partial class PeerItem
         {
             Number = number,
             Term = new Term(term),
-            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit | ShortLeaseBit)),
+            Outcome = (PullOutcome)(outcome & ~(NoLeaseBit | AheadBit | ShortLeaseBit | DefersPullBit)),
             IsAhead = (outcome & AheadBit) != 0,
             HasNoLease = (outcome & NoLeaseBit) != 0,
             HasShortLease = (outcome & ShortLeaseBit) != 0,
+            DefersPull = (outcome & DefersPullBit) != 0,
             After = new Lsn(from.I64()),
             Last = new Lsn(from.I64()),
             TermStarts = ReadTerms(ref from),

@@ -11,6 +11,7 @@ namespace Cluster.Replication.Following;
 ///     committed records nor records after a matching one are discarded. The term is durable first, because the new log may end in it.
 /// I5. A replica that needs a snapshot still votes and acknowledges, because its log is intact. While it installs one, it only echoes.
 /// I6. A term has one leader. A replica that hears a second one fails.
+/// I7. A pull is deferred only while the reply that allows it is the newest message from the leader, and its records are not flushed (R26).
 /// A crash during an installation leaves the old data or the snapshot.
 /// </summary>
 internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, ulong run)
@@ -27,6 +28,9 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
     /// <summary>The leader of this term no longer has the records that this replica lacks.</summary>
     private bool _needsSnapshot;
 
+    /// <summary>The stamp of the last reply that was used, if it has deferred the next pull. Otherwise 0.</summary>
+    private long _deferringStamp;
+
     /// <summary>The highest send stamp heard from the leader of this term, or 0. Every message to that leader returns it.</summary>
     public long Echo { get; private set; }
 
@@ -39,8 +43,11 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
 
     private bool HasLeader => replica.Leader is not null && replica.IsFollowing;
 
-    private bool CanPull =>
-        HasLeader && replica.IsSaved && !_pulls.IsOutstanding && !_log.IsInFlux && !_intake.IsAppending && !_needsSnapshot;
+    private bool CanPull => HasLeader && replica.IsSaved && (!_pulls.IsOutstanding || _pulls.IsUnsent)
+        && !_log.IsInFlux && !_intake.IsAppending && !_needsSnapshot;
+
+    /// <summary>I7.</summary>
+    private bool DefersPull => _pulls.Continues && _deferringStamp != 0 && _deferringStamp == Echo && _log.Flushed < _log.Last;
 
     /// <summary>I3.</summary>
     private Lsn Durable => replica.IsIntact ? _log.Flushed : Lsn.None;
@@ -50,7 +57,11 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
     {
         if (replica.IsStopped || !CanPull || now < _pausedUntil)
             return false;
-        bool continues = _pulls.Begin(now);
+        if (!_pulls.IsUnsent)
+            _pulls.Begin(now);
+        if (DefersPull)
+            return false;
+        _pulls.Sent();
         Lsn durable = Durable;
         replica.Effects.Send(replica.Leader!.Value, new Pull
         {
@@ -67,7 +78,7 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
             Echo = Echo,
             PartOffset = _intake.PartOffset,
             PartTerm = _intake.PartTerm,
-            Continues = continues,
+            Continues = _pulls.Continues,
         });
         return true;
     }
@@ -88,7 +99,14 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
     /// <inheritdoc cref="ReplicaCore.AnswerArrives"/>
     public void AnswerArrives(long number, long now) => _pulls.AnswerArrives(number, now);
 
-    public void Acknowledge()
+    /// <summary>A pull that has waited for this flush is its acknowledgement.</summary>
+    public void Flushed(long now)
+    {
+        if (!_pulls.IsUnsent || !TryPull(now))
+            Acknowledge();
+    }
+
+    private void Acknowledge()
     {
         if (!HasLeader || !replica.IsSaved || !replica.IsIntact || _log.IsInFlux)
             return;
@@ -139,7 +157,12 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
             LeaderResigned(now);
 
         // The pull's reply may be queued behind a large record. Check-quorum and reads must not take this replica for unreachable.
-        if (!TryPull(now) && HasLeader && replica.IsSaved && replica.IsIntact)
+        // Or the pull is lost, and with it the acknowledgement that it carried.
+        if (TryPull(now))
+            return;
+        if (!_log.IsInFlux)
+            Acknowledge();
+        else if (HasLeader && replica.IsSaved && replica.IsIntact)
             replica.Effects.Send(replica.Leader!.Value, new Ack { Term = replica.Term, Incarnation = replica.Incarnation, Echo = Echo });
     }
 
@@ -159,6 +182,7 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
         _pulls.Reset();
         _pausedUntil = long.MinValue;
         _needsSnapshot = false;
+        _deferringStamp = 0;
         Echo = 0;
     }
 
@@ -282,6 +306,7 @@ internal sealed class FollowerState(LocalReplica replica, ElectionTimer timer, u
 
         // After an overdue reply, the leader's window holds those to the repetitions, which will be dropped.
         _pulls.MayContinue = !isOverdue;
+        _deferringStamp = answer.DefersPull ? answer.SentAt : 0;
         _intake.Take(answer);
     }
 

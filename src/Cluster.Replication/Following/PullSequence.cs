@@ -23,18 +23,25 @@ internal sealed class PullSequence(ReplicaSettings settings, ulong run)
 
     public bool IsOutstanding { get; private set; }
 
+    /// <summary>The outstanding pull is not sent yet (R26). Like any other, it times out and takes replies that are sent ahead.</summary>
+    public bool IsUnsent { get => field && IsOutstanding; private set; }
+
+    /// <summary>The newest pull continues the one before it.</summary>
+    public bool Continues => _continuesFrom <= Number;
+
     /// <summary>When the outstanding pull is repeated.</summary>
     public long ExpiresAt { get; private set; }
 
     /// <summary>The last reply was used, so the next pull may continue the leader's window.</summary>
     public bool MayContinue { get; set; }
 
-    /// <summary>Begins the next pull. Returns whether it continues the one before it.</summary>
-    public bool Begin(long now)
+    /// <summary>Begins the next pull.</summary>
+    public void Begin(long now)
     {
         bool continues = MayContinue && settings.Features.Allows(Feature.PullWindow);
         Number++;
         IsOutstanding = true;
+        IsUnsent = true;
         ExpiresAt = now + settings.PullTimeoutMicros;
         if (!_repeats)
             _repeatsFrom = Number;
@@ -42,8 +49,9 @@ internal sealed class PullSequence(ReplicaSettings settings, ulong run)
             _continuesFrom = Number + 1;
         MayContinue = false;
         _repeats = false;
-        return continues;
     }
+
+    public void Sent() => IsUnsent = false;
 
     /// <summary>The outstanding pull is answered or given up.</summary>
     public void End() => IsOutstanding = false;

@@ -55,6 +55,12 @@ internal sealed class MemberProgress(Member member, PullWindow window)
     /// <summary>A pull waits here for its answer.</summary>
     public bool HasPull { get; set; }
 
+    /// <summary>It may be deferring its pull, and has been sent nothing since that would end the wait (R26).</summary>
+    public bool DefersPull { get; set; }
+
+    /// <summary>It sends nothing new until it has flushed or gets a message.</summary>
+    public bool AwaitsMessage => HasPull || DefersPull;
+
     public PullWindow Window { get; } = window;
 
     /// <summary>The end of its log at the newest pull that matched.</summary>
@@ -74,7 +80,11 @@ internal sealed class MemberProgress(Member member, PullWindow window)
 
     public Term PullPartTerm { get; set; }
 
-    public long PullReceivedAt { get; set; }
+    /// <summary>How long its pulls may wait, µs.</summary>
+    public long PullWaitMicros { get; set; }
+
+    /// <summary>The deadline for a reply that has only a newer commit LSN.</summary>
+    public long CommitDueAt { get; set; }
 
     /// <summary>The deadline for the reply to the waiting pull.</summary>
     public long PullDueAt { get; set; }

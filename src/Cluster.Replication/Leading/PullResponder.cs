@@ -8,6 +8,7 @@ namespace Cluster.Replication.Leading;
 ///     ahead continue from there without a gap.
 /// I2. Only a member's newest pull is answered.
 /// I3. Every reply and notice carries a new stamp.
+/// I4. Nothing waits for a deferred pull (R26). Whenever the leader would have answered that pull, it sends the records ahead or a notice.
 /// </summary>
 internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracker, SendStamps stamps, ReadConfirmation reads)
 {
@@ -23,6 +24,8 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         member.PullNumber = pull.Number;
         member.PullMaxBytes = Math.Clamp(pull.MaxBytes, 1, _settings.PartBytesMax);
         member.HasPull = false;
+        member.DefersPull = false;
+        bool wasDeferred = member.Window.StandsInForPull;
         if (!member.Window.Take(pull, (member.PullAfter, member.PullPartOffset), now))
         {
             // Replies that were sent ahead answer it.
@@ -43,7 +46,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         }
         else
         {
-            Hold(member, pull, now);
+            Hold(member, pull, wasDeferred, now);
             TryAnswer(member, now);
         }
     }
@@ -54,12 +57,12 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
             TryAnswer(member, now);
     }
 
-    /// <summary>Sends a stamp to the voters that a read waits for. One without a waiting pull gets it in the reply to its next.</summary>
+    /// <summary>Sends a stamp to the voters that a read waits for. One whose pull is on its way gets it in the reply to that.</summary>
     public void AskVoters(long now)
     {
         foreach (MemberProgress member in tracker.Members)
         {
-            if (member.HasPull && reads.WaitsFor(member))
+            if (member.AwaitsMessage && reads.WaitsFor(member))
                 TryAnswer(member, now);
         }
     }
@@ -81,7 +84,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         {
             if (member.IsSpared)
                 next = Math.Min(next, reads.OverdueAt);
-            next = Math.Min(next, member.HasPull ? AnswerDueAt(member) : member.SentAt + _settings.HeartbeatMicros);
+            next = Math.Min(next, member.AwaitsMessage ? AnswerDueAt(member) : member.SentAt + _settings.HeartbeatMicros);
             if (member.IsReader && member.PullAfter < _log.Last && (member.HasPull || member.Window.HasRoom))
                 next = Math.Min(next, member.GathersUntil);
         }
@@ -92,6 +95,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
     public void Notify(MemberProgress member, long now, bool hasResigned = false)
     {
         member.SentAt = now;
+        member.DefersPull = false;
         var notice = new LeaderNotice { Term = replica.Term, SentAt = stamps.Next(now), Resigned = hasResigned };
         replica.Effects.Send(member.Member.Node, notice);
     }
@@ -134,8 +138,8 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         return true;
     }
 
-    /// <inheritdoc cref="ReplicaCore.AnswerSent"/>
-    public void AnswerSent(Guid to, in PullAnswer answer, int bytes, long now)
+    /// <inheritdoc cref="ReplicaCore.SendsAnswer"/>
+    public void SendsAnswer(Guid to, ref PullAnswer answer, int bytes, long now)
     {
         if (tracker.Find(to) is not { } member || !member.Window.TryAdd(answer, bytes, now))
             return;
@@ -144,10 +148,30 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         member.PullPartTerm = answer.PartTerm;
         if (answer.Last >= answer.Head)
             member.GathersUntil = now + ReaderGatherMicros;
+        if (MayDeferPull(member, answer) && member.Window.TryStandInForPull(answer))
+            DeferPull(member, ref answer, now);
         TryAnswer(member, now);
     }
 
-    private void Hold(MemberProgress member, in Pull pull, long now)
+    /// <summary>
+    /// A requested reply has all uncommitted records, and no read waits. Where writes overlap, the next record would go ahead alone, and
+    /// cost a message and a sync that a prompt pull saves.
+    /// </summary>
+    private bool MayDeferPull(MemberProgress member, in PullAnswer answer) =>
+        _settings.Features.Allows(Feature.DeferredPulls) && member.IsVoter && !answer.IsAhead && answer.PartTotal == 0
+        && answer.After <= _log.Commit && answer.Last == _log.Last && !reads.WaitsFor(member);
+
+    /// <summary>I4: the deadlines are those of a pull that the member would have sent at once.</summary>
+    private void DeferPull(MemberProgress member, ref PullAnswer answer, long now)
+    {
+        answer.DefersPull = true;
+        member.DefersPull = true;
+        member.PullApplied = Lsn.Min(answer.Commit, answer.Last);
+        member.PullDueAt = Math.Min(now + member.PullWaitMicros, member.SentAt + _settings.HeartbeatMicros);
+        member.CommitDueAt = now + member.Window.RoundTripMicros + _settings.CommitNoticeMicros;
+    }
+
+    private void Hold(MemberProgress member, in Pull pull, bool wasDeferred, long now)
     {
         member.HasPull = true;
         member.Appended = pull.After;
@@ -155,8 +179,11 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         member.PullApplied = pull.Applied;
         member.PullPartOffset = Math.Max(0, pull.PartOffset);
         member.PullPartTerm = pull.PartTerm;
-        member.PullReceivedAt = now;
-        member.PullDueAt = now + Math.Clamp(pull.WaitMicros, 0, _settings.HeartbeatMicros);
+        member.PullWaitMicros = Math.Clamp(pull.WaitMicros, 0, _settings.HeartbeatMicros);
+        member.PullDueAt = now + member.PullWaitMicros;
+
+        // A deferred pull brings a commit with it. A tick reports that, unless the client's next write does so first.
+        member.CommitDueAt = wasDeferred ? Math.Max(member.CommitDueAt, now + 1) : now + _settings.CommitNoticeMicros;
 
         // The round trip counts as a part of the wait. Otherwise check-quorum would see it twice.
         if (_settings.Features.Allows(Feature.PullWindow))
@@ -173,11 +200,23 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
             if (!member.IsReader || now >= member.GathersUntil)
                 AnswerWithRecords(member, now);
         }
-        else if (member.HasPull && (now >= AnswerDueAt(member) || reads.WaitsFor(member)))
+        else if (member.AwaitsMessage && (now >= AnswerDueAt(member) || reads.WaitsFor(member)))
         {
-            member.HasPull = false;
-            Send(member, NewAnswer(member.PullNumber, PullOutcome.Records, member.PullAfter, now), now);
+            AnswerWithoutRecords(member, now);
         }
+    }
+
+    /// <summary>A deferred pull has no number to answer. A notice makes the member send it.</summary>
+    private void AnswerWithoutRecords(MemberProgress member, long now)
+    {
+        if (member.DefersPull)
+        {
+            Notify(member, now);
+            return;
+        }
+
+        member.HasPull = false;
+        Send(member, NewAnswer(member.PullNumber, PullOutcome.Records, member.PullAfter, now), now);
     }
 
     private void AnswerWithRecords(MemberProgress member, long now)
@@ -195,11 +234,12 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         if (member.HasPull)
             member.SentAt = now;
         member.HasPull = false;
+        member.DefersPull = false;
     }
 
     /// <summary>A member that has yet to learn of a commit gets its reply sooner.</summary>
     private long AnswerDueAt(MemberProgress member) => Lsn.Min(_log.Commit, member.PullAfter) > member.PullApplied
-        ? Math.Min(member.PullDueAt, member.PullReceivedAt + _settings.CommitNoticeMicros)
+        ? Math.Min(member.PullDueAt, member.CommitDueAt)
         : member.PullDueAt;
 
     private PullAnswer NewAnswer(long number, PullOutcome outcome, Lsn after, long now) => new()

@@ -25,8 +25,16 @@ internal sealed class PullWindow(ReplicaSettings settings)
 
     private bool _isOpen;
 
+    /// <summary>The stamp of the last reply that has deferred a pull. Its echo waits for a disk, so it times no round trip.</summary>
+    private long _deferringStamp;
+
     /// <summary>Whether the next records may be sent without a pull.</summary>
-    public bool HasRoom => _isOpen && _reading == 0 && _credit.HasRoom && (_isBehind || IsLong);
+    public bool HasRoom => _isOpen && _reading == 0 && (StandsInForPull || (_credit.HasRoom && (_isBehind || IsLong)));
+
+    /// <summary>The last reply has deferred the next pull, so one more may be sent without it (R26).</summary>
+    public bool StandsInForPull { get; private set; }
+
+    public long RoundTripMicros => _roundTripMicros;
 
     private bool IsLong => _roundTripMicros >= LongPathMicros;
 
@@ -35,6 +43,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
 
     public void Echoed(long stamp, long now)
     {
+        if (stamp == _deferringStamp) return;
         if (now - stamp > _roundTripMicros && now - _roundTripAt < RoundTripTimeouts * settings.ElectionTimeoutMicros) return;
         (_roundTripMicros, _roundTripAt) = (Math.Max(0, now - stamp), now);
         _credit.BudgetMicros = _roundTripMicros + Math.Min(_roundTripMicros, settings.HeartbeatMicros);
@@ -46,6 +55,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
     {
         var position = (pull.After, pull.PartOffset);
         _isOpen = pull.Continues;
+        StandsInForPull = false;
         long confirmed = _credit.Spent - _credit.Owed;
         while (_replies.TryPeek(out var reply) && (!_isOpen || position.CompareTo((reply.Last, reply.PartOffset)) >= 0))
             confirmed = _replies.Dequeue().Sent;
@@ -59,7 +69,20 @@ internal sealed class PullWindow(ReplicaSettings settings)
     /// <summary>The member's log does not continue in the leader's.</summary>
     public void Close() => _isOpen = false;
 
-    public void Reads(in PullAnswer answer) => _reading = answer.SentAt;
+    public void Reads(in PullAnswer answer)
+    {
+        _reading = answer.SentAt;
+        StandsInForPull = false;
+    }
+
+    /// <summary>For the reply that was just added. False if the member takes no reply ahead, or gets many on a long path.</summary>
+    public bool TryStandInForPull(in PullAnswer answer)
+    {
+        if (!_isOpen || IsLong) return false;
+        _deferringStamp = answer.SentAt;
+        StandsInForPull = true;
+        return true;
+    }
 
     /// <summary>Returns false if the member has asked for other records since that reply was begun.</summary>
     public bool TryAdd(in PullAnswer answer, int bytes, long now)

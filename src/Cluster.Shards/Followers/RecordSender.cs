@@ -85,9 +85,14 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         }
 
         _parts.Drop(to);
-        int bytes = slice.Length;
-        if (TrySend(to, ref answer, slice, new SliceBytes(slice))) NoteSent(to, answer, bytes, now);
-        else slice.Dispose();
+        if (!TryComplete(to, ref answer, slice))
+        {
+            slice.Dispose();
+            return;
+        }
+
+        NoteSending(to, ref answer, slice.Length, now);
+        Send(to, answer, new SliceBytes(slice));
     }
 
     private bool TrySendReference(Guid to, PullAnswer answer, LogSlice slice)
@@ -95,19 +100,21 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
         // Arguments are sent ahead to voters only.
         if (!_core.Configuration.IsVoter(to) || largeRecords.Refer(to, slice.First, slice.Range(0)) is not { } reference) return false;
         // The member needs several turns to join the record, so nothing is sent ahead of its next pull.
-        TrySend(to, ref answer, slice, reference);
+        if (TryComplete(to, ref answer, slice)) Send(to, answer, reference);
         slice.Dispose();
         return true;
     }
 
-    private bool TrySend(Guid to, ref PullAnswer answer, LogSlice slice, RecordBytes bytes)
+    private bool TryComplete(Guid to, ref PullAnswer answer, LogSlice slice)
     {
         if (!_core.TryCompleteAnswer(ref answer, slice.Last)) return false;
         (answer.DigestLsn, answer.Digest) = (slice.Last, slice.Digest);
         registry.Sent(to, slice.Last);
-        context.Send(to, _newest[to] = new PullAnswerMessage(answer, bytes));
         return true;
     }
+
+    private void Send(Guid to, in PullAnswer answer, RecordBytes bytes) =>
+        context.Send(to, _newest[to] = new PullAnswerMessage(answer, bytes));
 
     /// <summary>Takes over the caller's reference to the record.</summary>
     private void SendPart(Guid to, PullAnswer answer, SharedSlice record, int maxBytes, long now)
@@ -123,13 +130,13 @@ internal sealed class RecordSender(ReplicaContext context, ReplicaRegistry regis
 
         if (offset + length < total) _parts.Hold(to, record, now);
         else _parts.Drop(to);
-        NoteSent(to, answer, length, now);
-        context.Send(to, _newest[to] = new PullAnswerMessage(answer, new PartBytes(record, offset, length)));
+        NoteSending(to, ref answer, length, now);
+        Send(to, answer, new PartBytes(record, offset, length));
     }
 
-    private void NoteSent(Guid to, in PullAnswer answer, int bytes, long now)
+    private void NoteSending(Guid to, ref PullAnswer answer, int bytes, long now)
     {
-        _core.AnswerSent(to, answer, bytes, now);
+        _core.SendsAnswer(to, ref answer, bytes, now);
         if (_core.Configuration.IsVoter(to)) learners.End(to);
         else learners.Sent(to, bytes, _store.Log.AppendedBytes);
     }

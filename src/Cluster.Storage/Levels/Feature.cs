@@ -201,4 +201,7 @@ internal enum Feature
 
     /// <summary>The topology holds the stages of key rotations, and the operator's reminders.</summary>
     KeyRotation = 1030,
+
+    /// <summary>A leader lets a follower defer its next pull until it has flushed, so that the pull is its acknowledgement.</summary>
+    DeferredPulls = 1060,
 }

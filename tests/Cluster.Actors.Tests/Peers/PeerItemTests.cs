@@ -73,6 +73,15 @@ public sealed class PeerItemTests
         }
     }
 
+    [Fact]
+    public void A_reply_that_defers_the_next_pull_adds_16_to_its_outcome()
+    {
+        var (kind, bytes) = Encode(new PullAnswerMessage(new PullAnswer { DefersPull = true }, bytes: null));
+
+        Assert.Equal(16, bytes[2 * sizeof(long)]);
+        Assert.True(((PullAnswerMessage)PeerItem.Read(kind, bytes)).Answer is { DefersPull: true, Outcome: PullOutcome.Records });
+    }
+
     internal static (PeerItemKind Kind, byte[] Bytes) Encode(IShardMessage message)
     {
         using var writer = new WireWriter(16);

@@ -157,7 +157,7 @@ public sealed class PullWindowTests
         _busyUntil = Math.Max(_busyUntil, _leader.Now) + bytes * 1_000_000L / _bytesPerSecond;
         _longestQueueMicros = Math.Max(_longestQueueMicros, _busyUntil - _leader.Now);
         for (int copy = _copies(reply); copy > 0; copy--) ToFollower(core => core.Receive(_leader.Node, reply, _leader.Now), _busyUntil);
-        Lead(core => core.AnswerSent(_follower.Node, reply, bytes, _leader.Now));
+        Lead(core => core.SendsAnswer(_follower.Node, ref reply, bytes, _leader.Now));
     }
 
     private void Follow(Action<ReplicaCore> input)

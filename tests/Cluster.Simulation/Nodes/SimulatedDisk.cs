@@ -41,6 +41,9 @@ internal sealed class SimulatedDisk : ICrashPoints
     /// <summary>Multiplies the time of a sync. 1 for a healthy disk.</summary>
     public int Slowness { get; set; } = 1;
 
+    /// <summary>For a script: each round of a lane's syncs takes exactly this long.</summary>
+    public long? FixedSyncMicros { get; set; }
+
     public long HangsUntil { get; set; }
 
     public bool FailsNextSync { get; set; }
@@ -78,7 +81,7 @@ internal sealed class SimulatedDisk : ICrashPoints
         if (HoldsSyncs is { } hold)
             hold(syncs);
         else
-            _world.Loop.After(NextAccessMicros(), syncs);
+            _world.Loop.After(FixedSyncMicros ?? NextAccessMicros(), syncs);
     }
 
     public StorageEnvironment Environment(IStorageScheduler scheduler, TimeProvider time) =>
@@ -123,8 +126,8 @@ internal sealed class SimulatedDisk : ICrashPoints
     }
 
     public void Heal() =>
-        (Slowness, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt, BeforeOperation, _capacity) =
-            (1, 0, false, 0, null, null, null);
+        (Slowness, FixedSyncMicros, HangsUntil, FailsNextSync, OperationsUntilCrash, PowerFailsAt, BeforeOperation, _capacity) =
+            (1, null, 0, false, 0, null, null, null);
 
     /// <summary>A copy in which the kernel has written back the shard's files that a process was about to sync when it died.</summary>
     public SimulatedFileLayer AfterWriteBack(ShardGroup shard)

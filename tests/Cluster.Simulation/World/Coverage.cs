@@ -31,7 +31,7 @@ internal sealed class Coverage
     public long ArgumentsSentAhead, ForwardsWithoutArguments, RecordsByReference, Parts, PartsKept, AppendsRejected;
 
     // The window of pulls.
-    public long RepliesAhead, PartsAhead, RepliesAheadAppended, LongLinks;
+    public long RepliesAhead, PartsAhead, RepliesAheadAppended, PullsDeferred, LongLinks;
 
     // Collections.
     public long Pages, CollectionsSwept, LongReplies, LongCommands, WaitersServed, CombinedWrites, CombinedWritesDeferred;
@@ -115,6 +115,7 @@ internal sealed class Coverage
             ArgumentsAhead => ArgumentsSentAhead++,
             PullAnswerMessage { Bytes: RecordByReference } => RecordsByReference++,
             PullAnswerMessage { Answer.IsAhead: true } => RepliesAhead++,
+            PullAnswerMessage { Answer.DefersPull: true } => PullsDeferred++,
             RepairReply { Answer.Query.Kind: RepairQueryKind.LiveValues } => LiveValueAnswers++,
             RepairReply => RepairAnswers++,
             RecordWanted => RecordsWanted++,

@@ -31,9 +31,12 @@ internal sealed class DrawnSettings
     private readonly bool _electsEarly;
     private readonly bool _mixesReads;
     private readonly bool _hasUnequalTimeouts;
+    private readonly bool _defersPulls;
 
-    /// <summary>Some replicas have not learned of feature level 9.</summary>
+    /// <summary>Some replicas have not learned of feature level 10, or of 9.</summary>
     private readonly bool _mixesLevels;
+
+    private readonly int _lowerLevel;
 
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
@@ -43,7 +46,9 @@ internal sealed class DrawnSettings
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
         _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
         _hasUnequalTimeouts = options.HasUnequalTimeouts ?? (isWild && options.Seed % 19 < 5);
-        _mixesLevels = isWild && options.Seed % 29 < 4;
+        _defersPulls = options.DefersPulls && !(isWild && options.Seed % 29 == 8);
+        _mixesLevels = isWild && options.Seed % 29 < 8;
+        _lowerLevel = options.Seed % 29 < 4 ? 8 : 9;
         FreezesClocks = options.FreezesClocks ?? (isWild && options.Seed % 23 < 6);
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
@@ -60,7 +65,7 @@ internal sealed class DrawnSettings
             Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
             // Rates differ by up to 4 %, so that leaves no margin.
             ClockDriftPercent = options.Seed % 2 == 0 ? 4 : 10,
-            AnswerBytesMax = random.Chance(0.7) ? 512 : 4096,
+            AnswerBytesMax = options.AnswerBytes ?? (random.Chance(0.7) ? 512 : 4096),
             LargeBatchBytes = LargeBatchBytes,
             StringPageBits = hasSmallPages ? 2 + (int)(options.Seed / 6 % 3) : StoredString.DefaultPageBits,
             RemovedAtOnceMax = hasSmallPages ? 0 : Trash.DefaultRemovedAtOnceMax,
@@ -122,7 +127,9 @@ internal sealed class DrawnSettings
             : Timeouts.GetValueOrDefault(node, core.ElectionTimeoutMicros),
         TimelineEntriesMax = _timelineEntriesMax,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
-        Features = !_electsEarly ? Features.At(6) : _mixesLevels && _random.Chance(0.5) ? Features.At(8) : core.Features,
+        Features = !_electsEarly ? Features.At(6)
+            : !_defersPulls ? Features.At(9)
+            : _mixesLevels && _random.Chance(0.5) ? Features.At(_lowerLevel) : core.Features,
         PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
     };
 

@@ -40,6 +40,9 @@ internal sealed record SimulationOptions
     /// <summary>Off, as in 0.2.0: no closed connection releases a voter, no voter has a head start, and pulls have no window.</summary>
     public bool ElectsEarly { get; init; } = true;
 
+    /// <summary>Off, as in 0.5.0: a follower pulls and acknowledges by separate messages.</summary>
+    public bool DefersPulls { get; init; } = true;
+
     /// <summary>The logs of a node share their syncs. Null: in seven of eight seeds.</summary>
     public bool? SharesSyncs { get; init; }
 
@@ -85,6 +88,9 @@ internal sealed record SimulationOptions
     public DataLimit Limit { get; init; } = DataLimit.None;
 
     public long? SegmentBytes { get; init; }
+
+    /// <summary>The record bytes in a reply to a pull.</summary>
+    public int? AnswerBytes { get; init; }
 
     /// <summary>Each command that reaches a checkpoint moves to a worker.</summary>
     public bool LeavesActorEarly { get; init; }

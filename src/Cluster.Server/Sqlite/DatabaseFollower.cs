@@ -67,7 +67,7 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         var store = new PageLogStore(database.Log.Local);
         var chain = ChainTo(head, store, cancellation);
         using var merged = new Spool(database.Folder.Work, cancellation);
-        using (var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), database.Folder.Work, cancellation))
+        using (var inputs = new MergeInputs(store.OpenerOf(chain, cancellation), database.Folder.Work, cancellation))
             inputs.Open([.. chain]).WriteTo(merged, database.Folder.Work, cancellation);
         using var changes = merged.OpenRead();
         Change(copy => copy.Apply(changes, cancellation));

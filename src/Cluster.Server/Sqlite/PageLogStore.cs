@@ -1,6 +1,7 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
 using Cluster.Sqlite;
+using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
@@ -9,7 +10,8 @@ using Cluster.Storage.Threading;
 namespace Cluster.Server.Sqlite;
 
 /// <summary>A page log as a store of LTX files, for restores and compaction. Without a writer it is read-only.</summary>
-internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = null, string? workFolder = null) : IReplicaStore
+internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = null, string? workFolder = null)
+    : IReplicaStore, IOpensTogether
 {
     public string Type => "cluster";
 
@@ -24,10 +26,29 @@ internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = n
     public async Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, long after, CancellationToken cancellation) =>
         [.. (await TranslateAsync(log.ListAsync(level, after, cancellation)).ConfigureAwait(false)).Select(FileOf)];
 
-    public async Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation = default)
+    public async Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation = default) =>
+        StreamOf(file, await ReadPartAsync(file, 0, cancellation).ConfigureAwait(false), cancellation);
+
+    /// <summary>A trimmed file also fails the opening of those that are fetched with it.</summary>
+    public Func<LtxFileInfo, Task<Stream>> OpenerOf(IReadOnlyList<LtxFileInfo> files, CancellationToken cancellation)
     {
-        Task<byte[]> Read(long part) => TranslateAsync(log.ReadPartAsync(file.Level, (long)file.MaxTxId.Value, part, cancellation));
-        return new PartStream(await Read(0).ConfigureAwait(false), file.Bytes, Read);
+        if (log is not PageLog shardLog) return file => OpenAsync(file, cancellation);
+        var (waiting, fetched) = (files.ToList(), new Dictionary<LtxFileInfo, byte[]>());
+        return async file =>
+        {
+            if (!fetched.ContainsKey(file))
+            {
+                // The files that were passed over come last.
+                int index = waiting.IndexOf(file);
+                waiting = [.. waiting[index..], .. waiting[..index]];
+                var parts = await TranslateAsync(shardLog.ReadFirstPartsAsync(waiting.Select(EntryOf), cancellation)).ConfigureAwait(false);
+                foreach (var (owner, part) in waiting.Zip(parts)) fetched.Add(owner, part);
+                waiting.RemoveRange(0, parts.Length);
+            }
+
+            fetched.Remove(file, out byte[]? firstPart);
+            return StreamOf(file, firstPart!, cancellation);
+        };
     }
 
     public async Task<LtxFileInfo> WriteAsync(
@@ -56,6 +77,15 @@ internal sealed class PageLogStore(IPageLogReader log, PageLogWriter? writer = n
 
     private static LtxFileInfo FileOf(PageLogEntry entry) =>
         new(entry.Level, new TxId((ulong)entry.First), new TxId((ulong)entry.Last), entry.Bytes, entry.Time);
+
+    private static PageLogEntry EntryOf(LtxFileInfo file) =>
+        new(file.Level, (long)file.MinTxId.Value, (long)file.MaxTxId.Value, file.Bytes, file.CreatedAt);
+
+    private PartStream StreamOf(LtxFileInfo file, byte[] firstPart, CancellationToken cancellation) =>
+        new(firstPart, file.Bytes, part => ReadPartAsync(file, part, cancellation));
+
+    private Task<byte[]> ReadPartAsync(LtxFileInfo file, long part, CancellationToken cancellation) =>
+        TranslateAsync(log.ReadPartAsync(file.Level, (long)file.MaxTxId.Value, part, cancellation));
 
     private async Task<T> TranslateAsync<T>(Task<T> read)
     {

@@ -97,7 +97,8 @@ internal sealed class ReplicaCompactor(IReplicaStore store, string? temporaryFol
 
     private async Task<LtxFileInfo> MergeAsync(int level, LtxFileInfo[] files, CancellationToken cancellation)
     {
-        using var inputs = new MergeInputs(file => store.OpenAsync(file, cancellation), temporaryFolder, cancellation);
+        var open = (store as IOpensTogether)?.OpenerOf(files, cancellation) ?? (file => store.OpenAsync(file, cancellation));
+        using var inputs = new MergeInputs(open, temporaryFolder, cancellation);
         var merge = await WorkerPool.Shared.RunAsync(() => inputs.Open(files), cancellation).ConfigureAwait(false);
         return await store.WriteAsync(level, merge.Header.MinTxId, merge.Header.MaxTxId, merge.Header.Timestamp,
             target => merge.WriteTo(target, temporaryFolder, cancellation), cancellation).ConfigureAwait(false);

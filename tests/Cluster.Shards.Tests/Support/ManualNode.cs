@@ -23,11 +23,10 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
     {
         settings ??= new ShardSettings();
         Advance(seconds: 100);
-        var files = new SimulatedFileLayer();
-        files.CreateFolder("/data");
+        Files.CreateFolder("/data");
         var environment = StorageEnvironment.ForProcess(new ImmediateScheduler()) with
         {
-            Files = files, Time = _time, Parallel = false, Cache = null,
+            Files = Files, Time = _time, Parallel = false, Cache = null,
         };
         Local = new LocalShard(new LocalShardOptions
         {
@@ -59,6 +58,8 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
             ReportedEpoch = (node, since) => Reports is null ? 0 : Reports.EpochOf(node, since),
         };
     }
+
+    public SimulatedFileLayer Files { get; } = new();
 
     public LocalShard Local { get; }
 

@@ -11,6 +11,9 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
 {
     private readonly ByteBuffer _name = new();
 
+    /// <summary>Names that were read ahead. Each counts as read when one is listed, so that a cold scan does not look warm.</summary>
+    private int _namesAhead;
+
     public long CountKeys()
     {
         keys.SeeAllPending();
@@ -116,7 +119,9 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
                 return false;
             }
 
-            bool wasRead = page.NamesRead > before;
+            _namesAhead += page.NamesRead - before;
+            bool wasRead = _namesAhead > 0;
+            if (wasRead) _namesAhead--;
             if (wasRead && NameTable.HasRoom) keys.Beside?.NoteNameRead();
             keys.Keyspace.Spend((wasRead ? StepsOfRead : 1) + name.Length / 128);
             if (hasExpired) keys.Lookup(name);

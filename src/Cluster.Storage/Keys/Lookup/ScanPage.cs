@@ -18,15 +18,20 @@ public sealed class ScanPage : IDisposable
 
     private const int SpareKeysMax = 16 << 10;
 
+    /// <summary>A page reads so much ahead at most. A disk delivers it in about the time that a read for each key would take.</summary>
+    private const long SweepBytesPerKey = 32 << 10, SweepBytesMin = 8 << 20;
+
     /// <summary>The list of a disposed page. A series of large pages would otherwise cause full collections.</summary>
     private static List<ScannedKey>? _spare;
 
     private readonly ValueFiles _files;
     private readonly Dictionary<uint, ValuePin?> _pins = [];
     private readonly NameTable _names;
+    private readonly KeyDirectory? _directory;
     private readonly uint _from;
     private List<ScannedKey> _keys;
     private bool _isSorted;
+    private bool _hasSwept;
     private NameWalk? _walk;
 
     /// <summary>The keys that the walk has passed.</summary>
@@ -34,9 +39,10 @@ public sealed class ScanPage : IDisposable
 
     private byte[] _name = [];
 
-    private ScanPage(ValueFiles files, NameTable names, List<ScannedKey> keys, uint from, uint next)
+    private ScanPage(ValueFiles files, NameTable names, KeyDirectory? directory, List<ScannedKey> keys, uint from, uint next)
     {
         (_files, _names, _keys, _from, Next) = (files, names, keys, from, next);
+        _directory = directory;
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(keys))
             CollectionsMarshal.GetValueRefOrAddDefault(_pins, key.Location.File, out _) ??= files.TryPin(key.Location);
     }
@@ -46,7 +52,7 @@ public sealed class ScanPage : IDisposable
 
     public int Count => _keys.Count;
 
-    /// <summary>The names that were not in the cache.</summary>
+    /// <summary>The names that were not in the cache, with those that were read ahead.</summary>
     internal int NamesRead { get; private set; }
 
     /// <summary>Sorts the keys by position.</summary>
@@ -86,14 +92,20 @@ public sealed class ScanPage : IDisposable
     /// <summary>The stored key at that index of <see cref="InOrder"/>, valid until the next call. Indexes should ascend.</summary>
     internal ValueReadOutcome ReadName(int index, bool mayBlock, out ReadOnlySpan<byte> name)
     {
-        if (index < _walked)
-            EndWalk();
-        _walk ??= new NameWalk(_names, _from);
-        WalkTo(index);
-        ref readonly var key = ref InOrder()[_walked++];
-        if (_walk.TryFind(key.Hash, out name))
+        if (TryFindName(index, out name))
             return ValueReadOutcome.Copied;
+        ref readonly var key = ref InOrder()[index];
+        if (!_hasSwept && _directory is not null && _names.Sweep.IsDue(key.Position, Count))
+        {
+            if (!mayBlock)
+                return ValueReadOutcome.NotInMemory;
+            Sweep(_directory, key.Position);
+            if (TryFindName(index, out name))
+                return ValueReadOutcome.Copied;
+        }
+
         NamesRead++;
+        _names.Sweep.NameRead();
         var pin = mayBlock ? _pins[key.Location.File] : null;
         for (var room = 256; ;)
         {
@@ -105,7 +117,7 @@ public sealed class ScanPage : IDisposable
             if (room > _name.Length)
                 continue;
             name = _name.AsSpan(0, room);
-            _walk.Add(key.Hash, name);
+            _walk!.Add(key.Hash, name);
             return outcome;
         }
     }
@@ -114,9 +126,8 @@ public sealed class ScanPage : IDisposable
     {
         var keys = Interlocked.Exchange(ref _spare, null) ?? [];
         var pending = withPending ? state.Overlay : null;
-        var end = pending is { WholeShardLsn.IsNone: false } || state.Directory.Space(space) is not { } directory
-            ? ScannedKey.EndPosition
-            : directory.ScanPositions(from, count, step, pending, keys);
+        var directory = pending is { WholeShardLsn.IsNone: false } ? null : state.Directory.Space(space);
+        var end = directory?.ScanPositions(from, count, step, pending, keys) ?? ScannedKey.EndPosition;
         pending?.CollectPuts(space, from, end, keys);
         while (keys.Count - ScanSurplusMax > count && end - from >= 2L * step)
         {
@@ -126,7 +137,24 @@ public sealed class ScanPage : IDisposable
         }
 
         var names = state.Names.TableOf(state.Directory, space);
-        return new ScanPage(files, names, keys, from, end == ScannedKey.EndPosition ? 0 : (uint)end);
+        return new ScanPage(files, names, directory, keys, from, end == ScannedKey.EndPosition ? 0 : (uint)end);
+    }
+
+    private bool TryFindName(int index, out ReadOnlySpan<byte> name)
+    {
+        if (index < _walked)
+            EndWalk();
+        _walk ??= new NameWalk(_names, _from, hasAllKeys: true);
+        WalkTo(index);
+        return _walk.TryFind(InOrder()[_walked++].Hash, out name);
+    }
+
+    private void Sweep(KeyDirectory directory, uint position)
+    {
+        // The walk would later replace the sweep's blocks by its own versions.
+        EndWalk();
+        _hasSwept = true;
+        NamesRead += _names.Sweep.Read(directory, _files, position, Math.Max(SweepBytesMin, Count * SweepBytesPerKey));
     }
 
     private void WalkTo(int index)

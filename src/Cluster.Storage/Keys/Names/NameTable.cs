@@ -24,11 +24,14 @@ internal sealed class NameTable(long keys)
 
     private readonly int _bits = BitsFor(keys);
     private readonly byte[]?[] _blocks = new byte[1 << BitsFor(keys)][];
+    private NameSweep? _sweep;
     private long _bytes;
     private bool _isClosed;
 
     /// <summary>Of all tables of the process.</summary>
     public static long AllBytes => Volatile.Read(ref _allBytes);
+
+    public NameSweep Sweep => _sweep ?? Interlocked.CompareExchange(ref _sweep, new NameSweep(this), null) ?? _sweep;
 
     /// <summary>When full, the tables keep what they have. If they dropped their oldest names, each scan would miss all.</summary>
     public static bool HasRoom => AllBytes < MemoryBudget.OfProcess.Plan.NameBytesMax;
@@ -80,6 +83,7 @@ internal sealed class NameTable(long keys)
     private void Empty()
     {
         Array.Clear(_blocks);
+        _sweep?.Forget();
         Charge(-_bytes);
         Filled.Remove(this);
     }

@@ -5,17 +5,18 @@ using Cluster.Storage.Keys.Lookup;
 namespace Cluster.Storage.Keys.Names;
 
 /// <summary>
-/// Goes through a <see cref="NameTable"/> beside all keys of an interval of the scan order. It drops the names that none of them has.
+/// Goes through a <see cref="NameTable"/> beside keys of an interval of the scan order. If they are all, it drops the other names.
 /// An entry of a block is `u64 place, u64 upper half of the hash, u16 length, stored key`. Places ascend.
 /// </summary>
 internal sealed class NameWalk
 {
     /// <summary>A longer key is read by each scan.</summary>
-    private const int KeyBytesMax = 1024;
+    public const int KeyBytesMax = 1024;
 
     private const int HighAt = 8, LengthAt = 16, HeaderBytes = 18;
 
     private readonly NameTable _table;
+    private readonly bool _hasAllKeys;
     private int _index;
     private byte[] _block;
 
@@ -28,10 +29,11 @@ internal sealed class NameWalk
     private int _copied;
     private bool _isChanged;
 
-    public NameWalk(NameTable table, uint from)
+    public NameWalk(NameTable table, uint from, bool hasAllKeys)
     {
         var place = (ulong)from << 32;
         _table = table;
+        _hasAllKeys = hasAllKeys;
         _index = table.IndexOf(place);
         _block = table.BlockAt(_index);
         while (_at < _block.Length && Place < place)
@@ -85,8 +87,13 @@ internal sealed class NameWalk
         {
             while (_at < _block.Length && Place < place)
             {
-                CopyPassed();
-                _copied = _at = EntryEnd;
+                if (_hasAllKeys)
+                {
+                    CopyPassed();
+                    _copied = EntryEnd;
+                }
+
+                _at = EntryEnd;
             }
 
             if (_index >= _table.IndexOf(place))

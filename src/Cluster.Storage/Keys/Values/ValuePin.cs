@@ -42,6 +42,11 @@ public sealed class ValuePin : IDisposable
                 && _segment.Checked.TryRead(location.Offset + (long)offset, destination));
     }
 
+    /// <summary>Copies any range of the pinned file, but not from the log's buffer. False if it is not written yet. Blocks.</summary>
+    internal bool TryReadFile(long offset, Span<byte> destination) => _data is { } data
+        ? data.Checked.TryRead(offset, destination)
+        : offset + destination.Length <= _segment!.WrittenBytes && _segment.Checked.TryRead(offset, destination);
+
     /// <summary>Starts to read the operation, so that several reads overlap. It may block, and never fails.</summary>
     internal void Prefetch(ValueLocation location) => (_data?.Checked ?? _segment!.Checked).Prefetch(location.Offset, location.Length);
 

@@ -9,7 +9,7 @@ internal sealed record Options
 {
     public const string Usage = """
         bench/run [options]
-          --only PARTS       some of one,large,types,three,clients,shards,moves,failover; the default is all but types and moves
+          --only PARTS       some of one,large,types,three,clients,shards,moves,failover,release; by default not types, moves and release
           --rows PATTERN     only the work whose name matches this regular expression
           --before PROGRAM   also measure this other build of Cluster.Node
           --program PROGRAM  measure this build instead of the checkout's
@@ -85,7 +85,9 @@ internal sealed record Options
 
         if (options.Before is not null && options.Has("moves"))
             throw new ArgumentException("moves measures one build: leave out --before, and run it again with --program");
-        string[] known = options.At is [] ? [.. DefaultParts, "types", "moves"] : RemoteParts;
+        if (options.Has("release") && (options.Before is null || options.Rounds < 2))
+            throw new ArgumentException("release needs --before and two rounds or more: bench/regressions gives both");
+        string[] known = options.At is [] ? [.. DefaultParts, "types", "moves", "release"] : RemoteParts;
         return options.Only?.Except(known).FirstOrDefault() is { } unknown
             ? throw new ArgumentException($"--only takes {string.Join(',', known)}, not {unknown}")
             : options;

@@ -19,7 +19,7 @@ catch (ArgumentException error)
 
 var session = new Session(options);
 string[] peers = [Launcher.ValkeyProgram, Launcher.GarnetProgram, Launcher.EtcdProgram, Launcher.KvrocksProgram];
-foreach (string peer in options.At is [] ? peers : [])
+foreach (string peer in options is { At: [], Only: not ["release"] } ? peers : [])
     if (Workplace.Find(peer) is null) session.Say($"{peer} is not on the PATH, so its figures will be missing: see bench/README.md");
 
 using var place = new Workplace(options.Port);
@@ -36,6 +36,8 @@ try
         new ThreeNodeParts(session, launcher, results).Run();
         place.Clear();
         new ClientsPart(session, launcher, results).Run();
+        place.Clear();
+        new ReleasePart(session, launcher, results).Run();
         place.Clear();
         MovesPart.Run(session, launcher, results);
         place.Clear();

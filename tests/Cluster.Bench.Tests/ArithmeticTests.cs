@@ -33,6 +33,21 @@ public class ArithmeticTests
         Assert.Null(figures.Ratio("a", "missing", Work.Set));
     }
 
+    [Theory]
+    [InlineData(new double[] { 120, 240, 121, 125 }, false)] // One round is an outlier.
+    [InlineData(new double[] { 120, 222, 171, 119 }, true)] // The machine's speed drifts, and each pair differs alike.
+    [InlineData(new double[] { 103, 203, 153, 103 }, false)] // Two starts of one build differ that much.
+    [InlineData(new double[] { 50, 100, 75, 50 }, false)]
+    public void A_cost_is_worse_only_if_it_rises_by_more_than_its_noise(double[] now, bool isWorse)
+    {
+        static Sample[] Rounds(double[] costs) => Array.ConvertAll(
+            costs, cost => Second(1) with { ServerTime = TimeSpan.FromMicroseconds(cost), Counts = new() { ["frames"] = cost } });
+
+        var changes = CostChange.Of(Work.Set, Rounds([100, 200, 150, 100]), Rounds(now));
+
+        Assert.Equal([(CostChange.ProcessorTime, isWorse), ("frames", isWorse)], changes.Select(change => (change.Cost, change.IsWorse)));
+    }
+
     [Fact]
     public void A_cell_shows_errors_beside_the_rate_and_the_cost_of_the_successes()
     {

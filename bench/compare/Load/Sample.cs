@@ -17,6 +17,9 @@ internal sealed record Sample(long Succeeded, long Failed, TimeSpan Elapsed, His
     /// <summary>The processor time of the load generator.</summary>
     public TimeSpan ClientTime { get; init; }
 
+    /// <summary>What one operation has cost on all processes of the server, by the name of the count. Empty if not counted.</summary>
+    public Dictionary<string, double> Counts { get; init; } = [];
+
     public double PerSecond { get; init; } = Succeeded / Elapsed.TotalSeconds;
 
     public double MicrosecondsEach => ServerTime.TotalMicroseconds / Succeeded;

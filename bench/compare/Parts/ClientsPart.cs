@@ -1,4 +1,3 @@
-using System.Net;
 using Cluster.Bench.Compare.Load;
 using Cluster.Bench.Compare.Report;
 using Cluster.Bench.Compare.Servers;
@@ -12,7 +11,7 @@ internal sealed class ClientsPart(Session session, Launcher launcher, Results re
 
     private static readonly Work[] Reads = [Work.Get.From(1), Work.Get.From(4), Libraries.CacheGet];
 
-    private readonly List<(string Name, Server Server, DnsEndPoint Leader)> _clusters = [];
+    private readonly StandaloneClusters _clusters = new(session, launcher);
 
     public void Run()
     {
@@ -38,27 +37,7 @@ internal sealed class ClientsPart(Session session, Launcher launcher, Results re
         session.Fill(all, Work.Set);
         if (works.Contains(Libraries.CacheGet)) session.Fill(all, Libraries.CacheGet);
         results.Clients = (session.Rounds(all, works, counts: true), all);
-        foreach (var (name, server, leader) in _clusters)
-        {
-            session.Try(name, server, () =>
-            {
-                SetIdentity(server, "CLUSTER");
-                if (!LeaderOf(server).Equals(leader)) session.Complain($"{name}: its leader has changed, so its lines are mixed up");
-            });
-        }
-    }
-
-    private static DnsEndPoint LeaderOf(Server server) => new SlotMap(server.Target).Leaders.Single();
-
-    /// <summary>A standalone node hides its leader, and a library would go to the leader of a cluster by itself.</summary>
-    private static void SetIdentity(Server server, string identity)
-    {
-        Resp.Call(server.Target, server.Target.Addresses[0], "CLUSTER", "IDENTITY", identity);
-        string mode = identity.ToLowerInvariant();
-        if (!SpinWait.SpinUntil(() => server.Target.Addresses.All(HasMode), Connection.Patience))
-            throw new IOException($"not all nodes have taken the identity {mode}");
-
-        bool HasMode(DnsEndPoint node) => Resp.Info(server.Target, node, "server", "redis_mode") == mode;
+        _clusters.CheckLeaders();
     }
 
     private Contender[] Builds(string program, Func<string, string> nameOf) =>
@@ -69,15 +48,7 @@ internal sealed class ClientsPart(Session session, Launcher launcher, Results re
 
     private Contender[] Lines(string program, Func<string, string> nameOf, string name, string reads, string consistency)
     {
-        DnsEndPoint? leader = null;
-        var server = session.Start(program, () =>
-        {
-            var nodes = launcher.Nodes(program, 3, shards: 1, settings: [$"cluster.reads={reads}", "cluster.balance-leaders-after=0"]);
-            leader = LeaderOf(nodes);
-            SetIdentity(nodes, "STANDALONE");
-            _clusters.Add((nameOf(name), nodes, leader));
-            return nodes;
-        });
+        var (server, leader) = _clusters.Start(nameOf(name), program, usesTls: false, $"cluster.reads={reads}");
         var follower = server?.Target.Addresses.First(address => !address.Equals(leader));
         return
         [

@@ -22,6 +22,9 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>Replaces the server's addresses.</summary>
     public DnsEndPoint? Address { get; init; }
 
+    /// <summary>Each timed round also counts all but the system calls.</summary>
+    public bool CountsRounds { get; init; }
+
     /// <summary>What its replies promise, for a table whose lines differ in that.</summary>
     public string Consistency { get; init; } = "";
 

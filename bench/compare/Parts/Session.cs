@@ -68,8 +68,11 @@ internal sealed class Session(Options options)
                 foreach (var contender in round % 2 == 0 ? contenders : Enumerable.Reverse(contenders))
                 {
                     var duration = contender.During is null ? options.Round : TimeSpan.Zero;
-                    if (contender.Takes(work) && Run(contender, work, duration, ShortRest, contender.During) is { } sample)
-                        figures.Add(contender.Name, work, sample);
+                    if (!contender.Takes(work)) continue;
+                    var sample = contender.CountsRounds
+                        ? Counted(contender, work, tracesCalls: false)
+                        : Run(contender, work, duration, ShortRest, contender.During);
+                    if (sample is not null) figures.Add(contender.Name, work, sample);
                 }
             }
         }
@@ -127,15 +130,25 @@ internal sealed class Session(Options options)
         }
     }
 
-    private void Count(Contender contender, Work work, Figures figures) => Try(contender.Name, contender.Server, () =>
+    private void Count(Contender contender, Work work, Figures figures)
     {
-        Sample? sample = null;
-        var totals = contender.Server?.Counter?.During(
-            () => sample = Run(contender, work with { Name = $"counting, {work.Name}" }, options.Round, rest: TimeSpan.Zero));
-        if (sample is { Succeeded: > 0 and var operations })
-            figures.Counts[(contender.Name, work.Name)] = totals!.ToDictionary(total => total.Key, total => total.Value / operations);
-        contender.Server?.Settle(ShortRest);
-    });
+        if (Counted(contender, work with { Name = $"counting, {work.Name}" }, tracesCalls: true) is { } sample)
+            figures.Counts[(contender.Name, work.Name)] = sample.Counts;
+    }
+
+    private Sample? Counted(Contender contender, Work work, bool tracesCalls)
+    {
+        Sample? counted = null;
+        Try(contender.Name, contender.Server, () =>
+        {
+            Sample? sample = null;
+            var totals = contender.Server?.Counter?.During(() => sample = Run(contender, work, options.Round, TimeSpan.Zero), tracesCalls);
+            if (sample is { Succeeded: > 0 and var operations })
+                counted = sample with { Counts = totals!.ToDictionary(total => total.Key, total => total.Value / operations) };
+            contender.Server?.Settle(ShortRest);
+        });
+        return counted;
+    }
 
     private Sample? Run(Contender contender, Work work, TimeSpan duration, TimeSpan rest, Action? during = null)
     {

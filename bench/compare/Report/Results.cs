@@ -24,6 +24,8 @@ internal sealed class Results
 
     public Figures? Moves { get; set; }
 
+    public CostChange[]? Release { get; set; }
+
     /// <summary>Milliseconds until writes resumed, for each kill.</summary>
     public Dictionary<string, double[]>? Failover { get; set; }
 }

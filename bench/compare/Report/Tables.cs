@@ -30,6 +30,7 @@ internal static class Tables
             [("one", results.One), ("three", results.Three), ("clients", results.Clients?.Figures), ("shards", results.Shards)];
         foreach (var (name, counted) in counts)
             if (counted is { Counts.Count: > 0 }) yield return ($"counts-{name}", Counts(counted));
+        if (results.Release is { Length: > 0 } changes) yield return ("counts-release", Changes(changes));
         if (results.Moves is { } moves) yield return ("moves", Moves(moves, moves.Works.Single()));
         if (results.Failover is { } failover) yield return ("failover", Failover(failover));
     }
@@ -105,6 +106,17 @@ internal static class Tables
             .. Counter.Names.Select(
                 name => !row.Value.TryGetValue(name, out double each) ? None : each < 9.995 ? $"{each:F2}" : $"{each:N0}"),
         ]));
+
+    /// <summary>A cell is "before → now ± noise", and bold if it is worse by more than that.</summary>
+    private static string Changes(CostChange[] changes) => Table(
+        ["work", .. changes.Select(change => change.Cost).Distinct()],
+        changes.GroupBy(change => change.Work).Select(row => (string[])[row.Key, .. row.Select(Change)]));
+
+    private static string Change(CostChange change)
+    {
+        string text = $"{CostChange.Text(change.Before)} → {CostChange.Text(change.Now)} ± {CostChange.Text(change.Noise)}";
+        return change.IsWorse ? $"**{text}**" : text;
+    }
 
     private static string ByWork(Figures figures) => Table(
         ["work", .. figures.Servers, "against Valkey"],

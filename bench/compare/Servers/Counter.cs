@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net.Security;
 
 namespace Cluster.Bench.Compare.Servers;
 
@@ -7,7 +8,8 @@ namespace Cluster.Bench.Compare.Servers;
 /// Counts what the processes of a server do during one measurement. Unlike times, counts hardly depend on what else the machine does.
 /// </summary>
 /// <param name="httpPorts">Those of Cluster's nodes. Other servers have no metrics.</param>
-internal sealed class Counter(Process[] processes, int[] httpPorts)
+/// <param name="tls">For nodes whose HTTP ports have TLS.</param>
+internal sealed class Counter(Process[] processes, int[] httpPorts, SslClientAuthenticationOptions? tls)
 {
     public const string SystemCalls = "system calls", Switches = "thread switches";
 
@@ -26,17 +28,18 @@ internal sealed class Counter(Process[] processes, int[] httpPorts)
     public static double Sum(string[] pages, string metric) => pages.SelectMany(page => page.Split('\n'))
         .Where(line => line.Split('{', ' ')[0] == metric).Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
 
-    public static string[] Scrape(IEnumerable<int> httpPorts)
+    public static string[] Scrape(IEnumerable<int> httpPorts, SslClientAuthenticationOptions? tls)
     {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return [.. httpPorts.Select(port => http.GetStringAsync($"http://127.0.0.1:{port}/metrics").GetAwaiter().GetResult())];
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = tls ?? new() });
+        string scheme = tls is null ? "http" : "https";
+        return [.. httpPorts.Select(port => http.GetStringAsync($"{scheme}://127.0.0.1:{port}/metrics").GetAwaiter().GetResult())];
     }
 
     /// <summary>Returns the totals by name. System calls are missing unless `perf` may trace them.</summary>
-    public Dictionary<string, double> During(Action measure)
+    public Dictionary<string, double> During(Action measure, bool tracesCalls = true)
     {
-        var (pagesBefore, switchesBefore) = (Scrape(httpPorts), SwitchesByThread());
-        using var perf = Workplace.Find("perf") is null ? null : StartPerf();
+        var (pagesBefore, switchesBefore) = (Scrape(httpPorts, tls), SwitchesByThread());
+        using var perf = tracesCalls && Workplace.Find("perf") is not null ? StartPerf() : null;
         try
         {
             measure();
@@ -48,7 +51,7 @@ internal sealed class Counter(Process[] processes, int[] httpPorts)
 
         Dictionary<string, double> counts = [];
         counts[Switches] = SwitchesByThread().Sum(thread => thread.Value - switchesBefore.GetValueOrDefault(thread.Key));
-        string[] pages = Scrape(httpPorts);
+        string[] pages = Scrape(httpPorts, tls);
         foreach (var (name, metric) in pages is [] ? [] : Metrics) counts[name] = Sum(pages, metric) - Sum(pagesBefore, metric);
         string? line = perf?.StandardError.ReadToEnd().Split('\n').FirstOrDefault(line => line.Contains($",{CallEvent}"));
         if (long.TryParse(line?.Split(',')[0], CultureInfo.InvariantCulture, out long calls)) counts[SystemCalls] = calls;

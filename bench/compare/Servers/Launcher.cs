@@ -36,9 +36,12 @@ internal sealed class Launcher(Workplace place)
         {
             IsCold = true,
             HttpPorts = http,
-            Compaction = (() => Counter.Sum(Counter.Scrape(http[..1]), "cluster_shard_merged_bytes_total") / 1e9, "GB merged"),
+            CertificateFile = certificate?.Pem,
+            Compaction = (MergedGigabytes, "GB merged"),
         };
         return Ready(server, folder, processes);
+
+        double MergedGigabytes() => Counter.Sum(Counter.Scrape(http[..1], certificate?.Client), "cluster_shard_merged_bytes_total") / 1e9;
 
         string[] Own(int i) =>
         [

@@ -25,8 +25,11 @@ internal sealed class Server(Target target, Process[] processes)
     /// <summary>Those of Cluster's nodes.</summary>
     public int[] HttpPorts { get; init; } = [];
 
+    /// <summary>The path of the certificate of Cluster's nodes, if they have TLS.</summary>
+    public string? CertificateFile { get; init; }
+
     /// <summary>Null for a server on other machines.</summary>
-    public Counter? Counter => processes is [] ? null : new(processes, HttpPorts);
+    public Counter? Counter => processes is [] ? null : new(processes, HttpPorts, target.Tls);
 
     /// <summary>It includes child processes, such as the one that rewrites Valkey's log. A remote node reports its own.</summary>
     public TimeSpan ProcessorTime() => processes is []

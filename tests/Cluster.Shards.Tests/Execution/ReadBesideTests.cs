@@ -79,6 +79,21 @@ public sealed class ReadBesideTests()
         Assert.Equal(("$1 2", null), (Run("get", "n"), Node.Cell.HeldBy));
     }
 
+    [Fact]
+    public void A_leader_that_turns_away_every_write_for_long_tells_the_verdict_until_it_appends_one()
+    {
+        var script = Send("eval", "redis.call('incr', 'n') " + Slowly, "0");
+        for (int second = 0; second < 20; second += 2)
+        {
+            Send("incr", "other");
+            Pass(seconds: 2);
+        }
+
+        Assert.StartsWith("TRYAGAIN the shard is busy", Node.Cell.Refusals.LastingAt(Now));
+        Await(script);
+        Assert.Null(Node.Cell.Refusals.LastingAt(Now));
+    }
+
     [Theory, InlineData("redis.call('incr', 'n') "), InlineData("")]
     public void An_endless_script_is_stopped_at_its_own_limit(string first)
     {

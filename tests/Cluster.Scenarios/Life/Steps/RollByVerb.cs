@@ -10,6 +10,9 @@ internal static class RollByVerb
     /// <summary>A fault beside the step can make the verb give up. The manual then has the operator repeat it.</summary>
     private const int AttemptsMax = 4;
 
+    /// <summary>A node has about as long as in a restart by hand, and the verb names the cause before the test gives up.</summary>
+    private static readonly TimeSpan Timeout = 0.9 * Poll.Patience;
+
     /// <summary>Returns once it has succeeded, or has been refused for that cause.</summary>
     public static async Task<Printed> RunAsync(World world, string[] verb, string? refusal = null)
     {
@@ -32,7 +35,7 @@ internal static class RollByVerb
     private static async Task<Printed> TryAsync(World world, string[] verb)
     {
         var place = world.Fleet.Any();
-        using var process = place.Machine.Start([place.Program, .. verb, "--timeout", "40s"]);
+        using var process = place.Machine.Start([place.Program, .. verb, "--timeout", $"{(int)Timeout.TotalSeconds}"]);
         IDisposable? outage = null;
         try
         {

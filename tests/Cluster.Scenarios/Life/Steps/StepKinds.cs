@@ -76,6 +76,7 @@ internal static class StepKinds
         },
         new("import-keys", DataSteps.KeysAsync) { Seconds = 5, Verbs = ["import"] },
         new("import-journal", DataSteps.JournalAsync) { Seconds = 5, Verbs = ["journal migrate", "journal drop"] },
+        new("long-scripts", LongScriptStep.RunAsync) { Seconds = 4 },
         new("slots", DataSteps.SlotsAsync) { Seconds = 4, Verbs = ["slot create", "slot limits", "slot advance", "slot drop"] },
         new("damage", RescueSteps.DamageAsync) { Seconds = 8, IsAlone = true, Verbs = ["repair"] },
         new("lose-majority", RescueSteps.LoseMajorityAsync) { Seconds = 35, IsAlone = true, Verbs = ["unsafe-recover"] },

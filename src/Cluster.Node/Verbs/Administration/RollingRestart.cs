@@ -69,9 +69,14 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
 
     /// <summary>Orders the restart of no process, which shows whether the node has the route and the caller the right.</summary>
     /// <exception cref="NodeRefusedException">One of them is missing.</exception>
-    public Task CheckAsync(CancellationToken cancellation) => AdminClient.AskAsync<RestartDocument>(
-        _root, HttpMethod.Post, $"{RestartEndpoint.Path}?process=none", RequestPatience, cancellation,
-        $"runs a release that cannot restart itself: {ByHand}, or name a newer node with --at");
+    public async Task CheckAsync(CancellationToken cancellation)
+    {
+        // An older release answers only a GET with "not found".
+        foreach (var method in (HttpMethod[])[HttpMethod.Get, HttpMethod.Post])
+            await AdminClient.AskAsync<RestartDocument>(
+                _root, method, $"{RestartEndpoint.Path}?process=none", RequestPatience, cancellation,
+                $"runs a release that cannot restart itself: {ByHand}, or name a newer node with --at").ConfigureAwait(false);
+    }
 
     private async Task<Outcome> RestartAsync(string name, CancellationToken cancellation)
     {

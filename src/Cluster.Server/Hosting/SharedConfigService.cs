@@ -31,6 +31,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
     private Task _following = Task.CompletedTask;
     private long _stamp;
     private bool _hasDocument;
+    private bool _isOutdated;
 
     /// <param name="stored">What the data folder has.</param>
     /// <param name="isWanted">The setting. A node without it also follows a cluster that keeps users.</param>
@@ -100,7 +101,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
         string? offered = null;
         string[] overridden = [];
         bool isBounded = false;
-        while (!_stop.IsCancellationRequested)
+        while (!_stop.IsCancellationRequested && !_isOutdated)
         {
             if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
             Refresh();
@@ -136,7 +137,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
     {
         var change = new SharedChange { Fallback = ownDefault, Config = _resp.Access.IsBehind ? Amendment() : null };
         if (await SendAsync(change).ConfigureAwait(false) is { Error: not null }) return false;
-        if (!_resp.Access.IsBehind || !MayGoOn()) return true;
+        if (!_resp.Access.IsBehind) return true;
+        _isOutdated = !MayGoOn();
+        if (_isOutdated) return true;
         lock (_copy)
         {
             _copy.AdoptSettings();

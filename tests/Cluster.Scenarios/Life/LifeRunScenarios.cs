@@ -8,7 +8,10 @@ namespace Cluster.Scenarios.Life;
 [Trait("Tier", "2"), Trait("Needs", Lives.Tools + " releases")]
 public class LifeRunScenarios(ITestOutputHelper output)
 {
-    private const int UsualSeed = 711_150, UsualMinutes = 2;
+    /// <summary>A change of the steps changes each seed's plan. <see cref="PlanTests"/> then names seeds to choose from.</summary>
+    internal const int UsualSeed = 711_150;
+
+    private const int UsualMinutes = 2;
 
     [Fact]
     [Trait("Guarantee", "G1"), Trait("Guarantee", "G3"), Trait("Guarantee", "G5"), Trait("Guarantee", "G30")]
@@ -25,6 +28,5 @@ public class LifeRunScenarios(ITestOutputHelper output)
         Assert.All(checks, name => Assert.True(tally[name] > 0, $"nothing was checked for {name}"));
     }
 
-    /// <summary>A change of the steps changes each seed's plan. The usual seed must then be chosen again.</summary>
-    internal static Plan UsualPlan => Planner.Of(UsualSeed, TimeSpan.FromMinutes(UsualMinutes));
+    internal static Plan UsualPlanOf(int seed) => Planner.Of(seed, TimeSpan.FromMinutes(UsualMinutes));
 }

@@ -66,12 +66,19 @@ public class PlanTests
     [Fact]
     public void The_seed_of_every_CI_run_upgrades_first_and_then_takes_the_leader_by_partition_disk_and_kill()
     {
-        var plan = LifeRunScenarios.UsualPlan;
-        Assert.True(plan.Founding is { IsOnLastRelease: true, HasRegions: true, HasSmallFiles: true });
-        Assert.Equal("upgrade", plan.Steps.First().Kind.Name);
-        var lasting = plan.Steps.Where(step => step.Arguments is ["leader", ..] && step.Hold >= TimeSpan.FromSeconds(2));
-        Assert.Superset(new HashSet<string> { "isolate", "hang-disk", "kill" }, lasting.Select(step => step.Kind.Name).ToHashSet());
-        Assert.Contains(plan.Steps, step => step.Kind.Uses == "clocks");
+        if (SuitsCi(LifeRunScenarios.UsualSeed)) return;
+        var suitable = Enumerable.Range(0, 2_000_000).Select(tens => tens * 10).Where(SuitsCi).Take(5);
+        Assert.Fail("Choose another seed:\n" + string.Join("\n\n", suitable.Select(LifeRunScenarios.UsualPlanOf)));
+
+        static bool SuitsCi(int seed)
+        {
+            var plan = LifeRunScenarios.UsualPlanOf(seed);
+            var lasting = plan.Steps.Where(step => step.Arguments is ["leader", ..] && step.Hold >= TimeSpan.FromSeconds(2));
+            return plan.Founding is { IsOnLastRelease: true, HasRegions: true, HasSmallFiles: true }
+                && plan.Steps.First().Kind.Name == "upgrade"
+                && lasting.Select(step => step.Kind.Name).ToHashSet().IsSupersetOf(["isolate", "hang-disk", "kill"])
+                && plan.Steps.Any(step => step.Kind.Uses == "clocks");
+        }
     }
 
     [Theory]

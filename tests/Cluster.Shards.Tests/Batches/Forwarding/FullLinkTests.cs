@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;
 
-/// <summary>F1. One large write fills the link, and a second one of the same connection waits for room.</summary>
+/// <summary>ForwardSender.F1. One large write fills the link, and a second one of the same connection waits for room.</summary>
 public sealed class FullLinkTests : ForwardStreamFixture
 {
     public FullLinkTests()

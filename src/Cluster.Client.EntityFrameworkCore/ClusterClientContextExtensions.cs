@@ -16,16 +16,23 @@ public static class ClusterClientContextExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(database);
-        builder.Services.AddDbContext<TContext>((services, options) =>
-        {
-            options.UseSqlite(builder.ClientIn(services).GetDatabase(database).ConnectionString);
-            configure?.Invoke(options);
-            Redirection.AddTo(options, keepsOwn: true);
-        });
+        builder.Services.AddDbContext<TContext>(OptionsOf(builder, database, configure));
         return builder.AddDatabaseCheck(database);
     }
 
-    /// <summary>Takes the place of <c>UseSqlite</c>, as for a pool or a factory of contexts. Your own EF Core services stay.</summary>
+    /// <summary>Adds a pooled context and the health check of its database.</summary>
+    /// <inheritdoc cref="AddDbContext" path="/param"/>
+    public static ClusterClientBuilder AddDbContextPool<TContext>(
+        this ClusterClientBuilder builder, string database, Action<DbContextOptionsBuilder>? configure = null)
+        where TContext : DbContext
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(database);
+        builder.Services.AddDbContextPool<TContext>(OptionsOf(builder, database, configure));
+        return builder.AddDatabaseCheck(database);
+    }
+
+    /// <summary>Takes the place of <c>UseSqlite</c>, as for a factory. Your own EF Core services stay. It adds no health check.</summary>
     public static DbContextOptionsBuilder UseClusterSqlite(
         this DbContextOptionsBuilder options, ClusterClient client, string database,
         Action<SqliteDbContextOptionsBuilder>? configure = null)
@@ -41,4 +48,12 @@ public static class ClusterClientContextExtensions
         Action<SqliteDbContextOptionsBuilder>? configure = null)
         where TContext : DbContext =>
         (DbContextOptionsBuilder<TContext>)UseClusterSqlite((DbContextOptionsBuilder)options, client, database, configure);
+
+    private static Action<IServiceProvider, DbContextOptionsBuilder> OptionsOf(
+        ClusterClientBuilder builder, string database, Action<DbContextOptionsBuilder>? configure) => (services, options) =>
+    {
+        options.UseSqlite(builder.ClientIn(services).GetDatabase(database).ConnectionString);
+        configure?.Invoke(options);
+        Redirection.AddTo(options, keepsOwn: true);
+    };
 }

@@ -169,6 +169,20 @@ public sealed class ClusterClientTests(TestNode node)
     }
 
     [Fact]
+    public async Task A_pooled_context_is_reused_and_its_database_has_a_health_check()
+    {
+        using var service = new Service("Data Source=:memory:", (client, _) => client.AddDbContextPool<Notebook>("shop"));
+        Notebook Rent()
+        {
+            using var scope = service.Services.CreateScope();
+            return scope.ServiceProvider.GetRequiredService<Notebook>();
+        }
+
+        Assert.Same(Rent(), Rent());
+        Assert.Equal(["store:sql:shop"], (await service.Get<HealthCheckService>().CheckHealthAsync()).Entries.Keys);
+    }
+
+    [Fact]
     public async Task The_errors_of_all_clients_say_whether_their_write_was_applied()
     {
         using var relay = new Relay(node.Address);

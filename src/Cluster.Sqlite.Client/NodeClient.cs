@@ -86,7 +86,12 @@ internal sealed class NodeClient(ConnectionSettings settings)
                 failover.LeaveNode();
                 var cause = limit.IsCancellationRequested ? new TimeoutException("no reply in time") : error;
                 if (!body.TryWithdraw())
-                    throw ClusterSqliteException.Unanswered($"{node.Authority}: {cause.GetBaseException().Message}", request.MayCommit);
+                {
+                    string advice = cause is TimeoutException ? ". A long statement needs a higher CommandTimeout or Default Timeout" : "";
+                    string text = $"{node.Authority}: {cause.GetBaseException().Message}{advice}";
+                    throw ClusterSqliteException.Unanswered(text, request.MayCommit);
+                }
+
                 unreached.Add((node, cause));
             }
         }

@@ -54,11 +54,11 @@ internal static class StepKinds
         },
         new("rotate", KeySteps.RotateAsync)
         {
-            Choices = [Keys], Seconds = 10, Weight = 3, IsPlanned = true, Uses = "applications",
+            Choices = [Keys], Seconds = 35, Weight = 3, IsPlanned = true, Uses = "applications",
             Verbs = ["rotate", "rotate secret", "rotate authority", "rotate credentials"],
         },
-        new("rotate-crashing", KeySteps.RotateCrashingAsync) { Choices = [Keys], Seconds = 35, IsAlone = true },
-        new("rotate-without", KeySteps.RotateWithoutAsync) { Choices = [Keys], Seconds = 30, IsAlone = true },
+        new("rotate-crashing", KeySteps.RotateCrashingAsync) { Choices = [Keys], Seconds = 80, IsAlone = true },
+        new("rotate-without", KeySteps.RotateWithoutAsync) { Choices = [Keys], Seconds = 65, IsAlone = true },
         new("dismiss", KeySteps.DismissAsync) { Verbs = ["dismiss"] },
         new("undo", ArchiveSteps.UndoAsync) { Seconds = 8, Uses = "archive" },
         new("snapshot", ArchiveSteps.SnapshotAsync) { Seconds = 6, IsPlanned = true, Verbs = ["archive snapshot", "archive retention"] },

@@ -54,7 +54,7 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keep
         foreach (var (service, ours) in Services)
         {
             var usual = services.Last(descriptor => descriptor.ServiceType == service);
-            services[services.IndexOf(usual)] = new(service, Choice(usual, ours), ServiceLifetime.Scoped);
+            services[services.IndexOf(usual)] = new(service, UnlessReplaced(usual, Choice(usual, ours)), ServiceLifetime.Scoped);
         }
     }
 
@@ -86,6 +86,16 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keep
         var make = new Lazy<ObjectFactory>(() => ActivatorUtilities.CreateFactory(type, []));
         return services => make.Value(services, null);
     }
+
+    /// <summary>A ReplaceService that names the provider's class always wins. EF Core cannot see that class behind a factory.</summary>
+    private static Func<IServiceProvider, object> UnlessReplaced(ServiceDescriptor usual, Func<IServiceProvider, object> make) =>
+        services =>
+        {
+            var replaced = services.GetRequiredService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.ReplacedServices;
+            return replaced?.GetValueOrDefault((usual.ServiceType, usual.ImplementationType)) is { } replacement
+                ? ActivatorUtilities.CreateInstance(services, replacement)
+                : make(services);
+        };
 
     private Func<IServiceProvider, object> Choice(ServiceDescriptor usual, Type ours)
     {

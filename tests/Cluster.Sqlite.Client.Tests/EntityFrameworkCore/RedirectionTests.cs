@@ -61,6 +61,17 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void A_replacement_that_names_the_providers_class_serves_before_and_after_the_call()
+    {
+        Assert.Equal("Id", KeyOfHistory(Replace(Options()).UseClusterSqlite(_database)));
+        Assert.Equal("Id", KeyOfHistory(Replace(Options().UseClusterSqlite(node.NewDatabase()))));
+        Assert.Equal("Id", KeyOfHistory(Replace(Options()).UseClusterSqlite(File)));
+
+        static DbContextOptionsBuilder Replace(DbContextOptionsBuilder options) =>
+            options.ReplaceService<IHistoryRepository, SqliteHistoryRepository, OwnHistory>();
+    }
+
+    [Fact]
     public void An_internal_service_provider_is_refused_by_its_name()
     {
         using var services = new ServiceCollection().AddEntityFrameworkSqlite().BuildServiceProvider();
@@ -81,6 +92,43 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
         Assert.Contains("Keep Sessions=true", Assert.Single(_warnings));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_kept_session_takes_no_transaction_to_the_contexts_next_user(bool isOfSql)
+    {
+        var pool = PoolOf(_database);
+        using (var first = pool.CreateDbContext())
+        {
+            first.Database.ExecuteSqlRaw("CREATE TABLE t(v)");
+            if (isOfSql) first.Database.ExecuteSqlRaw("BEGIN");
+            else first.Database.BeginTransaction();
+            first.Database.ExecuteSqlRaw("INSERT INTO t VALUES(1)");
+        }
+
+        using var next = pool.CreateDbContext();
+        next.Database.ExecuteSqlRaw("INSERT INTO t VALUES(2)");
+        using var other = TestNode.Open(_database);
+        Assert.Equal([2], other.Query<int>("SELECT v FROM t"));
+    }
+
+    [Fact]
+    public void The_next_user_of_a_pooled_context_learns_once_that_its_temporary_tables_are_lost()
+    {
+        using var relay = new Relay(node.Address);
+        var pool = PoolOf(_database + relay.Setting);
+        using (var first = pool.CreateDbContext())
+        {
+            first.Database.ExecuteSqlRaw("CREATE TEMP TABLE t(v)");
+            relay.DropReply("INSERT");
+            Assert.Throws<ClusterSqliteException>(() => first.Database.ExecuteSqlRaw("INSERT INTO t VALUES(1)"));
+        }
+
+        using var next = pool.CreateDbContext();
+        Assert.Contains("temporary objects", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw("SELECT 1")).Message);
+        next.Database.ExecuteSqlRaw("SELECT 1");
+    }
+
     [Fact]
     [Trait("Tier", "2")] // It waits out the timeout.
     public void A_statement_that_takes_too_long_names_the_setting()
@@ -95,6 +143,9 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
         SqliteConnection.ClearAllPools();
         _folder.Dispose();
     }
+
+    private static PooledDbContextFactory<DbContext> PoolOf(string database) =>
+        new(new DbContextOptionsBuilder<DbContext>().UseClusterSqlite(database + ";Create=true;Keep Sessions=true").Options);
 
     private static string KeyOfHistory(DbContextOptionsBuilder options, bool isLockless = false)
     {

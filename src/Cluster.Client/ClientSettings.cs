@@ -32,6 +32,8 @@ internal sealed partial class ClientSettings
         Hosts = [.. hosts.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(HostOf).Distinct()];
         if ((Hosts.Length > 0) == (DataSource is not null))
             throw ConnectionKeys.Invalid("needs either Hosts or Data Source, as in Hosts=db1,db2,db3 or Data Source=FOLDER");
+        if (DataSource is not null && (UsesTls || (User ?? Password) is not null))
+            throw ConnectionKeys.Invalid("has Data Source, a local folder, which takes no User, Password or TLS. Name nodes with Hosts");
         if (User is not null && Password is null) throw ConnectionKeys.Invalid("has User but no Password");
         if (Authority is not null && !UsesTls) throw ConnectionKeys.Invalid("has an Authority, which needs TLS");
         if (Timeout is { TotalSeconds: 0 or > 3600 }) throw ConnectionKeys.Invalid("needs 1 to 3600 seconds for Default Timeout");

@@ -6,8 +6,13 @@ namespace Cluster.Sqlite.Client;
 /// <summary>The keys of a connection string, each taken once. No message quotes a value, which may hold a misplaced password.</summary>
 internal sealed class ConnectionKeys
 {
+    private const string Syntax = "needs KEY=VALUE;KEY=VALUE, with quotes around a value that has a semicolon";
+
     private readonly Dictionary<string, string> _unread = new(StringComparer.OrdinalIgnoreCase);
     private readonly List<string> _known = [];
+
+    /// <summary>It may be the rest of a password that has a semicolon and no quotes.</summary>
+    private readonly string? _keyAfterPassword;
 
     public ConnectionKeys(string text)
     {
@@ -18,10 +23,11 @@ internal sealed class ConnectionKeys
         }
         catch (ArgumentException error)
         {
-            throw Invalid($"needs KEY=VALUE;KEY=VALUE, with quotes around a value that has a semicolon. {error.Message.TrimEnd('.')}");
+            throw Invalid($"{Syntax}. {error.Message.TrimEnd('.')}");
         }
 
         foreach (string key in given.Keys) _unread[key.Replace(" ", "")] = (string)given[key];
+        _keyAfterPassword = _unread.Keys.SkipWhile(key => key is not ("password" or "pwd" or "secret")).ElementAtOrDefault(1);
     }
 
     public static ArgumentException Invalid(string problem) => new($"The connection string {problem}.");
@@ -51,6 +57,10 @@ internal sealed class ConnectionKeys
 
     public void RefuseOthers()
     {
-        if (_unread.Count > 0) throw Invalid($"has the unknown key '{_unread.Keys.First()}'. The keys are {string.Join(", ", _known)}");
+        if (_unread.Keys.FirstOrDefault() is not { } key) return;
+        string problem = key == _keyAfterPassword ? "has an unknown key after Password. Quote a password that has a semicolon"
+            : key.All(letter => char.IsLetterOrDigit(letter) || letter is '_' or '-') ? $"has the unknown key '{key}'"
+            : Syntax; // It may be a URL with a password.
+        throw Invalid($"{problem}. The keys are {string.Join(", ", _known)}");
     }
 }

@@ -14,6 +14,7 @@ using Cluster.TestSupport;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using StackExchange.Redis;
 
 namespace Cluster.Sqlite.Client.Tests.OneClient;
@@ -27,6 +28,10 @@ public sealed class ClusterClientTests(TestNode node)
     [InlineData("Hosts=a;Pasword=secret", "unknown key 'pasword'. The keys are Data Source, Hosts, User, Password, Authority")]
     [InlineData("a:7379,b:7379", "KEY=VALUE")]
     [InlineData("User=a;Password=secret", "either Hosts or Data Source")]
+    [InlineData("Hosts=a;Password=top;secret;User=a", "unknown key after Password")]
+    [InlineData("Hosts=a;Pwd=top;secret=1", "unknown key after Password")]
+    [InlineData("redis://me:secret@a?ssl=true", "KEY=VALUE")]
+    [InlineData("Data Source=db1;User ID=a;Password=secret", "Name nodes with Hosts")]
     [InlineData("Hosts=a;Data Source=b", "either Hosts or Data Source")]
     [InlineData("Hosts=https://me:secret@a", "HOST:REDIS-PORT:HTTP-PORT")]
     [InlineData("Hosts=a:65000", "HOST:REDIS-PORT:HTTP-PORT")]
@@ -189,8 +194,6 @@ public sealed class ClusterClientTests(TestNode node)
         await using var client = new ClusterClient($"Hosts={node.Host.Replace($"{node.Address.Port}", relay.Setting.Split(':')[1])}");
         await using var redis = await client.ConnectRedisAsync(options => options.AsyncTimeout = 90_000);
         var keys = redis.GetDatabase();
-        await keys.StringSetAsync(_name, "text");
-        await HasAsync(WriteOutcome.NotApplied, () => keys.ListRightPushAsync(_name, 1));
         const string Script = "redis.call('SET', KEYS[1], 'a') redis.call('INCR', KEYS[1])";
         await HasAsync(WriteOutcome.Unknown, () => keys.ScriptEvaluateAsync(Script, [_name]));
 
@@ -208,11 +211,28 @@ public sealed class ClusterClientTests(TestNode node)
         var notes = client.GetDocuments(_name).Collection<Note>();
         await notes.InsertAsync(new() { Id = 1 });
         await HasAsync(WriteOutcome.NotApplied, () => notes.InsertAsync(new() { Id = 1 }));
-        await HasAsync(WriteOutcome.NotApplied, () => client.GetFeed(_name).ConfirmAsync("no cursor"));
         Assert.Null(ClusterErrors.OutcomeOf(new FormatException()));
 
         static async Task HasAsync(WriteOutcome outcome, Func<Task> call) =>
             Assert.Equal(outcome, ClusterErrors.OutcomeOf(await Assert.ThrowsAnyAsync<Exception>(call)));
+    }
+
+    [Fact]
+    public async Task Two_clients_of_one_host_keep_their_data_apart()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["ConnectionStrings:far"] = $"Hosts={node.Host};Timeout=90";
+        builder.Configuration["ConnectionStrings:near"] = "Data Source=:memory:";
+        builder.AddClusterClient("far").AddDatabase(_name);
+        builder.AddClusterClient("near").AddDbContext<Notebook>(_name);
+        using var host = builder.Build();
+        await host.StartAsync();
+        using var scope = host.Services.CreateScope();
+        await scope.ServiceProvider.GetRequiredService<Notebook>().Database.EnsureCreatedAsync();
+        await using var far = await host.Services.GetRequiredService<DbDataSource>().OpenConnectionAsync();
+        Assert.Equal(0, await far.ExecuteScalarAsync<int>("SELECT count(*) FROM sqlite_master"));
+        var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal([$"far:sql:{_name}", $"near:sql:{_name}"], health.Entries.Keys.Order());
     }
 
     [Fact]

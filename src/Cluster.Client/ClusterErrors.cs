@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cluster.Buckets;
 using Cluster.Feed;
 using Cluster.Sqlite.Client;
@@ -17,8 +18,13 @@ public enum WriteOutcome
 }
 
 /// <summary>One meaning for the errors of Redis, SQL, EF Core, documents, feeds and the journal.</summary>
-public static class ClusterErrors
+public static partial class ClusterErrors
 {
+    // This package references neither Akka.NET nor EF Core.
+    private const string StaleWriter = "Akka.Persistence.Replicated.StaleWriterException";
+    private const string FailedSave = "Microsoft.EntityFrameworkCore.DbUpdateException";
+    private const string ConflictingSave = "Microsoft.EntityFrameworkCore.DbUpdateConcurrencyException";
+
     /// <summary>It looks at inner exceptions too. In doubt, as after a cancellation, the outcome is unknown.</summary>
     /// <returns>Null for an exception that none of the clients throws.</returns>
     public static WriteOutcome? OutcomeOf(Exception exception)
@@ -34,11 +40,12 @@ public static class ClusterErrors
 
     private static bool? IsRefusal(Exception error) => error switch
     {
-        ClusterSqliteException sql => !sql.IsOutcomeUnknown && !sql.FollowsCommit,
-        SqliteException file => file.SqliteErrorCode != SQLitePCL.raw.SQLITE_IOERR,
+        ClusterSqliteException sql => HasCommittedNothing(sql) && !sql.LeavesWrites,
+
+        // A file does not say which statement of the command has failed. A feed's calls are repeated, and act on each shard alone.
+        SqliteException or FeedException => false,
         BucketException documents => documents.Error is not (BucketError.UnknownOutcome or BucketError.Failed),
-        FeedException feed => feed.Error != FeedError.Unavailable,
-        RedisServerException reply => IsRefusal(reply.Message),
+        RedisServerException reply => RefusalOfNode().IsMatch(reply.Message),
         RedisCommandException => true,
         RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure, CommandStatus: CommandStatus.WaitingToBeSent }
             => true,
@@ -47,18 +54,38 @@ public static class ClusterErrors
         RedisException or TimeoutException or OperationCanceledException or IOException => false,
         AggregateException many => IsRefusal([.. many.InnerExceptions.Select(IsRefusal)]),
 
-        // This package references neither Akka.NET nor EF Core.
-        _ when error.GetType().FullName is "Akka.Persistence.Replicated.StaleWriterException"
-            or "Microsoft.EntityFrameworkCore.DbUpdateConcurrencyException" => true,
+        // The repetition of a stored append is stale too, if another actor has deleted its events meanwhile.
+        _ when Is(error.GetType(), StaleWriter) => false,
+        _ when Is(error.GetType(), FailedSave) => IsRefusedSave(error),
         _ => error.InnerException is { } cause ? IsRefusal(cause) : null,
     };
 
     private static bool? IsRefusal(bool?[] parts) =>
         Array.TrueForAll(parts, part => part is null) ? null : Array.TrueForAll(parts, part => part == true);
 
-    /// <summary>A script keeps the writes before its error. Codes that no node sends are a script's own.</summary>
-    private static bool IsRefusal(string reply) => !reply.Contains(" script: ", StringComparison.Ordinal)
-        && reply.Split(' ')[0] is "ERR" or "WRONGTYPE" or "MOVED" or "CROSSSLOT" or "CLUSTERDOWN" or "TRYAGAIN" or "READONLY" or "LOADING"
-            or "NOREPLICAS" or "MISCONF" or "OOM" or "BUSY" or "EXECABORT" or "SESSIONMOVED" or "NOAUTH" or "WRONGPASS" or "NOPERM"
-            or "NOSCRIPT" or "NOGROUP" or "BUSYGROUP" or "BUSYKEY";
+    /// <summary>A save without a transaction or savepoint of its own keeps the rows before the one that has failed.</summary>
+    private static bool? IsRefusedSave(Exception save)
+    {
+        bool? isRefused = save.InnerException switch
+        {
+            ClusterSqliteException sql => HasCommittedNothing(sql),
+            { } cause => IsRefusal(cause),
+            null => Is(save.GetType(), ConflictingSave) ? true : null,
+        };
+        return isRefused == true ? save.Data.Contains(ClusterSqliteException.UndoneSave) : isRefused;
+    }
+
+    private static bool HasCommittedNothing(ClusterSqliteException error) => !error.IsOutcomeUnknown && !error.FollowsCommit;
+
+    private static bool Is(Type? type, string name) => type is not null && (type.FullName == name || Is(type.BaseType, name));
+
+    /// <summary>
+    /// A script keeps its writes and may return any error, and the exception does not name its command. So a code is not enough, and
+    /// what redis.pcall can pass on, such as ERR or WRONGTYPE, proves nothing.
+    /// </summary>
+    [GeneratedRegex(
+        @"^(?!.* script: )((CLUSTERDOWN|TRYAGAIN|LOADING|NOREPLICAS|MISCONF|SESSIONMOVED) .*\b(shard|(the|this) node)"
+        + @"|MOVED \d+ \S+$|CROSSSLOT Keys in request|EXECABORT Transaction discarded|NOSCRIPT No matching script"
+        + "|NOAUTH Authentication required|WRONGPASS invalid username)")]
+    private static partial Regex RefusalOfNode();
 }

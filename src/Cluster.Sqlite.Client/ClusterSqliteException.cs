@@ -9,6 +9,9 @@ public sealed class ClusterSqliteException : SqliteException
 {
     internal const string TimeoutAdvice = "Raise the command's CommandTimeout, or Default Timeout in the connection string.";
 
+    /// <summary>A key in the Data of EF Core's exception: the failed save was rolled back as a whole.</summary>
+    internal const string UndoneSave = "Cluster.UndoneSave";
+
     internal ClusterSqliteException(string message, int extendedCode, bool isTransient = false)
         : base(message, extendedCode & 0xff, extendedCode) => IsTransient = isTransient;
 
@@ -39,15 +42,24 @@ public sealed class ClusterSqliteException : SqliteException
     /// <summary>The results of the statements before the one that failed. Null unless a statement failed.</summary>
     internal List<StatementResult>? Earlier { get; set; }
 
-    /// <summary>One of those may have committed.</summary>
+    /// <summary>The statement has broken a constraint, and the resolution FAIL may have kept its earlier rows.</summary>
+    internal bool MayKeepRows { get; init; }
+
+    /// <summary>The command may have committed writes before it failed.</summary>
     internal bool FollowsCommit { get; set; }
+
+    /// <summary>The command may have left writes in a transaction that is still open.</summary>
+    internal bool LeavesWrites { get; set; }
 
     internal DbBatchCommand? FailedCommand { get; set; }
 
     protected override DbBatchCommand? DbBatchCommand => FailedCommand;
 
-    internal static ClusterSqliteException SnapshotLost() =>
-        new("The statements of a split query could not keep one snapshot.", SQLITE_BUSY_SNAPSHOT) { IsSnapshotLost = true };
+    internal static ClusterSqliteException SnapshotLost(bool followsCommit = false) =>
+        new("The statements of a split query could not keep one snapshot.", SQLITE_BUSY_SNAPSHOT)
+        {
+            IsSnapshotLost = true, FollowsCommit = followsCommit,
+        };
 
     internal static ClusterSqliteException NotCommitted(string cause, bool isStreamExpired = false) =>
         new($"Not committed: {cause}", SQLITE_IOERR, isTransient: true) { IsStreamExpired = isStreamExpired };

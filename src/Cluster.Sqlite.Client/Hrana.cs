@@ -209,6 +209,7 @@ internal static class Hrana
         return new($"SQLite Error {code & 0xff}: '{message}'.{advice}", code, isTransient)
         {
             IsSnapshotLost = isLost, IsOfSilence = error.Text("code") == "CLIENT_SILENT",
+            MayKeepRows = (code & 0xff) == SQLITE_CONSTRAINT && !error.TryGetProperty("is_undone", out _),
         };
     }
 }

@@ -318,7 +318,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);
-        if (mayHaveCommitted) _snapshot.Shared?.HasWritten = true;
+        var effective = reply.Error is { MayKeepRows: true } ? statements.Take(results.Count + 1) : done;
+        reply.Error?.FollowsCommit = _state.MayCommit(effective);
+        if (mayHaveCommitted && Settings.StrictReaders) _snapshot.Shared?.HasWritten = true;
         (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
         _snapshot.Follow(fields.Holds ? reply.Snapshot : null);
@@ -332,7 +334,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         {
             if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_INTERRUPT }) call.Cancellation.ThrowIfCancellationRequested();
             reply.Error?.Earlier = results;
-            reply.Error?.FollowsCommit = mayHaveCommitted;
+            reply.Error?.LeavesWrites = IsInTransaction && effective.Any(statement => statement.Kind == StatementKind.Write);
             throw reply.Error is { } error && !(error.IsTransient && mayHaveCommitted) // I1
                 ? error
                 : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");
@@ -341,7 +343,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         // I5. A writer of 0.3.0 knows no snapshots, and none begins with a setting that an interceptor sends.
         bool isUnheld = shared is { IsEnding: false } && !_snapshot.IsHeld && reply.IsResting is not null
             && !Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Setting);
-        return isUnheld ? throw ClusterSqliteException.SnapshotLost() : results;
+        return isUnheld ? throw ClusterSqliteException.SnapshotLost(mayHaveCommitted) : results;
     }
 
     /// <summary>One request. After a failure or a cancellation, it gives up the stream unless that is certainly unchanged.</summary>

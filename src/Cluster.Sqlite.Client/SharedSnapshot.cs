@@ -13,7 +13,10 @@ internal sealed class SharedSnapshot(Session session, bool mayBeLocal) : IDispos
     /// <summary>It is that of an open reader under Strict Readers, so another attempt would fail alike.</summary>
     public bool IsInherited { get; set; }
 
-    /// <summary>An interceptor has committed a write during this attempt. Another attempt would commit it again.</summary>
+    /// <summary>
+    /// An interceptor has committed a write during this attempt, and another attempt would commit it again. Only with Strict Readers:
+    /// any commit of another connection ends such an attempt, and programs of 0.5.0 rely on the next one.
+    /// </summary>
     public bool HasWritten { get; set; }
 
     public ReplicaConnection? Replica { get; set; }

@@ -118,10 +118,7 @@ internal sealed class SaveBatch(ModificationCommandBatchFactoryDependencies depe
         public ModificationCommandBatch Create()
         {
             // Rows after a conflict have run too, so a failed save must be undone as a whole.
-            var database = dependencies.CurrentContext.Context.Database;
-            bool isUndone = database.CurrentTransaction is null
-                ? database.AutoTransactionBehavior != AutoTransactionBehavior.Never
-                : database.AutoSavepointsEnabled;
+            bool isUndone = SaveExecutor.UndoesFailure(dependencies.CurrentContext.Context);
 
             // An interceptor that was written for a file expects one row in each command.
             return isUndone && hooks.Aggregate<IDbCommandInterceptor>() is null

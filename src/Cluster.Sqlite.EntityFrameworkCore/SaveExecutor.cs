@@ -9,6 +9,11 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 internal sealed class SaveExecutor(ICurrentDbContext context, IDiagnosticsLogger<DbLoggerCategory.Update> logger)
     : BatchExecutor(context, logger)
 {
+    /// <summary>Whether a transaction or savepoint of its own surrounds the statements of a save.</summary>
+    public static bool UndoesFailure(DbContext context) => context.Database.CurrentTransaction is null
+        ? context.Database.AutoTransactionBehavior != AutoTransactionBehavior.Never
+        : context.Database.AutoSavepointsEnabled;
+
     public override int Execute(IEnumerable<ModificationCommandBatch> commandBatches, IRelationalConnection connection) =>
         SaveAsync(connection, () => Task.FromResult(base.Execute(commandBatches, connection))).GetAwaiter().GetResult();
 
@@ -17,9 +22,10 @@ internal sealed class SaveExecutor(ICurrentDbContext context, IDiagnosticsLogger
         CancellationToken cancellationToken = default) =>
         SaveAsync(connection, () => base.ExecuteAsync(commandBatches, connection, cancellationToken));
 
-    private static async Task<int> SaveAsync(IRelationalConnection connection, Func<Task<int>> save)
+    private async Task<int> SaveAsync(IRelationalConnection connection, Func<Task<int>> save)
     {
         var own = (ContextConnection)connection;
+        bool isUndone = UndoesFailure(CurrentContext.Context);
         own.IsSaving = true;
         try
         {
@@ -28,6 +34,11 @@ internal sealed class SaveExecutor(ICurrentDbContext context, IDiagnosticsLogger
         catch (DbUpdateException error) when (error.InnerException is ClusterSqliteException { IsOfBegin: true } cause)
         {
             ExceptionDispatchInfo.Throw(cause);
+            throw;
+        }
+        catch (DbUpdateException error) when (isUndone)
+        {
+            error.Data[ClusterSqliteException.UndoneSave] = true;
             throw;
         }
         finally

@@ -1,8 +1,12 @@
 using System.Data;
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
+using Cluster.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Query;
+using Microsoft.EntityFrameworkCore.Query.Internal;
 using static Cluster.Sqlite.Client.Tests.Shop;
 
 namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
@@ -100,12 +104,13 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void It_does_not_start_again_once_an_interceptor_has_written()
+    public void With_strict_readers_it_does_not_start_again_once_an_interceptor_has_written()
     {
         using var plain = Open(Remote);
         plain.Database.ExecuteSqlRaw("CREATE TABLE audit(v)");
         using var db = new Shop(new DbContextOptionsBuilder()
-            .UseClusterSqlite(_database + Remote + _relay.Setting).AddInterceptors(new Prelude("INSERT INTO audit VALUES(1)")));
+            .UseClusterSqlite(_database + Remote + _relay.Setting + ";Strict Readers=true")
+            .AddInterceptors(new Prelude("INSERT INTO audit VALUES(1)")));
         _relay.Rewrite = reply =>
         {
             // The first statement's reply says that the writer has lost the snapshot.
@@ -116,23 +121,55 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
         Assert.Equal(1, plain.Database.SqlQueryRaw<int>("SELECT v AS Value FROM audit").Count());
     }
 
+    [Fact]
+    public void By_default_it_starts_again_if_another_commit_comes_before_an_interceptors_write()
+    {
+        using var plain = Open(Remote);
+        plain.Database.ExecuteSqlRaw("CREATE TABLE seen(v UNIQUE)");
+        using var db = new Shop(Watched().UseClusterSqlite(_database + Remote).AddInterceptors(new Prelude("REPLACE INTO seen VALUES(1)")));
+        _afterQuery = AddOneOrder;
+        Assert.Equal("3:1,1 2:1,1", Describe([.. db.Newest(2)]));
+    }
+
+    [Fact]
+    [SuppressMessage("Usage", "EF1001", Justification = "EF Core's own compiler gives the code of a precompiled query.")]
+    public void With_a_client_the_code_of_a_precompiled_query_sees_one_state_or_fails_once()
+    {
+        using var client = new ClusterClient($"Hosts={node.Host};Timeout=90;Local Reads=false");
+        using var plain = Open(Remote);
+        using var db = new Shop(Watched().UseClusterSqlite(client, plain.Database.GetDbConnection().Database)
+            .ReplaceService<IShapedQueryCompilingExpressionVisitorFactory, RelationalShapedQueryCompilingExpressionVisitorFactory>());
+        _afterQuery = AddOneOrder;
+        Assert.Equal(517, Assert.Throws<ClusterSqliteException>(() => db.Newest(2).ToList()).SqliteExtendedErrorCode);
+        _afterQuery = AddOrder;
+        Assert.Equal("3:1,1 2:1,1", Describe([.. db.Newest(2).AsNoTracking()]));
+    }
+
     public void Dispose() => _relay.Dispose();
 
     private static string Describe(IEnumerable<Order> orders) =>
         string.Join(' ', orders.Select(order => $"{order.Id}:{string.Join(',', order.Lines.Select(line => line.Notes.Count))}"));
 
+    private DbContextOptionsBuilder Watched() => new DbContextOptionsBuilder().LogTo(
+        (id, _) => id == RelationalEventId.CommandExecuted, logged =>
+        {
+            _wasLocal = ((ClusterSqliteCommand)((CommandEventData)logged).Command).WasLocal;
+            _afterQuery?.Invoke();
+        });
+
     private Shop Open(string setting)
     {
-        var db = new Shop(new DbContextOptionsBuilder().UseClusterSqlite(_database + setting).LogTo(
-            (id, _) => id == RelationalEventId.CommandExecuted, logged =>
-            {
-                _wasLocal = ((ClusterSqliteCommand)((CommandEventData)logged).Command).WasLocal;
-                _afterQuery?.Invoke();
-            }));
+        var db = new Shop(Watched().UseClusterSqlite(_database + setting));
         db.Database.EnsureCreated();
         AddOrder();
         AddOrder();
         return db;
+    }
+
+    private void AddOneOrder()
+    {
+        _afterQuery = null;
+        AddOrder();
     }
 
     private void AddOrder()

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Client;
+using Cluster.Feed;
 using Cluster.TestSupport;
 
 namespace Cluster.Sqlite.Client.Tests.OneClient;
@@ -51,6 +52,16 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         Assert.Contains("sqlite:wages", denial.Message);
     }
 
+    [Fact]
+    public async Task An_authority_that_has_left_the_file_is_refused_from_the_next_connection_on()
+    {
+        await using var client = NewClient(_own.Certificate + _other.Certificate, ";User=shop;Password='pä;ss'");
+        var useRedis = UsesOf(client)[0];
+        await useRedis();
+        _folder.File("authority.pem", _other.Certificate);
+        await RefuseAsync(client, "not trusted");
+    }
+
     private static (string, string) NewCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -78,7 +89,7 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
             var error = await Assert.ThrowsAnyAsync<Exception>(() => use().WaitAsync(TestNode.Patience));
             Assert.Contains(words, error.Message);
             Assert.DoesNotContain("private", error.ToString());
-            Assert.Equal(WriteOutcome.NotApplied, ClusterErrors.OutcomeOf(error));
+            Assert.Equal(error is FeedException ? WriteOutcome.Unknown : WriteOutcome.NotApplied, ClusterErrors.OutcomeOf(error));
         }
     }
 

@@ -116,6 +116,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 json.WriteString("message", error.Message);
                 json.WriteString("code", error.Code);
                 json.WriteNumber("extended_code", error.ExtendedCode);
+                if (results.IsPacked && error.IsUndone) json.WriteBoolean("is_undone", true);
                 break;
             case StatementDescription description:
                 List("params", description.Parameters, Parameter);

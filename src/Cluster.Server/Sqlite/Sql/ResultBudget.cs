@@ -53,7 +53,7 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
         bool fits = total <= limits.ReplyBytes && memory.TryCover(total * Copies);
         if (fits) Bytes = total;
         string message = fits ? error.Message : string.Concat(error.Message.EnumerateRunes().Take(ShortMessageLength));
-        return new(error.ExtendedCode, message, error.Code);
+        return new(error.ExtendedCode, message, error.Code) { IsUndone = error.IsUndone };
     }
 
     public void Add(long bytes)

@@ -219,6 +219,7 @@ internal sealed class SqlConnection : IDisposable
     private StatementResult? TryRunOnce(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
     {
         var (before, start) = (budget.Bytes, budget.Rows.Length);
+        int changesBefore = sqlite3_total_changes(_db);
         _authorizer.BeginRunning();
         _committer = run;
         if (statement.Keyword == "VACUUM") run.MayCommit(); // It commits without the hook.
@@ -248,8 +249,9 @@ internal sealed class SqlConnection : IDisposable
             int changes = rowid is null ? 0 : sqlite3_changes(_db);
             return new(columns, new(start, budget.Rows.Length), changes, rowid, statement.IsReadOnly, holds);
         }
-        catch (StatementException)
+        catch (StatementException e)
         {
+            e.IsUndone = e.PrimaryCode == SQLITE_CONSTRAINT && sqlite3_total_changes(_db) == changesBefore;
             budget.Bytes = before;
             budget.Rows.Truncate(start);
             throw;

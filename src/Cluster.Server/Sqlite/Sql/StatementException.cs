@@ -18,6 +18,9 @@ internal sealed class StatementException(int extendedCode, string message, strin
 
     public string Code => code ?? "SQLITE_" + (Names.ElementAtOrDefault(PrimaryCode) ?? "ERROR");
 
+    /// <summary>It has broken a constraint, and has certainly left no row. With the resolution FAIL, earlier rows stay.</summary>
+    public bool IsUndone { get; set; }
+
     public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
 
     public static StatementException SnapshotLost() => new(

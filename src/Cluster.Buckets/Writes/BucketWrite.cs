@@ -1,3 +1,4 @@
+using Cluster.Storage.Memory;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Writes;
@@ -7,7 +8,17 @@ namespace Cluster.Buckets.Writes;
 internal sealed record BucketWrite(
     Func<BucketTransaction, BsonDocument> Run, RequestStamp? Request = null, CancellationToken Cancellation = default)
 {
-    public BucketWrite Within(DocumentMemory memory) => this with { Run = open => memory.Run(() => Run(open)) };
+    /// <summary>
+    /// Its large documents count only while it runs. Its reply waits for the later writes of its group, so those must not wait for it.
+    /// </summary>
+    public BucketWrite Within(MemoryBudget budget) => this with
+    {
+        Run = open =>
+        {
+            using var memory = new DocumentMemory(budget, MemoryTurn.Patience, Cancellation);
+            return memory.Run(() => Run(open));
+        },
+    };
 }
 
 /// <summary>A reply in BSON, or why the write changed nothing.</summary>

@@ -5,7 +5,6 @@ using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Documents;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -159,14 +158,13 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         var shard = host.ShardOf(name);
         if (mayForward && await Buckets.Forwarding.TryForwardAsync(context, body, shard).ConfigureAwait(false)) return;
         var write = isDrop || request.Command == "vacuum" ? null : await AdmitAsync(request, body, head).ConfigureAwait(false);
-        using var memory = new DocumentMemory(MemoryBudget.OfProcess, MemoryTurn.Patience, Aborted);
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
             if (isDrop)
                 await bucket.DeleteAsync(KeepsState ? time => Buckets.RegisterAsync(name, horizon: time) : null).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
-            else reply = await bucket.WriteAsync(head, write.Within(memory)).ConfigureAwait(false);
+            else reply = await bucket.WriteAsync(head, write.Within(MemoryBudget.OfProcess)).ConfigureAwait(false);
             Buckets.Forwarding.OpenOnReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
         }).ConfigureAwait(false);
         await SendAsync([reply], isAll: true, request.Form).ConfigureAwait(false);

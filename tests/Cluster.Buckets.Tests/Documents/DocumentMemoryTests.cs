@@ -1,4 +1,5 @@
 using Cluster.Buckets.Documents;
+using Cluster.Buckets.Writes;
 using Cluster.Storage.Memory;
 using MongoDB.Bson;
 using Xunit;
@@ -38,6 +39,22 @@ public sealed class DocumentMemoryTests : IDisposable
         }
 
         Assert.NotNull(_bucket.Get("large"));
+        Assert.Equal(0, _budget.TurnBytes);
+    }
+
+    [Fact]
+    public void A_write_leaves_the_memory_of_its_large_documents_to_the_next_one_of_its_group()
+    {
+        var write = new BucketWrite(open =>
+        {
+            Assert.Equal(0, _budget.TurnBytes);
+            Assert.NotNull(open.Get("large"));
+            Assert.InRange(_budget.TurnBytes, 4 * Length, 5 * Length);
+            return [];
+        });
+        using var group = new WriteGroup(_bucket);
+        Assert.Null(group.Run(write.Within(_budget)).Failure);
+        Assert.Null(group.Run(write.Within(_budget)).Failure);
         Assert.Equal(0, _budget.TurnBytes);
     }
 

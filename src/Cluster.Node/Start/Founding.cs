@@ -19,10 +19,13 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
 
     private const string RecipientsKey = "cluster.archive.recipients";
 
+    /// <summary>One that lies in the folder keep is from an earlier start, or the operator has put it there.</summary>
+    private string? GivenAuthority => authorityFile ?? (folder.Keep.HasAuthority ? folder.Keep.Folder : null);
+
     /// <summary>The archive gets a key also while there is none, so that one that is added later is encrypted too.</summary>
     public async Task FoundAsync(Dictionary<string, string> identity)
     {
-        var authority = CheckedAuthority(authorityFile);
+        var authority = CheckedAuthority(GivenAuthority);
         await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: true).ConfigureAwait(false);
         await EarlierCluster.RefuseIfDialledAsync(host, given.Port("akka.remote.dot-netty.tcp.port")).ConfigureAwait(false);
         var first = new Dictionary<string, string>
@@ -45,9 +48,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
         if (SharedDocument.Read(topology.SharedConfig).NeedsNoPassword)
             throw new NodeRefusedException($"the cluster in {folder.Data} needs no password, and --listen would open it to the network. "
                 + "Start it without --listen, send `CONFIG SET requirepass PASSWORD`, stop it, and repeat this command");
-        // One that lies in the folder keep is from a start that has crashed, or the operator has put it there.
-        bool isInKeep = File.Exists(folder.Keep.AuthorityKeyFile) && File.Exists(folder.Keep.AuthorityFile);
-        string? kept = authorityFile ?? (isInKeep ? folder.Keep.Folder : null);
+        string? kept = GivenAuthority;
         var authority = CheckedAuthority(kept);
         if (kept is null) folder.Keep.Write(authority);
         folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);

@@ -18,14 +18,19 @@ internal sealed class KeepFolder(string path)
 
     public string PasswordFileOf(string user) => Path.Combine(path, $"{user}.password");
 
-    /// <summary>The files may be another cluster's, and the only copy of its key.</summary>
+    public bool HasAuthority => File.Exists(AuthorityKeyFile) && File.Exists(AuthorityFile);
+
+    /// <summary>The files may be another cluster's, even one under the same root.</summary>
     /// <exception cref="NodeRefusedException">They have nothing in common with that authority.</exception>
     public void RefuseOther(NodeAuthority authority)
     {
         try
         {
-            if (!File.Exists(AuthorityFile)) return;
-            if (new NodeAuthority(File.ReadAllText(AuthorityFile), key: null).Fingerprints.Intersect(authority.Fingerprints).Any()) return;
+            var kept = Read();
+            bool isSame = kept.Key is not null && authority.Key is not null
+                ? kept.SharesKeyWith(authority)
+                : !File.Exists(AuthorityFile) || kept.Fingerprints.Intersect(authority.Fingerprints).Any();
+            if (isSame) return;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
@@ -36,15 +41,18 @@ internal sealed class KeepFolder(string path)
             + "Move it away with its authority.key, or name another folder with --keep, and repeat this command");
     }
 
-    /// <summary>The key's file has the key of the first certificate at every moment, if it had that before.</summary>
+    /// <summary>
+    /// The key's file has the key of the first certificate at every moment, if it had that before. An unrelated authority is set aside,
+    /// because this may be the only copy of its key.
+    /// </summary>
     /// <exception cref="NodeRefusedException">A file cannot be written.</exception>
     public void Write(NodeAuthority authority)
     {
         try
         {
-            bool hadKey = File.Exists(AuthorityKeyFile);
-            string full = Path.GetFullPath(AuthorityKeyFile);
-            if (authority.Key is { } key) StartFolder.Write(full, hadKey ? key + "\n" + File.ReadAllText(full) : key);
+            var (kept, full) = (Read(), Path.GetFullPath(AuthorityKeyFile));
+            if (kept.Key is not null && authority.Key is not null && !kept.SharesKeyWith(authority)) SetAside(kept);
+            if (authority.Key is { } key) StartFolder.Write(full, kept.Key is null ? key : key + "\n" + kept.Key);
             StartFolder.Write(Path.GetFullPath(AuthorityFile), authority.Certificates);
             if (authority.Key is not null) StartFolder.Write(full, authority.Key);
         }
@@ -52,5 +60,16 @@ internal sealed class KeepFolder(string path)
         {
             throw new NodeRefusedException($"{path} cannot be written: {e.Message}");
         }
+    }
+
+    private NodeAuthority Read() => new(
+        File.Exists(AuthorityFile) ? File.ReadAllText(AuthorityFile) : "",
+        File.Exists(AuthorityKeyFile) ? File.ReadAllText(AuthorityKeyFile) : null);
+
+    /// <summary>Into one file, as --authority takes it.</summary>
+    private void SetAside(NodeAuthority earlier)
+    {
+        string name = $"earlier-authority-{RandomNumberGenerator.GetHexString(8, lowercase: true)}.key";
+        StartFolder.Write(Path.GetFullPath(Path.Combine(path, name)), $"{earlier.Certificates}\n{earlier.Key}");
     }
 }

@@ -82,6 +82,8 @@ internal sealed class NodeAuthority(string certificates, string? key)
     public NodeAuthority Beside(NodeAuthority other) => new(
         TextOf(Roots().Concat(other.Roots()).DistinctBy(FingerprintOf)), string.Concat(Keys().Union(other.Keys())));
 
+    public bool SharesKeyWith(NodeAuthority other) => Keys().Intersect(other.Keys()).Any();
+
     /// <summary>The authority within this one that has those certificates, with only its own key. Null if one is missing.</summary>
     /// <exception cref="CryptographicException">Its key is missing.</exception>
     public NodeAuthority? Part(string[] fingerprints)

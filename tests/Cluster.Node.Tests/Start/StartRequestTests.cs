@@ -180,6 +180,36 @@ public sealed class StartRequestTests : IDisposable
         Assert.Throws<NodeRefusedException>(() => keep.RefuseOther(NodeAuthority.Create(now)));
     }
 
+    [Fact]
+    public void A_common_root_or_a_missing_certificate_does_not_make_a_key_in_keep_that_of_this_cluster()
+    {
+        var (keep, now) = (new KeepFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var (root, kept, other) = (NodeAuthority.Create(now), NodeAuthority.Create(now), NodeAuthority.Create(now));
+        keep.Write(new(kept.Certificates + root.Certificates, kept.Key));
+        Assert.Throws<NodeRefusedException>(() => keep.RefuseOther(new(other.Certificates + root.Certificates, other.Key)));
+        File.Delete(keep.AuthorityFile);
+        Assert.Throws<NodeRefusedException>(() => keep.RefuseOther(other));
+        keep.RefuseOther(kept);
+    }
+
+    [Fact]
+    public async Task A_founder_takes_the_authority_that_lies_in_keep_and_sets_it_aside_for_a_given_one()
+    {
+        var (folder, now) = (new StartFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var (kept, given) = (NodeAuthority.Create(now), NodeAuthority.Create(now));
+        folder.Keep.Write(kept);
+        await PrepareAsync("127.0.0.1");
+        Assert.Equal(kept.Certificates, File.ReadAllText(folder.AuthorityFile));
+        Assert.Equal(kept.Key!.Trim(), OwnAuthority.Read(folder.Keep.Folder).Key);
+
+        string file = Path.Combine(_folder.Path, "corp.pem");
+        File.WriteAllText(file, given.Certificates + given.Key);
+        await new StartRequest([], FreePorts, _folder.Path, "127.0.0.1", null, file).PrepareAsync();
+        Assert.Equal(given.Fingerprints, OwnAuthority.Read(folder.Keep.Folder).Fingerprints);
+        string earlier = Assert.Single(Directory.GetFiles(folder.Keep.Folder, "earlier-*"));
+        Assert.Equal(kept.Key.Trim(), OwnAuthority.Read(earlier).Key);
+    }
+
     private static SharedConfig Founded(LoadedSettings loaded) =>
         SharedDocument.Founding(
             StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.Get(RespSection.FirstUsers), new AccessControl([])));

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Node.Configuration;
 using Cluster.Node.Local;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
@@ -22,6 +23,12 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
     /// <summary>Returns the exit code.</summary>
     public Task<int> RunAsync(Preset preset, InvocationConfiguration console) =>
         Nodes is { } count ? RunSeveralAsync(preset, count, console) : RunOneAsync(preset, console);
+
+    /// <summary>A pipe is empty the second time, so the node would come back without its folder or its password.</summary>
+    private static string? ProblemOfRunningAgain(Preset preset, LoadedSettings loaded, NodeHost host) =>
+        loaded.Layers.Select(layer => layer.Pipe).OfType<string>().FirstOrDefault() is { } pipe
+            ? $"its configuration came through the pipe {pipe}, which cannot be read again: stop it and start it by hand"
+            : ProcessCalls.ProblemOfRunningAgain() ?? preset.ProblemOfRepeating(host);
 
     private async Task<int> RunOneAsync(Preset preset, InvocationConfiguration console)
     {
@@ -61,7 +68,7 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
             int code;
             await using (host.ConfigureAwait(false))
             {
-                host.Health.Restart = new SelfRestart(ProcessCalls.ProblemOfRunningAgain, () => restart.TrySetResult());
+                host.Health.Restart = new SelfRestart(() => ProblemOfRunningAgain(preset, loaded, host), () => restart.TrySetResult());
                 prepare?.Invoke(host);
                 await host.StartAsync().ConfigureAwait(false);
                 using var ended = new CancellationTokenSource();

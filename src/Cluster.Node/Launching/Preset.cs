@@ -12,6 +12,9 @@ internal class Preset
     public virtual Task<(LoadedSettings Settings, Action<NodeHost>? Prepare)> LoadAsync(Launch launch, TextWriter errors) =>
         Task.FromResult<(LoadedSettings, Action<NodeHost>?)>((SettingsLoader.Load(launch.Files, launch.Definitions, launch.Data), null));
 
+    /// <summary>Why the line that has started that node no longer fits its cluster, or null.</summary>
+    public virtual string? ProblemOfRepeating(NodeHost host) => null;
+
     /// <summary>For nodes in child processes.</summary>
     public virtual Task<LocalPlan> PlanAsync(Launch launch, int count) =>
         Task.FromResult(LocalPlan.Create(count, launch.Definitions, launch.Data, launch.Files));

@@ -30,6 +30,12 @@ internal sealed class StartPreset(string? listen, TokenSource? token, string? au
         }
     }
 
+    /// <summary>A single node would refuse that line. A restored one would begin to archive again.</summary>
+    public override string? ProblemOfRepeating(NodeHost host) =>
+        host.Health.Settings?.Settings.WithOwnArchive() is not null && host.Health.Verdict.Nodes.Length == 1
+            ? "its line names an archive, which the cluster has ended: stop it, and start it without that"
+            : null;
+
     /// <summary>Each node gets its own values as a file too, so that `cluster start --data FOLDER` brings one back.</summary>
     public override async Task<LocalPlan> PlanAsync(Launch launch, int count)
     {

@@ -26,7 +26,9 @@ internal sealed record StartRequest(
     /// <exception cref="NodeRefusedException">The command line does not fit the folder, or the cluster refuses it.</exception>
     public async Task<(LoadedSettings Settings, StartFolder Folder)> PrepareAsync()
     {
-        var given = SettingsLoader.Peek(SettingsLoader.LayersOf(Files, Definitions, Data));
+        // Only once, because a file may be a pipe.
+        var files = SettingsLoader.LayersOf(Files, [], dataDir: null);
+        var given = SettingsLoader.Peek([.. SettingsLoader.LayersOf([], Definitions, Data), .. files]);
         var folder = new StartFolder(SettingsResolver.Folder(given));
         using var held = DataFolderLock.Acquire(folder.Data);
         RestoreMark.CheckWhole(CurrentPlatform.Files, folder.Data);
@@ -53,7 +55,8 @@ internal sealed record StartRequest(
         if (folder.IsMember && !File.Exists(folder.AuthorityKeyFile) && given.Text("cluster.tls.certificate").Length == 0)
             throw new NodeRefusedException("the authority has come without its key. Put that into the file of --authority on the first "
                 + "node, or give each node -D cluster.tls.certificate=FILE");
-        var loaded = SettingsLoader.Load([folder.NodeFile, .. first, .. Files], Definitions, folder.Data);
+        var written = SettingsLoader.LayersOf([folder.NodeFile, .. first], [], dataDir: null);
+        var loaded = SettingsLoader.Load([.. SettingsLoader.LayersOf([], Definitions, folder.Data), .. files, .. written]);
         if (loaded.Settings.Defaults.Length == 0) throw new NodeRefusedException($"without {DefaultSets.Key}, use `cluster node`");
         if (isNew && folder.JoinedPin is not null && loaded.Settings.BootstrapExpect != 0)
             throw new NodeRefusedException("remove cluster.bootstrap-expect: a node that joins must never found a cluster");

@@ -12,6 +12,9 @@ internal sealed record ConfigLayer(string Origin, Config Config)
 
     public bool IsFile { get; private init; }
 
+    /// <inheritdoc cref="HoconFiles.Pipe"/>
+    public string? Pipe { get; private init; }
+
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
     /// <summary>Returns " (line 3)" for a key from a file, otherwise an empty string.</summary>
@@ -22,7 +25,7 @@ internal sealed record ConfigLayer(string Origin, Config Config)
     public static ConfigLayer FromFile(string path)
     {
         var files = new HoconFiles(path);
-        return new ConfigLayer(path, Parse(HoconFiles.Read(path), path, files)) { IsFile = true, Warnings = files.Warnings };
+        return new ConfigLayer(path, Parse(files.Read(path), path, files)) { IsFile = true, Pipe = files.Pipe, Warnings = files.Warnings };
     }
 
     public static Config Parse(string text, string origin, HoconFiles? files = null)

@@ -13,13 +13,18 @@ internal sealed partial class HoconFiles(string main)
 
     public List<string> Warnings { get; } = [];
 
+    /// <summary>One of the files that has given its text away, or null.</summary>
+    public string? Pipe { get; private set; }
+
     /// <exception cref="SettingsException">It is not a usable text.</exception>
-    public static string Read(string path)
+    public string Read(string path)
     {
         string text;
         try
         {
-            text = File.ReadAllText(path);
+            using var reader = new StreamReader(path);
+            if (!reader.BaseStream.CanSeek) Pipe = path;
+            text = reader.ReadToEnd();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
         {

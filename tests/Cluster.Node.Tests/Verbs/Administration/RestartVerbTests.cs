@@ -1,0 +1,48 @@
+using System.Diagnostics;
+using Cluster.Node.Tests.Start;
+using Cluster.Scenarios.Harness;
+using Xunit;
+
+namespace Cluster.Node.Tests.Verbs.Administration;
+
+/// <summary>A node whose line would not bring it back as it is stays up.</summary>
+[Trait("Tier", "2"), Trait("Platform", "Linux")]
+public sealed class RestartVerbTests : IDisposable
+{
+    private readonly StartedNode _node = new("only", "start");
+    private readonly Folder _beside = new();
+
+    public void Dispose()
+    {
+        _node.Dispose();
+        _beside.Dispose();
+    }
+
+    [Fact]
+    public async Task A_configuration_from_a_pipe_holds_and_its_node_is_not_restarted_without_it()
+    {
+        string pipe = Path.Combine(_beside.Path, "node.conf");
+        using (var making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync();
+        (_node.More, _node.Password) = (["--config", pipe], "from-the-pipe");
+        var writing = Task.Run(() => File.WriteAllText(pipe, $"cluster.resp.password = {_node.Password}"));
+        await Task.WhenAll(_node.StartAsync(), writing);
+
+        Assert.Equal(1, (await _node.TryVerbAsync("restart", "--timeout", "5")).Code);
+
+        Assert.Contains("cannot be read again", _node.VerbErrors);
+        _node.Password = "";
+        Assert.Contains("NOAUTH", await _node.CallAsync("GET", "key"));
+    }
+
+    [Fact]
+    public async Task A_single_node_is_not_restarted_with_the_archive_that_its_cluster_has_ended()
+    {
+        _node.More = ["--archive", _beside.Path];
+        await _node.StartAsync();
+
+        Assert.Equal(1, (await _node.TryVerbAsync("config", "set", "archive.url", "", "--restart", "--timeout", "5")).Code);
+
+        Assert.Contains("start it without that", _node.VerbErrors);
+        Assert.Contains("PONG", await _node.CallAsync("PING"));
+    }
+}

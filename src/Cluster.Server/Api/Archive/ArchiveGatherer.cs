@@ -1,8 +1,8 @@
-using Cluster.Actors.Slots;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Redis.Commands;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Archive;
@@ -34,11 +34,7 @@ internal sealed class ArchiveGatherer(NodeHandle self, PeerClient peers)
     private async Task<string?> CommitOrderAsync()
     {
         if (self.Backend is not { Archive: not null } backend || !self.Topology.Features.Allows(Feature.SnapshotOrders)) return null;
-        var batch = CommandBatch.Rent();
-        AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
-        var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);
-        await ((Task)sending).WaitAsync(PeerClient.BusyPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return sending.IsCompleted && (await sending.ConfigureAwait(false)).Error is null
+        return await ArchiveCommands.TryStoreOrderAsync(backend, PeerClient.BusyPatience).ConfigureAwait(false)
             ? null
             : "the meta shard has not confirmed the order, so a change of leader can lose it";
     }

@@ -1,3 +1,4 @@
+using Cluster.Actors.Slots;
 using Cluster.Server.Http.Documents;
 
 namespace Cluster.Server.Redis.Commands;
@@ -5,6 +6,9 @@ namespace Cluster.Server.Redis.Commands;
 /// <summary>CLUSTER ARCHIVE STATUS, for the shards that this node leads, and CLUSTER ARCHIVE SNAPSHOT, for all.</summary>
 internal static class ArchiveCommands
 {
+    /// <summary>Well below the time after which clients give up.</summary>
+    private static readonly TimeSpan OrderPatience = TimeSpan.FromSeconds(2);
+
     public static void Archive(CommandRouter router, CommandArguments arguments)
     {
         if (router.Backend is not { } backend)
@@ -27,13 +31,30 @@ internal static class ArchiveCommands
         {
             router.Fail("ERR archiving is off: set cluster.archive.url on all nodes");
         }
+        else if (router.IsCollecting || !router.Services.Topology.Features.Allows(Feature.SnapshotOrders))
+        {
+            archive.WantSnapshots();
+            router.Ok();
+        }
         else
         {
-            // The stored order outlasts a change of leader. This node's shards do not wait for the meta shard.
-            archive.WantSnapshots();
-            bool isStored = router.Services.Topology.Features.Allows(Feature.SnapshotOrders);
-            if (isStored) TopologyCommands.Give(router, AdminOperation.Snapshot, Guid.Empty, 0);
-            else router.Ok();
+            // This node's shards need no meta shard, so the reply is OK. A snapshot from before the order would be taken twice.
+            router.Round.EndWithReplyOf(async () =>
+            {
+                await TryStoreOrderAsync(backend, OrderPatience).ConfigureAwait(false);
+                archive.WantSnapshots();
+                return "+OK\r\n"u8.ToArray();
+            });
         }
+    }
+
+    /// <summary>A stored order for snapshots outlasts the present leaders. After false it may still be stored.</summary>
+    public static async Task<bool> TryStoreOrderAsync(RespBackend backend, TimeSpan patience)
+    {
+        var batch = CommandBatch.Rent();
+        AdminRequest.AddTo(batch, AdminOperation.Snapshot, Guid.Empty, 0);
+        var sending = new SlotClient(backend.Router).Submit(ShardId.Meta, batch);
+        await ((Task)sending).WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return sending.IsCompleted && (await sending.ConfigureAwait(false)).Error is null;
     }
 }

@@ -96,7 +96,7 @@ internal static class TopologyCommands
         return node is not null;
     }
 
-    public static void Give(CommandRouter router, AdminOperation verb, Guid node, int argument)
+    private static void Give(CommandRouter router, AdminOperation verb, Guid node, int argument)
     {
         if (router.Backend is null)
         {

@@ -105,8 +105,9 @@ internal sealed class AccessControl
     /// <summary>Unlike a password, a secret ends with all that was signed in with it. The caller closes those connections.</summary>
     public void NoteNewSecrets() => Changed?.Invoke();
 
+    /// <summary>The session of an HTTP request has sent no AUTH, and ends with that request.</summary>
     public bool HasLostSecret(ClientSession session) =>
-        session.User == User.SecretHolder && Secret?.Hashes.Contains(session.PasswordHash) != true;
+        session.User == User.SecretHolder && session.PasswordHash.Length > 0 && Secret?.Hashes.Contains(session.PasswordHash) != true;
 
     /// <summary>Called by a connection before each round. Returns false while <see cref="IsBehind"/>.</summary>
     public bool Review(ClientSession session)

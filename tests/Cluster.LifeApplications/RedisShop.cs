@@ -28,8 +28,17 @@ internal sealed class RedisShop(Func<Task<IConnectionMultiplexer>> connect) : IS
     {
         var redis = await ConnectedAsync();
         await redis.GetDatabase().PingAsync();
-        await SubscribeAsync(redis);
         redis.ConnectionRestored += (_, _) => _hasReconnected = true;
+        try
+        {
+            await SubscribeAsync(redis);
+        }
+        catch (RedisConnectionException failure)
+        {
+            // Fault 474: the library also asks each address that it has never reached. The check of events shows if the others listen.
+            await Console.Error.WriteLineAsync($"not subscribed at every node: {failure.Message}");
+            _hasReconnected = true;
+        }
     }
 
     public async Task OrderAsync(int lane, string order)

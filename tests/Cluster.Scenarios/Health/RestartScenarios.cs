@@ -23,7 +23,9 @@ public sealed class RestartScenarios(ITestOutputHelper output)
         Assert.Equal("quorum", await nodes[0].RunAsync("config get commit-policy"));
 
         Assert.Contains("Warning: it stops all writes", await SetPolicyAsync(nodes[0], "regions 2", exitCode: 0));
-        Assert.Contains("advice: a restart would stop all writes", await nodes[1].RunAsync("status"));
+        string status = await nodes[1].RunAsync("status");
+        Assert.Contains("advice: a restart would stop all writes", status);
+        Assert.DoesNotContain("Run `cluster restart", status);
         Assert.Contains("a restart would stop all writes", await nodes[0].RunAsync("restart", exitCode: 1));
 
         // Only the clients of the restarted node have the policy, and every node says so.

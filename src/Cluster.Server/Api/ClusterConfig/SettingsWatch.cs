@@ -133,14 +133,16 @@ internal sealed class SettingsWatch(
 
     private void JudgeAsMember(SettingFindings findings, NodeValues own)
     {
-        findings.CompareWithCluster(live.OfCluster());
+        // No advice may ask for the restart that would stop all writes.
+        string? harm = HarmOfNextStart();
+        findings.CompareWithCluster(live.OfCluster().Where(setting => harm is null || setting.Key != PolicyKey).ToDictionary());
         foreach (var (key, value) in OfCluster())
             if (IgnoredValueOf(key) is { } inFile && inFile != value) findings.AddIgnored(key, inFile, value);
         JudgeUsers(findings, own);
         if (ProblemOfNextStart() is { } problem)
             findings.Alarms.Add(Alarm.Of(AlarmKind.Settings, $"its next start would fail: {problem}",
                 $"Correct that on {own.Name}, or with `cluster config set`, before it stops."));
-        if (HarmOfNextStart() is { } harm) findings.Advice.Add(harm);
+        if (harm is not null) findings.Advice.Add(harm);
         if (!SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
             && Settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
             findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "

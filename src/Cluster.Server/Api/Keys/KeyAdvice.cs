@@ -16,10 +16,12 @@ internal static class KeyAdvice
                 : $"the rotation of the {kind} is not finished. `cluster rotate {kind}` says what it waits for.";
         }
 
-        string[] exposed = [.. KeyState.Kinds.Where(kind => state.Reminders.ContainsKey(kind) && isInFolder(kind))];
+        // The advice above has the next step of a rotation that is under way.
+        var resting = KeyState.Kinds.Except(state.Unfinished.Select(rotation => rotation.Key));
+        string[] exposed = [.. resting.Where(kind => state.Reminders.ContainsKey(kind) && isInFolder(kind))];
         if (exposed is not [])
             yield return $"the folder of a forgotten node may still have {string.Join(" and ", exposed.Select(NameOf))}. "
-                + $"Run {string.Join(" and ", exposed.Select(kind => $"`cluster rotate {kind}`"))}. "
+                + $"Run {string.Join(" and ", exposed.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
                 + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', exposed)}` ends this advice.";
         if (state.Reminders.TryGetValue(KeyState.ArchiveKey, out string? place))
             yield return $"{place} off that machine: if its disk is lost, nothing can be restored. If it is lost already, and you have no "

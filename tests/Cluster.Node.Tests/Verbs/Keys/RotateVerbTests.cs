@@ -83,7 +83,7 @@ public sealed class RotateVerbTests : IDisposable
         _second.Launch();
         await _second.LogsAsync("needs an empty folder and a new token");
 
-        Assert.Contains("Run `cluster rotate authority`.", await _first.VerbAsync("rotate", "secret"));
+        Assert.Contains("Run `cluster rotate authority`, where", await _first.VerbAsync("rotate", "secret"));
         await _first.VerbRefusesAsync("the first step is not complete", "rotate", "authority", "--finish", "--keep", Keep.Folder);
         await _first.VerbAsync("rotate", "authority", "--keep", Keep.Folder);
         (await _second.DialAsync(Keep.AuthorityFile)).Dispose();

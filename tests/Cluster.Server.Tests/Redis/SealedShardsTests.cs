@@ -161,7 +161,7 @@ public sealed class SealedShardsTests : IAsyncLifetime
         Assert.True(await shards.ArrivedAsync());
         var seen = (CommandHome.NameOf(shards.Held(0), 0), CommandHome.Of(shards.Held(0), 0, ShardMap.Initial(16), from: 0));
         shards.LetGo(0);
-        Assert.Equal(("MULTI", CommandHome.Several), seen);
+        Assert.Equal(("multi", CommandHome.Several), seen);
     }
 
     [Fact]

@@ -116,8 +116,15 @@ internal sealed class MoveGate
     /// <summary>Looks for commands whose keys the move would part.</summary>
     public void Review(CommandBatch batch)
     {
-        Combinations.Note(batch);
-        if (MapToReview() is { } map && ObjectionTo(batch, map) is { } objection) Objection = objection;
+        try
+        {
+            Combinations.Note(batch);
+            if (MapToReview() is { } map && ObjectionTo(batch, map) is { } objection) Objection = objection;
+        }
+        catch (CommandFormatException)
+        {
+            // Its evaluation meets the same fault, and replies with it.
+        }
     }
 
     /// <summary>A READONLY batch whose keys the move would part goes to the leader, because the driver asks only there.</summary>

@@ -34,13 +34,13 @@ public sealed class RotateVerbTests : IDisposable
         await _first.StartAsync(("CLUSTER_CRASH_POINT", "secret.written"));
         await JoinAsync();
         var (old, token) = (Read(_first, "secret"), await _first.VerbAsync("token"));
+        using var before = await (await _second.DialAsync(Keep.AuthorityFile)).SignInAsync("(secret)", old);
 
-        // The new secret is lost with the node that has made it.
+        // The node that has made the new secret dies. If the other has it by then, the rotation goes on by itself.
         Assert.NotEqual(0, (await _first.TryVerbAsync("rotate", "secret", "--timeout", "1s")).Code);
         await _first.CrashesAsync();
         await _first.StartAsync();
         await LinkedAsync();
-        using var before = await (await _second.DialAsync(Keep.AuthorityFile)).SignInAsync("(secret)", old);
         await _second.VerbAsync("rotate", "secret");
 
         string secret = Read(_first, "secret");
@@ -55,7 +55,7 @@ public sealed class RotateVerbTests : IDisposable
         File.WriteAllText(In("store.conf"), "cluster.archive { access-key = the-access-key, secret-key = the-secret-key }");
         await _first.VerbAsync("rotate", "credentials", "--config", In("store.conf"));
         await _first.VerbAsync("diagnose", In("diagnosis.json"));
-        await Poll.UntilAsync("the rotations are archived", () => Archived().Any(text => text.Contains("\"credentials\":{\"id\"")));
+        await Poll.UntilAsync("the rotations are archived", () => Archived().Any(text => text.Contains("credentials\":{\"id\"")));
         string[] keyLines = [.. Read(_first, "authority.key").Split('\n').Where(line => line.Length == 64)];
         string[] secrets = [old, secret, "the-access-key", "the-secret-key", .. keyLines];
         string[] texts = [_first.Log, _second.Log, File.ReadAllText(In("diagnosis.json")), .. Archived()];

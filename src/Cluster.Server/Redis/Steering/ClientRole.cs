@@ -44,6 +44,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private (Guid Node, long At)? _proof;
     private int _ticksOutdated;
 
+    /// <summary>How long this primary has lacked the proof of a later one, as after a pause. An answer does not end that.</summary>
+    private int _ticksUnproved;
+
     /// <summary>One that had no proof when this node said primary too.</summary>
     private Guid? _earlierPrimary;
 
@@ -106,6 +109,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
         }
 
         if (seen.Primary is null) _earlierPrimary = null;
+        if (seen.Primary != _others.Primary) _ticksUnproved = 0;
         if (!provenStays) _proof = null;
         bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
         OtherPrimary = isSure ? _proof?.Node : null;
@@ -127,14 +131,16 @@ internal sealed class ClientRole(Guid self, long openedAt)
         (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
     }
 
-    /// <summary>Once per tick. A node prompts while its answer is outdated. A primary also does for a node that lacks its proof.</summary>
+    /// <summary>Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks.</summary>
     public Prompt Tick()
     {
         if (_isWaiting || ToldReplica is not { } toldReplica) return Prompt.None;
         if (toldReplica && !HasRecentProof) return PromptUrgently(_ticksOutdated++);
         if (toldReplica != OtherPrimary is not null) return PromptPatiently(_ticksOutdated++);
         _ticksOutdated = 0;
-        if (toldReplica || WasJustAsked || _rival is not { } rival) return Prompt.None;
+        if (toldReplica || WasJustAsked) return Prompt.None;
+        if (_others.HasPrimary && _earlierPrimary is null) return PromptPatiently(_ticksUnproved++);
+        if (_rival is not { } rival) return Prompt.None;
         _rival = rival with { Ticks = rival.Ticks + 1 };
         return PromptPatiently(rival.Ticks);
     }

@@ -45,6 +45,8 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
 
     private IEnumerable<Connection> Working => _connections.OfType<Connection>().Where(connection => connection.BrokenAt is null);
 
+    private IEnumerable<Connection> Running => _atNodes.Values.Where(connection => Now >= connection.PausedUntil);
+
     /// <param name="clientNotices">The client's side is reset, and not merely silent.</param>
     public void Break(Guid node, bool clientNotices)
     {
@@ -58,6 +60,12 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     /// <summary>As while its connection for subscriptions is back, and it waits for the other.</summary>
     public void IgnoreNotices(int milliseconds) => _ignoresUntil = Now + milliseconds;
 
+    /// <summary>The node's process stands still, and the other nodes lose its claims. What the client sends waits for it.</summary>
+    public void Pause(Guid node, int milliseconds)
+    {
+        if (_atNodes.TryGetValue(node, out var connection)) connection.PausedUntil = Now + milliseconds;
+    }
+
     public void Kill(Guid node)
     {
         _atNodes.Remove(node);
@@ -67,11 +75,11 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     public void Advance()
     {
         Now += Step;
-        _claims = [.. _atNodes.Select(pair => new NodeClaims(pair.Key, pair.Value.Role.Claims))];
+        _claims = [.. Running.Select(connection => new NodeClaims(connection.Node, connection.Role.Claims))];
         if (!_hasStarted || Now % Heartbeat == 0) Beat();
         _hasStarted = true;
         if (habits.IsBusy && _connections.FirstOrDefault(connection => connection?.IsReplica == false) is { } primary) Send(primary);
-        foreach (var connection in _atNodes.Values.ToList()) Serve(connection);
+        foreach (var connection in Running.ToList()) Serve(connection);
         if (Primaries.Any() || !Reached.Any()) _hadPrimaryAt = Now;
         LongestWithoutPrimary = Math.Max(LongestWithoutPrimary, Now - _hadPrimaryAt);
     }
@@ -175,6 +183,8 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         public long? BrokenAt { get; set; }
 
         public long? UnansweredSince { get; set; }
+
+        public long PausedUntil { get; set; }
 
         public long LastWord { get; set; }
 

@@ -121,6 +121,27 @@ public sealed class ClientRoleTests
         Assert.Equal([nodes[1]], model.Primaries);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_leader_that_was_paused_and_replaced_yields_within_5_s_although_the_client_has_default_options(bool isBusy)
+    {
+        for (int seed = 0; seed < Loops.Of(100); seed++)
+        {
+            var random = new Random(seed);
+            var nodes = Nodes(3, random);
+            var model = new ClientModel([.. nodes.Select(node => new[] { node })], IdleWithDefaults with { IsBusy = isBusy }, random);
+            model.Leader = nodes[0];
+            Run(model, seconds: 10);
+            int pause = random.Next(1000, 4000);
+
+            model.Pause(nodes[0], pause);
+            Run(model, seconds: 0.8);
+            model.Leader = nodes[1];
+            Run(model, seconds: (pause / 1000.0) + 5);
+
+            AssertOnePrimary(model, seed);
+        }
+    }
+
     private static Guid[] Nodes(int count, Random random) =>
         [.. Enumerable.Range(0, count).Select(_ => new Guid(random.Next(), 0, 0, new byte[8]))];
 

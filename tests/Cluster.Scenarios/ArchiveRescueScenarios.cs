@@ -78,6 +78,7 @@ public sealed class ArchiveRescueScenarios(ITestOutputHelper output) : IDisposab
         using var node = Archived("node", "cluster.shards=3");
         await RunAsync(node, async () =>
         {
+            await ArchiveCommand.HasCaughtUpAsync(node); // A standby refuses an empty archive.
             using var standby = NodeProcess.Start(_log, "archive", "follow", "--from", Url, "--to", folder, "--interval", "0.1");
             using (var client = node.Connect())
             {

@@ -56,11 +56,12 @@ Operations ConnectToCluster()
 async Task<Operations> FormReplicaSetAsync()
 {
     string[] hosts = nodes.Split(',');
-    using var first = new MongoClient($"mongodb://{hosts[0]}/?directConnection=true");
+    string tls = Environment.GetEnvironmentVariable("TLS") == "on" ? "tls=true" : "tls=false";
+    using var first = new MongoClient($"mongodb://{hosts[0]}/?{tls}&directConnection=true");
     var members = new BsonArray(hosts.Select((host, id) => new BsonDocument { ["_id"] = id, ["host"] = host }));
     await first.GetDatabase("admin").RunCommandAsync<BsonDocument>(
         new BsonDocument("replSetInitiate", new BsonDocument { ["_id"] = "bench", ["members"] = members }));
-    var database = new MongoClient($"mongodb://{nodes}/?replicaSet=bench&w=majority&journal=true&readConcernLevel=majority")
+    var database = new MongoClient($"mongodb://{nodes}/?{tls}&replicaSet=bench&w=majority&journal=true&readConcernLevel=majority")
         .GetDatabase("bench");
     await database.CreateCollectionAsync("bench");
     var documents = database.GetCollection<BsonDocument>("bench");

@@ -38,7 +38,7 @@ if ((Network.WhyNot() ?? SmallDisk.WhyNot()) is { } reason)
     return 2;
 }
 
-using var cluster = new FaultyCluster(3, Member.OlderDefaults, $"cluster.reads={reads}");
+using var cluster = new FaultyCluster(3, $"cluster.reads={reads}");
 Console.WriteLine($"three nodes, reads = {reads}; {Environment.ProcessorCount} cores, load {Trial.LoadAverage()} at the start");
 await cluster.StartAsync();
 if (minutes > 0) return await new FullLoad(cluster, large, spin).RunAsync(TimeSpan.FromMinutes(minutes)) ? 0 : 1;

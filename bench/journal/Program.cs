@@ -60,7 +60,12 @@ ActorSystem Start(string more = "") => ActorSystem.Create("bench", Configuration
         }
         {{more}}
         """
-    : $"akka.persistence.replicated.endpoints = [\"{args[1].Replace(",", "\",\"")}\"]")
+    : $$"""
+        akka.persistence.replicated {
+          endpoints = ["{{args[1].Replace(",", "\",\"")}}"]
+          tls = {{Environment.GetEnvironmentVariable("TLS") ?? "off"}}
+        }
+        """)
     .WithFallback("akka.loglevel = ERROR")
     .WithFallback(isSql ? SqlPersistence.DefaultConfiguration : ReplicatedPersistence.DefaultConfiguration()));
 

@@ -1,16 +1,24 @@
 """The load of `commits`. It uses bare sockets, so that it leaves the processors to the servers, as pgbench does."""
 import json
+import os
 import selectors
 import socket
+import ssl
 import sys
 import time
 from http.client import HTTPConnection
 
 clients, warm_seconds, row_seconds, *ports = map(int, sys.argv[1:])
 DATABASE = "/api/sqlite/bench"
+TLS = ssl.create_default_context() if os.environ.get("TLS") == "on" else None
+
+def connect(port):
+    plain = socket.create_connection(("127.0.0.1", port))
+    return TLS.wrap_socket(plain, server_hostname="127.0.0.1") if TLS else plain
 
 def ask(method, path="", body=None):
     connection = HTTPConnection("127.0.0.1", ports[0])
+    connection.sock = connect(ports[0])
     connection.request(method, DATABASE + path, body)
     reply = connection.getresponse()
     if method == "PUT" and reply.status == 503:
@@ -31,9 +39,10 @@ def load(targets, seconds):
     request = f"POST {DATABASE}/v3/pipeline HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
     (rows_before, txid_before), selector, commits, start = state(), selectors.DefaultSelector(), 0, time.monotonic()
     for i in range(clients):
-        client = socket.create_connection(("127.0.0.1", targets[i % len(targets)]))
+        client = connect(targets[i % len(targets)])
         selector.register(client, selectors.EVENT_READ)
-        client.sendall(request)
+    for key in selector.get_map().values():
+        key.fileobj.sendall(request)
     while selector.get_map():
         for (client, *_), _ in selector.select():
             reply = b""

@@ -13,7 +13,7 @@ internal static class Generator
         if (work.Library is { } library)
         {
             var before = serverTime?.Invoke();
-            return library(target.Addresses[0], work, duration) with { ServerTime = serverTime?.Invoke() - before ?? TimeSpan.Zero };
+            return library(target, work, duration) with { ServerTime = serverTime?.Invoke() - before ?? TimeSpan.Zero };
         }
 
         var routes = work.IsFill ? [(target.Addresses[0], [])] : Routes(target, work);
@@ -49,12 +49,7 @@ internal static class Generator
     }
 
     /// <summary>Where clients connect, and which keys they send there. No keys means all.</summary>
-    private static (DnsEndPoint Address, int[] Keys)[] Routes(Target target, Work work)
-    {
-        if (target.Routing == Routing.Spread) return [.. target.Addresses.Select(address => (address, Array.Empty<int>()))];
-        var map = new SlotMap(target);
-        if (target.Routing == Routing.Leaders) return map.Split(work.Keys);
-        var leader = map.Leaders.First();
-        return [(target.Routing == Routing.FirstLeader ? leader : target.Addresses.First(address => !address.Equals(leader)), [])];
-    }
+    private static (DnsEndPoint Address, int[] Keys)[] Routes(Target target, Work work) => target.Routing == Routing.Leaders
+        ? new SlotMap(target).Split(work.Keys)
+        : [.. target.Addresses.Select(address => (address, Array.Empty<int>()))];
 }

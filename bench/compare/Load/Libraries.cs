@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.StackExchangeRedis;
@@ -27,11 +26,13 @@ internal static class Libraries
         (Environment.GetEnvironmentVariable("NODE_PATH") ?? "").Split(':').Any(folder => Directory.Exists(Path.Combine(folder, "bullmq")));
 
     /// <summary>A fill sets every entry. They expire at a fixed time, so a read writes nothing.</summary>
-    private static Sample GetFromCache(DnsEndPoint address, Work work, TimeSpan duration)
+    private static Sample GetFromCache(Target target, Work work, TimeSpan duration)
     {
         try
         {
-            using var cache = new RedisCache(new RedisCacheOptions { Configuration = $"{address.Host}:{address.Port}" });
+            var options = new ConfigurationOptions { EndPoints = { target.Addresses[0] }, Ssl = target.Tls is not null };
+            if (target.Tls is { } tls) options.SslClientAuthenticationOptions = _ => tls;
+            using var cache = new RedisCache(new RedisCacheOptions { ConfigurationOptions = options });
             string[] keys = [.. Enumerable.Range(0, work.Keys).Select(key => $"{Work.KeyPrefix}cache:{key}")];
             if (work.IsFill) return Fill(cache, keys, work);
             cache.Get(keys[0]);
@@ -72,12 +73,13 @@ internal static class Libraries
         return new Sample(succeeded, failed, clock.Elapsed, waits) { FirstError = failed > 0 ? "an entry is missing or wrong" : null };
     }
 
-    private static Sample RunJobs(DnsEndPoint address, Work work, TimeSpan duration)
+    private static Sample RunJobs(Target target, Work work, TimeSpan duration)
     {
+        var address = target.Addresses[0];
         string[] arguments =
         [
             Path.Combine(AppContext.BaseDirectory, "Load", "bullmq.js"), address.Host, $"{address.Port}",
-            duration.TotalSeconds.ToString(CultureInfo.InvariantCulture), $"{work.Clients}",
+            duration.TotalSeconds.ToString(CultureInfo.InvariantCulture), $"{work.Clients}", target.Authority ?? "", .. target.Wait,
         ];
         using var node = Process.Start(
             new ProcessStartInfo(NodeProgram, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;

@@ -17,9 +17,6 @@ internal sealed class SlotMap
             .Select(range => (Number(range[0]), Number(range[1]), Address((object[])range[2]))).OrderBy(range => range.Item1),
     ];
 
-    /// <summary>In the order of the shards.</summary>
-    public IEnumerable<DnsEndPoint> Leaders => _ranges.Select(range => range.Leader);
-
     /// <summary>The numbers below <paramref name="keys"/>, by the node that leads their key.</summary>
     public (DnsEndPoint Address, int[] Keys)[] Split(int keys)
     {

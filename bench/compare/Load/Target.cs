@@ -10,12 +10,6 @@ internal enum Routing
 
     /// <summary>Each client connects to one leader, and sends only that leader's keys.</summary>
     Leaders,
-
-    /// <summary>All clients use the leader of the first shard.</summary>
-    FirstLeader,
-
-    /// <summary>All clients use a node that does not lead the first shard.</summary>
-    Follower,
 }
 
 /// <summary>How clients reach a server.</summary>
@@ -24,6 +18,9 @@ internal sealed record Target(DnsEndPoint[] Addresses)
     public Routing Routing { get; init; }
 
     public SslClientAuthenticationOptions? Tls { get; init; }
+
+    /// <summary>The file of the certificate that <see cref="Tls"/> trusts, for clients that take no such options.</summary>
+    public string? Authority { get; init; }
 
     /// <summary>The arguments of AUTH, if any.</summary>
     public string[] Credentials { get; init; } = [];

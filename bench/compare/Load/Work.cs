@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Cluster.Bench.Compare.Load;
 
 /// <summary>The reply that counts as a success.</summary>
@@ -41,8 +39,8 @@ internal sealed record Work(string Name, string Command, Expected Expected)
     /// <summary>Every key is sent once, however long that takes.</summary>
     public bool IsFill { get; init; }
 
-    /// <summary>Sends the work to that address for that long, in place of <see cref="Command"/>.</summary>
-    public Func<DnsEndPoint, Work, TimeSpan, Sample>? Library { get; init; }
+    /// <summary>Sends the work to the first address for that long, in place of <see cref="Command"/>.</summary>
+    public Func<Target, Work, TimeSpan, Sample>? Library { get; init; }
 
     public Work Pipelined() => this with { Name = $"{Name} ×16", Pipeline = 16 };
 

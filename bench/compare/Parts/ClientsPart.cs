@@ -7,8 +7,6 @@ namespace Cluster.Bench.Compare.Parts;
 /// <summary>The part <c>clients</c>: what an application with few connections sees of three standalone nodes.</summary>
 internal sealed class ClientsPart(Session session, Launcher launcher, Results results)
 {
-    private const string Synced = "a majority syncs";
-
     private static readonly Work[] Reads = [Work.Get.From(1), Work.Get.From(4), Libraries.CacheGet];
 
     private readonly StandaloneClusters _clusters = new(session, launcher);
@@ -21,39 +19,29 @@ internal sealed class ClientsPart(Session session, Launcher launcher, Results re
         if (!hasJobs) session.Missing.Add("BullMQ");
         var works = session.Selected([.. Reads, Work.Set.From(1), Work.Set.From(4), .. hasJobs ? (Work[])[Libraries.Jobs] : []]);
         if (works is []) return;
-        var valkey = session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2));
+        Contender valkey = new(Names.Valkey, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)));
         Contender[] all =
         [
-            .. Builds(options.Program, name => name),
-            .. options.Before is { } before ? Builds(before, Names.Before) : [],
-            new(Names.Valkey, valkey) { Consistency = "stale after a failover; one replica receives a SET, and none need have a job" },
-            new($"{Names.Valkey}, replica", valkey) { Address = valkey?.Replica, Only = Reads, Consistency = "may be stale" },
-            new(Names.Kvrocks, session.Start(Launcher.KvrocksProgram, launcher.Kvrocks))
-            {
-                // BullMQ refuses the version of Redis that Kvrocks reports.
-                Only = [.. works.Except([Libraries.Jobs])], Consistency = "one node, which syncs",
-            },
+            .. Lines(options.Program, name => name),
+            .. Lines(options.Program, Names.Tls, usesTls: true),
+            .. options.Before is { } before ? Lines(before, Names.Before) : [],
+            _clusters.Start($"{Names.AtLeader}, reads = quorum", options.Program, settings: "cluster.reads=quorum") with { Only = Reads },
+            valkey,
+            new(Names.Tls(Names.Valkey), session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2, usesTls: true))),
+            valkey with { Name = $"{Names.Valkey}, replica", Address = valkey.Server?.Replica, Only = Reads },
+
+            // BullMQ refuses the version of Redis that Kvrocks reports.
+            new(Names.Kvrocks, session.Start(Launcher.KvrocksProgram, launcher.Kvrocks)) { Only = [.. works.Except([Libraries.Jobs])] },
         ];
         session.Fill(all, Work.Set);
         if (works.Contains(Libraries.CacheGet)) session.Fill(all, Libraries.CacheGet);
-        results.Clients = (session.Rounds(all, works, counts: true), all);
-        _clusters.CheckLeaders();
+        results.Clients = session.Rounds(all, works, counts: true);
+        _clusters.CheckLeadersAndStop();
     }
 
-    private Contender[] Builds(string program, Func<string, string> nameOf) =>
-    [
-        .. Lines(program, nameOf, Names.Leased(Names.Cluster), "lease", $"linearizable while clocks run; {Synced}"),
-        .. Lines(program, nameOf, $"{Names.Cluster}, quorum", "quorum", $"linearizable; {Synced}"),
-    ];
-
-    private Contender[] Lines(string program, Func<string, string> nameOf, string name, string reads, string consistency)
+    private Contender[] Lines(string program, Func<string, string> nameOf, bool usesTls = false)
     {
-        var (server, leader) = _clusters.Start(nameOf(name), program, usesTls: false, $"cluster.reads={reads}");
-        var follower = server?.Target.Addresses.First(address => !address.Equals(leader));
-        return
-        [
-            new(nameOf($"{name}, leader"), server) { Address = leader, Consistency = consistency },
-            new(nameOf($"{name}, follower"), server) { Address = follower, Consistency = consistency },
-        ];
+        var atLeader = _clusters.Start(nameOf(Names.AtLeader), program, usesTls);
+        return [atLeader, StandaloneClusters.AtFollower(atLeader, nameOf(Names.AtFollower))];
     }
 }

@@ -25,9 +25,6 @@ internal sealed record Contender(string Name, Server? Server)
     /// <summary>Each timed round also counts all but the system calls.</summary>
     public bool CountsRounds { get; init; }
 
-    /// <summary>What its replies promise, for a table whose lines differ in that.</summary>
-    public string Consistency { get; init; } = "";
-
     public Target Target => Server!.Target with
     {
         Routing = Routing, Wait = Wait ?? Server.Target.Wait, Addresses = Address is null ? Server.Target.Addresses : [Address],

@@ -33,8 +33,8 @@ internal sealed class ReleasePart(Session session, Launcher launcher, Results re
         Contender[] both = [Start(Names.Cluster, options.Program), Start(Names.Before(Names.Cluster), options.Before!)];
         session.Fill(both, Work.Set);
         var figures = session.Rounds(both, works);
-        _clusters.CheckLeaders();
         foreach (var clients in _clients.Values) clients.Dispose();
+        _clusters.CheckLeadersAndStop();
         var (now, before) = (both[0].Name, both[1].Name);
         results.Release = [.. works.SelectMany(work => CostChange.Of(work, figures.Of(before, work), figures.Of(now, work)))];
         foreach (var change in results.Release.Where(change => change.IsWorse)) session.Complain($"Worse: {change}");
@@ -42,19 +42,20 @@ internal sealed class ReleasePart(Session session, Launcher launcher, Results re
 
     private Work Of(string name, Func<DataClients, int, Task> operation) => new(name, "", Expected.Ok)
     {
-        Library = (address, work, duration) => DataClients.Repeat(work, duration, client => operation(_clients[address], client)),
+        Library = (target, work, duration) =>
+            DataClients.Repeat(work, duration, client => operation(_clients[target.Addresses[0]], client)),
     };
 
     private Contender Start(string name, string program)
     {
-        var (server, leader) = _clusters.Start(name, program, usesTls: true, "cluster.defaults=0.5");
-        if (server is not null && leader is not null)
+        var line = _clusters.Start(name, program, usesTls: true);
+        if (line is { Server: { } server, Address: { } leader })
         {
             int httpPort = server.HttpPorts[Array.IndexOf(server.Target.Addresses, leader)];
-            _clients[leader] = new DataClients(leader, httpPort, server.Target.Tls!, server.CertificateFile!);
+            _clients[leader] = new DataClients(leader, httpPort, server.Target.Tls!, server.Target.Authority!);
             session.Try(name, server, () => _clients[leader].Prepare(Many));
         }
 
-        return new Contender(name, server) { Address = leader, CountsRounds = true };
+        return line with { CountsRounds = true };
     }
 }

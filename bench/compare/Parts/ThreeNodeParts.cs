@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Security;
 using Cluster.Bench.Compare.Load;
 using Cluster.Bench.Compare.Report;
@@ -6,31 +5,21 @@ using Cluster.Bench.Compare.Servers;
 
 namespace Cluster.Bench.Compare.Parts;
 
-/// <summary>The parts <c>three</c> and <c>shards</c>, which share the clusters with three shards, and the parts of --at.</summary>
+/// <summary>The parts <c>three</c> and <c>shards</c>, and the parts of --at.</summary>
 internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results results)
 {
-    public static readonly Work Set64 = Work.Set.From(64), Get64 = Work.Get.From(64);
-
-    /// <summary>A cluster begins to balance its leaders after a minute.</summary>
-    private static readonly TimeSpan SpreadPatience = TimeSpan.FromSeconds(150);
+    private static readonly string[] WaitAof = ["WAITAOF", "1", "1", "0"];
 
     private readonly Options _options = session.Options;
     private readonly Work _fixed = Work.Set.At(session.Options.Rate);
+    private readonly StandaloneClusters _clusters = new(session, launcher);
 
-    private Work[] Works => session.Selected(Work.Set, Set64, Get64, Work.Set.Pipelined(), _fixed);
+    private Work[] Works => session.Selected(Work.Set, Work.Get, Work.Set.Pipelined(), _fixed);
 
     public void Run()
     {
-        bool hasThree = _options.Has("three") && Works is not [];
-        bool hasShards = _options.Has("shards") && session.Selected(Work.Set) is not [];
-        if (!hasThree && !hasShards) return;
-        Build[] builds =
-        [
-            new(_options.Program, name => name, Nodes(_options.Program, 3)),
-            .. _options.Before is { } before ? (Build[])[new(before, Names.Before, Nodes(before, 3))] : [],
-        ];
-        if (hasThree) Peers(builds);
-        if (hasShards) Shards(builds);
+        if (_options.Has("three") && Works is not []) Peers();
+        if (_options.Has("shards") && session.Selected(Work.Set) is not []) Shards();
     }
 
     public void RunRemote()
@@ -54,72 +43,41 @@ internal sealed class ThreeNodeParts(Session session, Launcher launcher, Results
         if (_options.Has("large")) LargePart.Run(session, [aware], results);
     }
 
-    private void Peers(Build[] builds)
+    private void Peers()
     {
-        Contender[] ours =
-        [
-            .. builds.Select(build => new Contender(build.Name(Names.Cluster), build.Three) { Routing = Routing.Leaders }),
-            new(Names.Tls(Names.Cluster), Nodes(_options.Program, 3, usesTls: true)) { Routing = Routing.Leaders },
-        ];
         Contender valkey = new(Names.ValkeyWait, session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2)));
         Contender[] all =
         [
-            .. ours, valkey, valkey with { Name = Names.ValkeyWaitAof, Wait = ["WAITAOF", "1", "1", "0"] },
-            new(Names.Etcd, session.Start(Launcher.EtcdProgram, launcher.Etcd)) { Only = [Work.Set, Set64, Get64, _fixed] },
+            _clusters.Start(Names.Cluster, _options.Program),
+            .. _options.Before is { } before ? (Contender[])[_clusters.Start(Names.Before(Names.Cluster), before)] : [],
+            valkey, valkey with { Name = Names.ValkeyWaitAof, Wait = WaitAof },
+            new(Names.Etcd, session.Start(Launcher.EtcdProgram, launcher.Etcd)) { Only = [Work.Set, Work.Get, _fixed] },
             new(Names.Baseline, session.Start(Baseline.Program, () => launcher.Baseline(followers: 2))),
+            _clusters.Start(Names.Tls(Names.Cluster), _options.Program, usesTls: true),
+            new(Names.Tls(Names.ValkeyWait), session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2, usesTls: true))),
         ];
         session.Fill(all, Work.Set);
-        session.Warm(ours, Works);
-        AwaitSpreadLeaders(ours);
         results.Three = session.Rounds(all, Works, counts: true);
-        foreach (var server in all.Skip(builds.Length).Select(contender => contender.Server).Distinct()) server?.Stop();
+        _clusters.CheckLeadersAndStop();
+        foreach (var contender in all) contender.Server?.Stop();
     }
 
-    private void Shards(Build[] builds)
+    private void Shards()
     {
-        Contender[] all = [.. builds.SelectMany(Sharded)];
-        session.Warm([.. all.Where(contender => contender.Server is { IsCold: true })], [Work.Set]);
-        AwaitSpreadLeaders(all);
+        Contender[] all =
+            [.. Sharded(_options.Program, name => name), .. _options.Before is { } before ? Sharded(before, Names.Before) : []];
         results.Shards = session.Rounds(all, [Work.Set], counts: true);
+        _clusters.CheckLeadersAndStop();
     }
 
-    private Contender[] Sharded(Build build)
+    private Contender[] Sharded(string program, Func<string, string> nameOf)
     {
-        Server? many = Nodes(build.Program, 32), one = Nodes(build.Program, 1);
+        var one = _clusters.Start(nameOf(Names.OneShard), program);
         return
         [
-            new(build.Name(Names.OneShard), one) { Routing = Routing.FirstLeader },
-            new(build.Name(Names.OneShardForwarded), one) { Routing = Routing.Follower },
-            new(build.Name(Names.ThreeShards), build.Three) { Routing = Routing.FirstLeader },
-            new(build.Name(Names.ManyShards), many) { Routing = Routing.FirstLeader },
+            one, StandaloneClusters.AtFollower(one, nameOf(Names.OneShardForwarded)),
+            _clusters.Start(nameOf(Names.ThreeShards), program, shards: 3),
+            _clusters.Start(nameOf(Names.ManyShards), program, shards: 32),
         ];
     }
-
-    /// <summary>A node that leads every shard forwards nothing, which would flatter the cluster.</summary>
-    private void AwaitSpreadLeaders(Contender[] contenders)
-    {
-        var clock = Stopwatch.StartNew();
-        foreach (var (name, server) in contenders)
-        {
-            if (server is null) continue;
-            session.Try(name, server, () =>
-            {
-                while (!IsSpread(server.Target) && clock.Elapsed < SpreadPatience) Thread.Sleep(500);
-                if (!IsSpread(server.Target)) session.Complain($"{name}: its leaders are not evenly spread");
-            });
-        }
-    }
-
-    private static bool IsSpread(Target target)
-    {
-        var map = new SlotMap(target);
-        int[] led = [.. target.Addresses.Select(address => map.Leaders.Count(address.Equals))];
-        return led.Max() - led.Min() <= 1;
-    }
-
-    private Server? Nodes(string program, int shards, bool usesTls = false) =>
-        session.Start(program, () => launcher.Nodes(program, 3, shards, usesTls));
-
-    /// <summary>A program, how its lines are named, and its cluster with three shards.</summary>
-    private sealed record Build(string Program, Func<string, string> Name, Server? Three);
 }

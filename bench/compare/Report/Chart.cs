@@ -10,8 +10,8 @@ namespace Cluster.Bench.Compare.Report;
 /// </summary>
 internal static class Chart
 {
-    private const int Width = 800, Margin = 20, Top = 76, PanelWidth = 390, PanelHeight = 116;
-    private const int LineHeight = 24, NameWidth = 112, BarMax = 180;
+    private const int Width = 800, Margin = 20, Top = 76, PanelWidth = 390, PanelHeight = 140;
+    private const int LineHeight = 24, NameWidth = 140, BarMax = 160;
 
     private const string Style = """
         <style>
@@ -26,19 +26,18 @@ internal static class Chart
 
     public static string Draw(Results results, string machine)
     {
-        string[] single = [Names.Cluster, Names.Valkey, Names.Garnet];
         (string Title, Figures? Figures, Work Work, string[] Servers)[] panels =
         [
-            ("One node, SET, 50 clients", results.One, Work.Set, single),
-            ("One node, GET, 50 clients, pipelines of 16", results.One, Work.Get.Pipelined(), single),
-            ("Three nodes, SET, 64 clients", results.Three, ThreeNodeParts.Set64, [Names.Cluster, Names.ValkeyWait, Names.Etcd]),
-            ("Three nodes, linearizable GET, 64 clients", results.Three, ThreeNodeParts.Get64, [Names.Cluster, Names.Etcd]),
+            ("One node, SET, 50 clients", results.One, Work.Set, Pairs(Names.Cluster, Names.Valkey)),
+            ("Three nodes, SET, 50 clients", results.Three, Work.Set, Pairs(Names.Cluster, Names.ValkeyWait)),
+            ("Three nodes, GET, 50 clients", results.Three, Work.Get, Pairs(Names.Cluster, Names.ValkeyWait)),
+            ("Three nodes, SET, 1 client", results.Clients, Work.Set.From(1), Pairs(Names.AtLeader, Names.Valkey)),
         ];
         const int Height = Top + 2 * PanelHeight;
         var svg = new StringBuilder();
         svg.Append($"""
             <svg xmlns="http://www.w3.org/2000/svg" width="{Width}" height="{Height}" viewBox="0 0 {Width} {Height}" role="img">
-            <title>Operations per second, beside other servers</title>
+            <title>Operations per second, beside Valkey</title>
             {Style}
             <rect class="page" width="{Width}" height="{Height}" rx="6"/>
             <text class="title" x="{Margin}" y="30" font-size="17">Operations per second, with every write synced</text>
@@ -54,7 +53,7 @@ internal static class Chart
             {
                 y += LineHeight;
                 double length = BarMax * rate / bars.Max(bar => bar.Rate);
-                string style = name == Names.Cluster ? "ours" : "peer";
+                string style = name.StartsWith(Names.Cluster, StringComparison.Ordinal) ? "ours" : "peer";
                 svg.Append($"""
                     <text x="{x}" y="{y}">{name}</text>
                     <rect class="{style}" x="{x + NameWidth}" y="{y - 13}" width="{length:F1}" height="16"/>
@@ -66,4 +65,6 @@ internal static class Chart
 
         return svg.Append("</svg>\n").ToString();
     }
+
+    private static string[] Pairs(string ours, string peer) => [ours, peer, Names.Tls(ours), Names.Tls(peer)];
 }

@@ -1,5 +1,4 @@
 using Cluster.Bench.Compare.Load;
-using Cluster.Bench.Compare.Parts;
 
 namespace Cluster.Bench.Compare.Report;
 
@@ -18,7 +17,7 @@ internal sealed class Results
 
     public Figures? Three { get; set; }
 
-    public (Figures Figures, Contender[] Lines)? Clients { get; set; }
+    public Figures? Clients { get; set; }
 
     public Figures? Shards { get; set; }
 

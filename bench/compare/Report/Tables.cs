@@ -12,22 +12,17 @@ internal static class Tables
     /// <summary>The tables that were measured, by the names of their markers.</summary>
     public static IEnumerable<(string Name, string Text)> Of(Results results, Options options)
     {
-        if (options.IsWhole) yield return ("summary", Summary(results, options));
+        if (options.IsWhole) yield return ("summary", Summary(results));
         if (results.One is { } one) yield return ("one", ByServer(one));
         if (results.Large is { } large) yield return ("large", ByServer(large));
         if (results.Other is { Works.Length: > 0 } other) yield return ("other", ByWork(other));
         if (results.Lasting is { } lasting) yield return ("lasting", Lasting(lasting));
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));
-        if (results.Clients is var (clients, lines))
-        {
-            yield return ("clients", Clients(clients, lines));
-            yield return ("clients-against-valkey", AgainstValkey(clients));
-        }
-
+        if (results.Clients is { } clients) yield return ("clients", ByServer(clients));
         if (results.Shards is { } shards) yield return ("shards", Shards(shards));
         (string, Figures?)[] counts =
-            [("one", results.One), ("three", results.Three), ("clients", results.Clients?.Figures), ("shards", results.Shards)];
+            [("one", results.One), ("three", results.Three), ("clients", results.Clients), ("shards", results.Shards)];
         foreach (var (name, counted) in counts)
             if (counted is { Counts.Count: > 0 }) yield return ($"counts-{name}", Counts(counted));
         if (results.Release is { Length: > 0 } changes) yield return ("counts-release", Changes(changes));
@@ -46,35 +41,29 @@ internal static class Tables
         return cell + Errors(all);
     }
 
-    private static string Summary(Results results, Options options)
+    /// <summary>Cluster's rate, and its ratio to Valkey's, without TLS and with it on both sides.</summary>
+    private static string Summary(Results results)
     {
-        string[] Row(string work, Func<Func<string, string>, string> cell) =>
-            options.Before is null ? [work, cell(name => name)] : [work, cell(Names.Before), cell(name => name)];
-
-        string[] Against(string text, Figures? figures, string peer, Work work) =>
-            Row(text, name => Ratio(figures?.Ratio(name(Names.Cluster), peer, work)));
-
-        string[] Sharded(string text, string shards) =>
-            Row(text, name => Ratio(results.Shards?.Ratio(name(shards), name(Names.OneShard), Work.Set)));
-
-        TimeSpan? Longest(string name) => results.Lasting?.GetValueOrDefault(name)?.Sample.Waits.Longest;
-
-        return Table(options.Before is null ? ["work", "Cluster"] : ["work", "before", "now"],
+        (string Text, Figures? Figures, string Ours, string Peer, Work Work)[] rows =
         [
-            Row("writes resume after `kill -9` of a leader, median",
-                name => results.Failover?.GetValueOrDefault(name(Names.Cluster)) is { } times ? $"{Figures.Median(times):N0} ms" : None),
-            Sharded("SET through one of three nodes, 3 shards, against 1 shard at its leader", Names.ThreeShards),
-            Sharded("the same with 32 shards", Names.ManyShards),
-            Against("three nodes, SET, against Valkey with `WAIT 1`", results.Three, Names.ValkeyWait, Work.Set),
-            Against("the same against Valkey with `WAITAOF 1 1`", results.Three, Names.ValkeyWaitAof, Work.Set),
-            Against("three nodes, SET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Set64),
-            Against("three nodes, GET with 64 clients, against etcd", results.Three, Names.Etcd, ThreeNodeParts.Get64),
-            Against("one node, SET, against Valkey", results.One, Names.Valkey, Work.Set),
-            Against("one node, GET with a pipeline of 16, against Valkey", results.One, Names.Valkey, Work.Get.Pipelined()),
-            Against($"the same over {options.Megabytes:N0} MB of 1 kB values", results.Large, Names.Valkey, Work.Get.Pipelined()),
-            Row($"longest wait in {options.Lasting.TotalSeconds} s of overwrites at full speed, against Valkey's (less is better)",
-                name => Ratio(Longest(name(Names.Cluster)) / Longest(Names.Valkey))),
-        ]);
+            ("one node, SET", results.One, Names.Cluster, Names.Valkey, Work.Set),
+            ("one node, SET in pipelines of 16", results.One, Names.Cluster, Names.Valkey, Work.Set.Pipelined()),
+            ("three nodes, SET", results.Three, Names.Cluster, Names.ValkeyWait, Work.Set),
+            ("three nodes, SET in pipelines of 16", results.Three, Names.Cluster, Names.ValkeyWait, Work.Set.Pipelined()),
+            ("three nodes, GET", results.Three, Names.Cluster, Names.ValkeyWait, Work.Get),
+            ("one client, SET", results.Clients, Names.AtLeader, Names.Valkey, Work.Set.From(1)),
+            ("one client, GET", results.Clients, Names.AtLeader, Names.Valkey, Work.Get.From(1)),
+            ("one client, GET at a follower", results.Clients, Names.AtFollower, Names.Valkey, Work.Get.From(1)),
+            (Libraries.Jobs.Name, results.Clients, Names.AtLeader, Names.Valkey, Libraries.Jobs),
+        ];
+        return Table(["work", "per second", "against Valkey", "with TLS", "against Valkey with TLS"], rows.Select(row => (string[])
+        [
+            row.Text, .. Cells(row.Figures, row.Ours, row.Peer, row.Work),
+            .. Cells(row.Figures, Names.Tls(row.Ours), Names.Tls(row.Peer), row.Work),
+        ]));
+
+        static string[] Cells(Figures? figures, string ours, string peer, Work work) =>
+            [figures?.PerSecond(ours, work) is { } rate ? $"{rate:N0}" : None, Ratio(figures?.Ratio(ours, peer, work))];
     }
 
     private static string ByServer(Figures figures) => Table(
@@ -87,16 +76,6 @@ internal static class Tables
                 .. figures.Works.Select(work => work.PerSecond > 0 ? None : Ratio(figures.Ratio(Names.Cluster, baseline, work))),
             ]),
         ]);
-
-    private static string Clients(Figures figures, Contender[] lines) => Table(
-        ["server", .. figures.Works.Select(work => work.Name)],
-        lines.Select(line => (string[])[line.Name, .. figures.Works.Select(work => Cell(figures, line.Name, work))]))
-        + "\n\n" + Table(["server", "reads; writes"], lines.Select(line => (string[])[line.Name, line.Consistency]));
-
-    private static string AgainstValkey(Figures figures) => Table(
-        ["server", .. figures.Works.Select(work => work.Name)],
-        figures.Servers.Where(server => server != Names.Valkey).Select(server =>
-            (string[])[server, .. figures.Works.Select(work => Ratio(figures.Ratio(server, Names.Valkey, work)))]));
 
     private static string Counts(Figures figures) => Table(
         ["work", "server", .. Counter.Names],

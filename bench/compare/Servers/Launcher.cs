@@ -7,8 +7,8 @@ using Cluster.Bench.Compare.Load;
 namespace Cluster.Bench.Compare.Servers;
 
 /// <summary>
-/// Starts each kind of server on the loopback address, with its default settings except that every write is synced before its reply.
-/// A start returns once the server has acknowledged a write.
+/// Starts each kind of server on the loopback address. Cluster has the defaults of `cluster start`. The others have their own, except that
+/// every write is synced before its reply. A start returns once the server has acknowledged a write.
 /// </summary>
 internal sealed class Launcher(Workplace place)
 {
@@ -25,18 +25,17 @@ internal sealed class Launcher(Workplace place)
         var certificate = usesTls ? new Certificate(folder) : null;
         int[] resp = Ports(count), http = Ports(count), remoting = Ports(count);
         var seeds = remoting.Select(port => $"\"akka{(usesTls ? ".ssl" : "")}.tcp://cluster@{Host}:{port}\"");
-        List<string> shared = [.. settings ?? []];
+        List<string> shared = ["cluster.defaults=0.5", .. settings ?? []];
         if (count > 1) shared.AddRange($"cluster.bootstrap-expect={count}", $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]");
         if (shards is not null) shared.Add($"cluster.shards={shards}");
         if (usesTls) shared.AddRange("cluster.tls.certificate=node.pem", "cluster.resp.tls=on");
         var processes = Enumerable.Range(0, count).Select(i => place.Start(
             folder, program, ["node", "--data", $"node-{i}", .. shared.Concat(Own(i)).SelectMany(setting => (string[])["-D", setting])],
             certificate is null ? [] : [("SSL_CERT_FILE", certificate.Pem)])).ToArray();
-        var server = new Server(new Target(Addresses(resp)) { Tls = certificate?.Client }, processes)
+        var server = new Server(new Target(Addresses(resp)) { Tls = certificate?.Client, Authority = certificate?.Pem }, processes)
         {
             IsCold = true,
             HttpPorts = http,
-            CertificateFile = certificate?.Pem,
             Compaction = (MergedGigabytes, "GB merged"),
         };
         return Ready(server, folder, processes);
@@ -78,11 +77,14 @@ internal sealed class Launcher(Workplace place)
             .. port == ports[0] ? [] : (string[])["--replicaof", Host, $"{ports[0]}"],
             .. certificate is null ? ["--port", $"{port}"] : (string[])
             [
-                "--port", "0", "--tls-port", $"{port}", "--tls-auth-clients", "no",
-                "--tls-cert-file", certificate.Pem, "--tls-key-file", certificate.Pem,
+                "--port", "0", "--tls-port", $"{port}", "--tls-auth-clients", "no", "--tls-replication", "yes",
+                "--tls-cert-file", certificate.Pem, "--tls-key-file", certificate.Pem, "--tls-ca-cert-file", certificate.Pem,
             ],
         ])).ToArray();
-        var target = new Target(Addresses(ports[..1])) { Tls = certificate?.Client, Wait = replicas > 0 ? ["WAIT", "1", "0"] : [] };
+        var target = new Target(Addresses(ports[..1]))
+        {
+            Tls = certificate?.Client, Authority = certificate?.Pem, Wait = replicas > 0 ? ["WAIT", "1", "0"] : [],
+        };
         var server = new Server(target, processes)
         {
             Compaction = (() => double.Parse(Info("persistence", "aof_rewrites"), CultureInfo.InvariantCulture), "× rewritten"),

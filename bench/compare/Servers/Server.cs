@@ -25,9 +25,6 @@ internal sealed class Server(Target target, Process[] processes)
     /// <summary>Those of Cluster's nodes.</summary>
     public int[] HttpPorts { get; init; } = [];
 
-    /// <summary>The path of the certificate of Cluster's nodes, if they have TLS.</summary>
-    public string? CertificateFile { get; init; }
-
     /// <summary>Null for a server on other machines.</summary>
     public Counter? Counter => processes is [] ? null : new(processes, HttpPorts, target.Tls);
 

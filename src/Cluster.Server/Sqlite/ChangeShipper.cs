@@ -1,6 +1,6 @@
 using Cluster.Actors.PageLogs;
-using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;
@@ -68,7 +68,7 @@ internal sealed class ChangeShipper : IDisposable
             try
             {
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                _log.AppendAsync(next.Entry, content, note, CancellationToken.None).Await();
+                BlockingCall.Run(() => _log.AppendAsync(next.Entry, content, note, CancellationToken.None));
             }
             catch (LtxException e)
             {

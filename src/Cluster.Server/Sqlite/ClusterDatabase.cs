@@ -44,6 +44,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>The least time between two wake-ups by commits, and the pause of a step that waits for a timeout or a link.</summary>
     private static readonly TimeSpan StepInterval = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan StandbyInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan BackfillAfter = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestAfterFailures = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan KeepingTimeout = TimeSpan.FromSeconds(2);
 
@@ -222,8 +223,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private TimeSpan? FollowLog()
     {
         AdoptOnce();
+        long before = _replica.Position;
         _replica.Follow(_head.Refresh(_stop.Token), _stop.Token);
         _replicaUpdated.Raise();
+        if (_replica.Position != before) return BackfillAfter;
+        _replica.Backfill();
         return null;
     }
 

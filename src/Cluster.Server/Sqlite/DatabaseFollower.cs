@@ -1,5 +1,6 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.Threads;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Compaction;
@@ -67,7 +68,8 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         var store = new PageLogStore(database.Log.Local);
         var chain = ChainTo(head, store, cancellation);
         using var merged = new Spool(database.Folder.Work, cancellation);
-        using (var inputs = new MergeInputs(store.OpenerOf(chain, cancellation), database.Folder.Work, cancellation))
+        var open = store.OpenerOf(chain, cancellation);
+        using (var inputs = new MergeInputs(file => BlockingCall.Finish(() => open(file)), database.Folder.Work, cancellation))
             inputs.Open([.. chain]).WriteTo(merged, database.Folder.Work, cancellation);
         using var changes = merged.OpenRead();
         Change(copy => copy.Apply(changes, cancellation));
@@ -92,6 +94,12 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         }
     }
 
+    /// <summary>Updates leave their pages in the WAL. Call this once they pause.</summary>
+    public void Backfill()
+    {
+        if (_copy is not null) Change(static copy => copy.Backfill());
+    }
+
     public void Dispose() => Interlocked.Exchange(ref _copy, null)?.Dispose();
 
     private static void ChangeMode(string file, Func<UnixFileMode, UnixFileMode> change)
@@ -106,7 +114,8 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         var files = new List<LtxFileInfo>();
         for (int level = 0; level < PageLogHead.LevelCount; level++)
         {
-            if (head.Levels[level].Last > Position) files.AddRange(store.ListAsync(level, Position, cancellation).Await());
+            if (head.Levels[level].Last > Position)
+                files.AddRange(BlockingCall.Run(() => store.ListAsync(level, Position, cancellation)));
             // An empty file starts from a snapshot. Any other takes the lowest levels that reach back to it.
             if (Position == 0 && level < LtxFileInfo.SnapshotLevel) continue;
             var chain = LtxChain.From(new TxId((ulong)Position), files);
@@ -127,7 +136,7 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
             foreach (string file in Position == 0 ? (string[])[path, path + "-wal", path + "-shm"] : [])
                 ChangeMode(file, mode => mode | UnixFileMode.UserWrite);
             if (_copy is null) Interlocked.Increment(ref _opening);
-            change(_copy ??= new DatabaseCopy(path, checksums));
+            change(_copy ??= new DatabaseCopy(path, checksums) { DefersBackfill = true });
 
             // No lock keeps writers out while the node is stopped.
             if (Position == 0 && checksums is null) ChangeMode(path, mode => mode & ~Writable);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;
 
@@ -188,7 +189,7 @@ internal sealed class DatabaseWriter : IDisposable
         _shipper.Sync();
         Sql.States.NoteSync(_syncedCommits, Head.Position);
         if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
-        if (_requests.HasTaken && Head.Position == before) _lease.ConfirmAsync(_requests.HasTakenWrite).Await();
+        if (_requests.HasTaken && Head.Position == before) BlockingCall.Run(() => _lease.ConfirmAsync(_requests.HasTakenWrite));
         _requests.Answer(Head.Position);
     }
 

@@ -1,5 +1,5 @@
 using Cluster.Actors.PageLogs;
-using Cluster.Server.PageLogs;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Sqlite;
 
@@ -27,8 +27,8 @@ internal sealed class LocalHead(DatabaseContext database)
         {
             long changes = Volatile.Read(ref _changes);
             if (changes == _changesRead) return _current;
-            _current = _log.ReadHeadAsync(cancellation).Await();
-            Volatile.Write(ref _requested, _log.ReadReleaseRequestAsync(cancellation).Await());
+            _current = BlockingCall.Run(() => _log.ReadHeadAsync(cancellation));
+            Volatile.Write(ref _requested, BlockingCall.Run(() => _log.ReadReleaseRequestAsync(cancellation)));
             _changesRead = changes;
             return _current;
         }

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.PageLogs;
 
@@ -82,8 +83,17 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         }
     }
 
-    private sealed class Call() : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IBatchOwner
+    /// <summary>The caller's code never continues in the shard's turn.</summary>
+    private sealed class Call : TaskCompletionSource, IBatchOwner, IThreadPoolWorkItem
     {
-        public void Completed(CommandBatch batch) => SetResult();
+        private readonly BlockingCall? _waiting = BlockingCall.Current;
+
+        public void Completed(CommandBatch batch)
+        {
+            if (_waiting is null) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            else _waiting.Post(this);
+        }
+
+        public void Execute() => SetResult();
     }
 }

@@ -41,6 +41,9 @@ internal sealed class DatabaseCopy : IDisposable
     /// <summary>A change waits until the readers of a larger WAL have finished. New readers do not wait.</summary>
     public long WalBytesMax { get; init; } = 64 << 20;
 
+    /// <summary>The owner calls <see cref="Backfill"/> once changes pause. That spares a change two of its three syncs.</summary>
+    public bool DefersBackfill { get; init; }
+
     /// <summary>One of its files was deleted. The copy has to be opened again.</summary>
     public bool IsDetached => _wal?.IsDetached ?? !File.Exists(_path);
 
@@ -62,6 +65,9 @@ internal sealed class DatabaseCopy : IDisposable
         _file.Overwrite(decoder, hasEveryPage, _checksums, cancellation);
         OpenWal();
     }
+
+    /// <summary>Copies the changes from the WAL to the database file, as far as readers allow.</summary>
+    public void Backfill() => _wal?.Backfill();
 
     /// <summary>Whether its pages have that sum of checksums. It records them, as if it had applied them.</summary>
     /// <param name="alsoTo">Gets each page at its place.</param>
@@ -122,6 +128,8 @@ internal sealed class DatabaseCopy : IDisposable
         wal.Commit(decoder.Header.Commit);
         if (wal.WalBytes > RestartWalBytes)
             wal.TryRestart();
+        else if (DefersBackfill)
+            wal.MarkNewestFrame();
         else
             wal.Backfill();
     }

@@ -106,12 +106,14 @@ internal sealed class WalWriter : IDisposable
         File.Index.Publish(_end, PageSize);
     }
 
-    /// <summary>Copies frames to the database file, as far as readers allow.</summary>
+    /// <summary>Marks the newest frame, and copies frames to the database file, as far as readers allow.</summary>
     public void Backfill()
     {
-        // A read sets a mark at the newest frame. Readers without write access to the index depend on that to leave the older marks.
         if (TryRead()) _connection.Backfill();
     }
+
+    /// <summary>Any read does that. Readers without write access to the index depend on it to leave the older marks.</summary>
+    public void MarkNewestFrame() => TryRead();
 
     /// <summary>Backfills and empties the WAL. False if readers still use it.</summary>
     public bool TryRestart()

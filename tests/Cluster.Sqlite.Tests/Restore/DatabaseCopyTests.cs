@@ -47,6 +47,27 @@ public sealed class DatabaseCopyTests : IDisposable
     }
 
     [Fact]
+    public void A_deferred_backfill_shows_readers_each_change_at_once_and_completes_the_file_later()
+    {
+        using var source = new LiveDatabase();
+        using var capture = DatabaseCapture.Open(source.Path, TimeSpan.Zero, _checksums);
+        string path = source.PathOf("copy.db");
+        using var copy = new DatabaseCopy(path) { DefersBackfill = true };
+        Ship(capture, copy);
+        using var reader = SqliteConnection.Open(path, TimeSpan.Zero);
+        long bytes = new FileInfo(path).Length;
+
+        source.Insert(50);
+        Ship(capture, copy);
+
+        Assert.Equal(source.Run(State), reader.Execute(State));
+        Assert.Equal(bytes, new FileInfo(path).Length);
+        copy.Backfill();
+        File.Copy(path, source.PathOf("alone.db"));
+        source.AssertEquals(source.PathOf("alone.db"));
+    }
+
+    [Fact]
     public void A_reader_in_the_same_process_keeps_its_lock_when_the_copy_is_closed()
     {
         using var source = new LiveDatabase();

@@ -12,7 +12,14 @@ internal sealed class HttpTransports(ConnectionGate gate, ILoggerFactory logs) :
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         if (endpoint is LinkListener links) return links;
-        var options = new SocketTransportOptions { MaxReadBufferSize = Math.Max(64 << 10, MemoryBudget.Scale(1 << 20)) };
+        var options = new SocketTransportOptions
+        {
+            MaxReadBufferSize = Math.Max(64 << 10, MemoryBudget.Scale(1 << 20)),
+
+            // A request begins on the pool's thread that received it, and a reply leaves from the thread that wrote it. A route that
+            // blocks there delays only its own connection, and none reads its body synchronously.
+            UnsafePreferInlineScheduling = true,
+        };
         var sockets = new SocketTransportFactory(Options.Create(options), logs);
         return gate.Limit(await sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false));
     }

@@ -40,7 +40,7 @@ public sealed class GeneratorTests : IAsyncLifetime
         var work = Work.Set.From(1);
         var sample = Generator.Run(Target, work, TimeSpan.Zero, during: () => MovesPart.Move(Target, "2"));
         Assert.True(sample is { Succeeded: > 1, Failed: 0 }, sample.FirstError);
-        Assert.Equal(2, new SlotMap(Target).Leaders.Count());
+        Assert.Equal(2, ((object[])Resp.Call(Target, Target.Addresses[0], "CLUSTER", "SLOTS")!).Length);
         Assert.Throws<IOException>(() => Generator.Run(Target, work, TimeSpan.Zero, during: () => MovesPart.Move(Target, "0")));
     }
 

@@ -3,6 +3,7 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Local;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Launching;
@@ -25,10 +26,26 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
         Nodes is { } count ? RunSeveralAsync(preset, count, console) : RunOneAsync(preset, console);
 
     /// <summary>A pipe is empty the second time, so the node would come back without its folder or its password.</summary>
-    private static string? ProblemOfRunningAgain(Preset preset, LoadedSettings loaded, NodeHost host) =>
+    private string? ProblemOfRunningAgain(Preset preset, LoadedSettings loaded, NodeHost host) =>
         loaded.Layers.Select(layer => layer.Pipe).OfType<string>().FirstOrDefault() is { } pipe
             ? $"its configuration came through the pipe {pipe}, which cannot be read again: stop it and start it by hand"
-            : ProcessCalls.ProblemOfRunningAgain() ?? preset.ProblemOfRepeating(host);
+            : ProcessCalls.ProblemOfRunningAgain() ?? ProblemOfFiles(loaded) ?? preset.ProblemOfRepeating(host);
+
+    /// <summary>Reads the operator's files again, as the next start will.</summary>
+    private string? ProblemOfFiles(LoadedSettings loaded)
+    {
+        try
+        {
+            if (Files is not []) SettingsLoader.Load([.. loaded.Layers.Select(Reread)]);
+            return null;
+        }
+        catch (SettingsException e)
+        {
+            return $"its next start would fail: {e.Message}";
+        }
+
+        ConfigLayer Reread(ConfigLayer layer) => layer.IsFile && Files.Contains(layer.Origin) ? ConfigLayer.FromFile(layer.Origin) : layer;
+    }
 
     private async Task<int> RunOneAsync(Preset preset, InvocationConfiguration console)
     {

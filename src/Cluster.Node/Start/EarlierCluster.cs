@@ -37,7 +37,7 @@ internal static class EarlierCluster
         using var waited = new CancellationTokenSource(IPAddress.IsLoopback(host.Address) ? LoopbackDialWait : DialWait);
         if (await FindDiallerAsync(listener, waited.Token).ConfigureAwait(false) is { } dialler)
             throw new NodeRefusedException(
-                $"no cluster is founded, because the one at {dialler} expects a member at {host.Name}:{remotingPort}. {HowToJoin}");
+                $"no cluster is created, because the one at {dialler} expects a member at {host.Name}:{remotingPort}. {HowToJoin}");
     }
 
     /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
@@ -45,7 +45,7 @@ internal static class EarlierCluster
     {
         if (await OthersAtAsync(archive).ConfigureAwait(false) is not [var other, ..]) return;
         throw new NodeRefusedException(
-            $"no cluster is founded, because {archive!.Address.Text} has the archive of cluster {other}. "
+            $"no cluster is created, because {archive!.Address.Text} has the archive of cluster {other}. "
             + (mayJoin ? $"{HowToJoin}. " : "")
             + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
     }

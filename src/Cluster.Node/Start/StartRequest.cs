@@ -59,7 +59,7 @@ internal sealed record StartRequest(
         var loaded = SettingsLoader.Load([.. SettingsLoader.LayersOf([], Definitions, folder.Data), .. files, .. written]);
         if (loaded.Settings.Defaults.Length == 0) throw new NodeRefusedException($"without {DefaultSets.Key}, use `cluster node`");
         if (isNew && folder.JoinedPin is not null && loaded.Settings.BootstrapExpect != 0)
-            throw new NodeRefusedException("remove cluster.bootstrap-expect: a node that joins must never found a cluster");
+            throw new NodeRefusedException("remove cluster.bootstrap-expect: a node that joins must never create a cluster");
         if (isNew && !folder.IsMember && loaded.Settings.SeedNodes.IsEmpty)
             await EarlierCluster.RefuseIfArchivedAsync(loaded.Settings.Archive, mayJoin: false).ConfigureAwait(false);
         return (loaded, folder);

@@ -15,7 +15,7 @@ internal static class StartVerb
     {
         var listen = new Option<string?>("--listen")
         {
-            Description = "The name or address at which other machines reach this one. Founds a cluster with TLS, a secret and an "
+            Description = "The name or address at which other machines reach this one. Creates a cluster with TLS, a secret and an "
                 + "administrator, unless --join is given. Without it, the node is on loopback and needs no password.",
             HelpName = "HOST",
         };

@@ -15,7 +15,7 @@ internal static class UsageError
         {
             if (command.Subcommands.Count == 0) break;
             var verb = command.Subcommands.FirstOrDefault(verb => verb.Name == word || verb.Aliases.Contains(word));
-            if (verb is null) return $"unknown verb '{word}'.{Suggestion(NearestVerb(command, word))} {Help(command)}";
+            if (verb is null) return $"unknown command '{word}'.{Suggestion(NearestVerb(command, word))} {Help(command)}";
             command = verb;
         }
 
@@ -36,7 +36,7 @@ internal static class UsageError
 
         // Prefer the error that quotes the user's input.
         string cause = command.Action is null
-            ? $"a verb is missing: {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}."
+            ? $"a command is missing: {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}."
             : parsed.Errors.OrderByDescending(error => error.Message.Contains('\'')).First().Message;
         return $"{cause} {Help(command)}";
     }

@@ -15,19 +15,21 @@ namespace Cluster.Scenarios.Health;
 /// <summary>Each test provokes the alarms that it names, does what their remedies say, and sees all alarms end.</summary>
 public sealed class AlarmScenarios : IDisposable
 {
-    private const string Alarms = "Alarms";
+    /// <summary>The trait that names the alarms of a test, also in other classes.</summary>
+    internal const string Alarms = "Alarms";
 
     private readonly Folder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
     [Fact, Trait("Tier", "2")]
-    public async Task Every_kind_of_alarm_that_a_node_lists_has_a_test_here()
+    public async Task Every_kind_of_alarm_that_a_node_lists_has_a_scenario()
     {
         using var node = await AloneAsync();
         var kinds = Regex.Matches((await node.HttpAsync("/metrics")).Text, "cluster_alarms{kind=\"(.+)\"}")
             .Select(kind => kind.Groups[1].Value);
-        var tested = GetType().GetMethods().SelectMany(CustomAttributeData.GetCustomAttributes)
+        var tested = GetType().Assembly.GetExportedTypes().SelectMany(type => type.GetMethods())
+            .SelectMany(CustomAttributeData.GetCustomAttributes)
             .SelectMany(trait => trait.ConstructorArguments is [{ Value: Alarms }, { Value: string names }] ? names.Split(' ') : []);
         Assert.Equal(kinds.Order(), tested.Distinct().Order());
     }

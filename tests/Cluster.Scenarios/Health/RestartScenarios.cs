@@ -11,7 +11,7 @@ public sealed class RestartScenarios(ITestOutputHelper output)
 {
     private const string StopWait = "CLUSTER_STOP_WAIT";
 
-    [Fact, Trait("Tier", "2")]
+    [Fact, Trait("Tier", "2"), Trait(AlarmScenarios.Alarms, "writes-refused")]
     public async Task A_setting_holds_by_one_command_and_one_that_stops_writes_is_refused_or_can_be_undone()
     {
         using var cluster = new ThreeNodes();

@@ -159,7 +159,7 @@ internal static class ConfigVerb
             .Select(pair => KeyValuePair.Create("with", (string?)$"{pair.Key}={pair.Value}")));
         return AdminClient.AskAsync<ConfigDocument>(
             AdminClient.RootOf(address), HttpMethod.Get, ConfigEndpoint.Path + query, Patience, cancellation,
-            "runs a release without this verb");
+            "runs a release without this command");
     }
 
     private static void Write(ConfigDocument config, TextWriter output)

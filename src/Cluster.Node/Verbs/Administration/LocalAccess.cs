@@ -76,7 +76,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"verbs will find this node only as ./data, because {PointerFolder} cannot be written: {e.Message}";
+            return $"commands will find this node only as ./data, because {PointerFolder} cannot be written: {e.Message}";
         }
     }
 

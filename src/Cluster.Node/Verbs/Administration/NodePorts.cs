@@ -19,7 +19,7 @@ internal static class NodePorts
             ? ("client", ports.ClientPort, ports.ClientTls)
             : ("HTTP", ports.HttpPort, ports.RequiresHttps || (hadTls && ports.OffersHttps));
         var other = new UriBuilder(hasTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp, given.Host, port).Uri;
-        string needed = $"this verb needs the node's {kind} port, and {other.Host}:{port}";
+        string needed = $"this command needs the node's {kind} port, and {other.Host}:{port}";
         if (hadTls && !hasTls && !given.IsLoopback) throw new NodeRefusedException($"{needed} has no TLS: name it to use it anyway");
         return (await AskAsync(other, cancellation).ConfigureAwait(false))?.Cluster == ports.Cluster
             ? other

@@ -15,7 +15,7 @@ internal sealed class ReshardVerb
 
     private readonly Argument<string?> _count = new("N")
     {
-        Description = "The number of shards that divide the hash slots. Without a goal, the verb lists the shards and the newest move.",
+        Description = "The number of shards that divide the hash slots. Without a goal, it lists the shards and the newest move.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 

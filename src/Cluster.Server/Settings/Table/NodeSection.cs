@@ -35,7 +35,7 @@ internal static class NodeSection
 
     public static readonly Setting<bool> IsReader = Top.Add("role", "voter", OfNode, Choice(("voter", false), ("reader", true)), """
     voter = the node gets its share of the replicas, which vote and lead.
-    reader = it follows the shards without a vote, and no commit waits for it (docs/operations/nodes.md). It founds no cluster.
+    reader = it follows the shards without a vote, and no commit waits for it (docs/operations/nodes.md). It creates no cluster.
     It is read when the node joins. `cluster role` changes it later.
     """);
 

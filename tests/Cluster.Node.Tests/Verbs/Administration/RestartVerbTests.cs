@@ -34,6 +34,27 @@ public sealed class RestartVerbTests : IDisposable
         Assert.Contains("NOAUTH", await _node.CallAsync("GET", "key"));
     }
 
+    [Theory]
+    [InlineData("cluster.write-timeuot = 9s", "write-timeuot")]
+    [InlineData("cluster.write-timeout = soon", "soon")]
+    [InlineData("cluster {", "node.conf")]
+    public async Task A_node_serves_on_if_its_file_has_gained_a_mistake_and_restarts_once_that_is_corrected(string text, string named)
+    {
+        string file = Path.Combine(_beside.Path, "node.conf");
+        await File.WriteAllTextAsync(file, "");
+        _node.More = ["--config", file];
+        await _node.StartAsync();
+        await File.WriteAllTextAsync(file, text);
+
+        Assert.Equal(1, (await _node.TryVerbAsync("restart", "--timeout", "5")).Code);
+
+        Assert.Contains("its next start would fail", _node.VerbErrors);
+        Assert.Contains(named, _node.VerbErrors);
+        Assert.Contains("PONG", await _node.CallAsync("PING"));
+        await File.WriteAllTextAsync(file, "cluster.write-timeout = 9s");
+        Assert.Equal(0, (await _node.TryVerbAsync("restart")).Code);
+    }
+
     [Fact]
     public async Task A_single_node_is_not_restarted_with_the_archive_that_its_cluster_has_ended()
     {

@@ -62,7 +62,7 @@ public sealed class RepairVerbTests : IDisposable, ILogListener, IRecordReplay
     [InlineData("verify", "--data")]
     [InlineData("repair --data /nowhere/x --shard 1", "/nowhere/x")]
     [InlineData("repair --data /tmp", "--shard")]
-    [InlineData("wal", "a verb is missing")]
+    [InlineData("wal", "a command is missing")]
     public async Task A_wrong_call_is_one_line_on_stderr_and_code_2(string arguments, string named)
     {
         var errors = new StringWriter();

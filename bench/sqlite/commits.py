@@ -37,10 +37,11 @@ def state():
 def load(targets, seconds):
     body = pipeline("INSERT INTO t(v) VALUES(?)", {"type": "text", "value": "0" * 100})
     request = f"POST {DATABASE}/v3/pipeline HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
-    (rows_before, txid_before), selector, commits, start = state(), selectors.DefaultSelector(), 0, time.monotonic()
+    (rows_before, txid_before), selector, commits = state(), selectors.DefaultSelector(), 0
     for i in range(clients):
         client = connect(targets[i % len(targets)])
         selector.register(client, selectors.EVENT_READ)
+    start = time.monotonic()
     for key in selector.get_map().values():
         key.fileobj.sendall(request)
     while selector.get_map():

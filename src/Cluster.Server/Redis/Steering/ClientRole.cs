@@ -139,10 +139,10 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (toldReplica != OtherPrimary is not null) return PromptPatiently(_ticksOutdated++);
         _ticksOutdated = 0;
         if (toldReplica || WasJustAsked) return Prompt.None;
+        var rival = _rival;
+        if (rival is { } counted) _rival = counted with { Ticks = counted.Ticks + 1 };
         if (_others.HasPrimary && _earlierPrimary is null) return PromptPatiently(_ticksUnproved++);
-        if (_rival is not { } rival) return Prompt.None;
-        _rival = rival with { Ticks = rival.Ticks + 1 };
-        return PromptPatiently(rival.Ticks);
+        return rival is null ? Prompt.None : PromptPatiently(rival.Value.Ticks);
     }
 
     /// <summary>The pause between notices doubles, because the client may ignore them all.</summary>

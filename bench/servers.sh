@@ -4,7 +4,7 @@
 port=${PORT:-17400}
 work=$(mktemp -d)
 servers=()
-stop() { [ ${#servers[@]} = 0 ] || kill -"$signal" "${servers[@]}" || true; wait; servers=(); }
+stop() { [ ${#servers[@]} = 0 ] || kill -"$signal" "${servers[@]}" || true; wait 2>/dev/null; servers=(); }
 trap '[ $? = 0 ] || tail -n 5 "$work"/*.log >&2; stop; rm -rf "$work"' EXIT
 cd "$work"
 

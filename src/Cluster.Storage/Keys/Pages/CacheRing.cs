@@ -51,6 +51,9 @@ internal sealed unsafe class CacheRing
     private readonly uint* _slots;
     private readonly uint _setMask;
     private void* _block;
+
+    /// <summary>It lasts as long as this object, so hints may read it without the lock.</summary>
+    private readonly void* _index;
     private SpinLock _gate = new(enableThreadOwnerTracking: false);
     private int _next;
     private int _oldest;
@@ -61,13 +64,18 @@ internal sealed unsafe class CacheRing
     /// <param name="bytes">A power of two. The index takes another 16th. Memory is touched only as it fills.</param>
     public CacheRing(int bytes, int first, int end)
     {
-        _block = NativeMemory.AllocZeroed((nuint)(bytes + bytes / BytesPerSlot * sizeof(uint) + LineBytes));
-        _memory = (byte*)_block + (-(nint)_block & (LineBytes - 1));
-        _slots = (uint*)(_memory + bytes);
+        _block = NativeMemory.AllocZeroed((nuint)(bytes + LineBytes));
+        _index = NativeMemory.AllocZeroed((nuint)(bytes / BytesPerSlot * sizeof(uint) + LineBytes));
+        _memory = LineAfter(_block);
+        _slots = (uint*)LineAfter(_index);
         (_bytes, _setMask, First, End) = (bytes, (uint)(bytes / BytesPerSlot / SlotsPerSet - 1), first, end);
     }
 
-    ~CacheRing() => NativeMemory.Free(_block);
+    ~CacheRing()
+    {
+        NativeMemory.Free(_block);
+        NativeMemory.Free(_index);
+    }
 
     /// <summary>The key and the value follow it.</summary>
     private struct Copy
@@ -200,12 +208,15 @@ internal sealed unsafe class CacheRing
     /// <summary>Needs no lock: a hint to the processor may name memory that was freed.</summary>
     public void PrefetchSet(uint bits) => Sse.Prefetch0(SetOf(bits));
 
+    /// <summary>Needs no lock either. Taking it would keep the misses of a group of keys from overlapping.</summary>
     public void PrefetchCopy(uint bits, int copyBytes)
     {
         var set = SetOf(bits);
-        if (Matches(set, TagOf(bits)) is not (> 0 and var matches))
+        var slot = Matches(set, TagOf(bits)) is > 0 and var matches ? set[BitOperations.TrailingZeroCount(matches)] : 0;
+        GC.KeepAlive(this);
+        if (slot == 0)
             return;
-        var start = (byte*)CopyOf(set[BitOperations.TrailingZeroCount(matches)]);
+        var start = (byte*)CopyOf(slot);
         var end = start + Math.Min(sizeof(Copy) + copyBytes, PrefetchBytesMax);
         for (var line = start - ((nint)start & (LineBytes - 1)); line < end; line += LineBytes)
             Sse.Prefetch0(line);
@@ -220,13 +231,15 @@ internal sealed unsafe class CacheRing
         Distribute(olderStart, olderEnd, upper);
     }
 
-    /// <summary>Takes over the places of the next ring, whose copies are dropped and whose memory is freed. Needs both locks.</summary>
+    /// <summary>Takes over the places of the next ring, whose copies are dropped and freed. Needs both locks.</summary>
     public void Absorb(CacheRing upper)
     {
         (End, upper.End) = (upper.End, upper.First);
         NativeMemory.Free(upper._block);
         upper._block = null;
     }
+
+    private static byte* LineAfter(void* block) => (byte*)block + (-(nint)block & (LineBytes - 1));
 
     private static ReadOnlySpan<byte> ValueOf(Copy* copy) =>
         new((byte*)(copy + 1) + copy->KeyLength, copy->Location.ValueLength(copy->KeyLength));

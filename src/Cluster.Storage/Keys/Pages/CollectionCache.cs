@@ -221,8 +221,7 @@ public sealed class CollectionCache
         if (!Sse.IsSupported)
             return;
         var address = AddressOf(store, hash);
-        using var held = Hold(address.Place);
-        held.Ring.PrefetchCopy(address.Bits, bytes);
+        _places[address.Place].PrefetchCopy(address.Bits, bytes);
     }
 
     private bool Takes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>

@@ -21,7 +21,6 @@ internal sealed class WrittenStrings(CollectionCache cache, uint store)
 
     public void Add(in KeyHash hash, ValueLocation location, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        cache.PrefetchSet(store, hash);
         Rent();
         _entries[_count++] = new Entry(hash, location, _used, key.Length, value.Length);
         key.CopyTo(_bytes.AsSpan(_used));
@@ -35,6 +34,8 @@ internal sealed class WrittenStrings(CollectionCache cache, uint store)
         if (_entries is null || _bytes is null)
             return 0;
         var entries = _entries.AsSpan(0, _count);
+        foreach (ref readonly var entry in entries)
+            cache.PrefetchSet(store, entry.Hash);
         foreach (ref readonly var entry in entries)
             cache.PrefetchCopy(store, entry.Hash, entry.Location.Length);
         long growth = 0;

@@ -25,8 +25,8 @@ internal static class MoveWarnings
         }
 
         if (isStandalone && after.Serving.Length > before.Serving.Length && planned.HasAllShardsOnAllNodes())
-            yield return $"{Prefix}shards add no capacity here: clients see one Redis, so they all use one node. "
-                + "See docs/operations/resharding.md";
+            yield return $"{Prefix}shards add no capacity while clients see one Redis, because they all use one node. "
+                + "It takes CLUSTER IDENTITY CLUSTER and cluster clients too: see docs/operations/resharding.md";
     }
 
     private static string AgeText(long seconds) => seconds switch

@@ -1,6 +1,5 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Server.Sqlite.Sql;
-using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;
@@ -50,6 +49,9 @@ internal sealed class ChangeShipper : IDisposable
     /// <summary>Called for every page that is encoded.</summary>
     public required Action OnProgress { get; init; }
 
+    /// <summary>Starts a change of the log, and blocks until it has ended.</summary>
+    public required Action<Func<Task>> AwaitQuorum { get; init; }
+
     public Receipts Receipts { get; } = new();
 
     /// <summary>Another sync has nothing to do unless the file changes.</summary>
@@ -68,7 +70,7 @@ internal sealed class ChangeShipper : IDisposable
             try
             {
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                BlockingCall.Run(() => _log.AppendAsync(next.Entry, content, note, CancellationToken.None));
+                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, CancellationToken.None));
             }
             catch (LtxException e)
             {

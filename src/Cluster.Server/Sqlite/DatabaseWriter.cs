@@ -43,7 +43,7 @@ internal sealed class DatabaseWriter : IDisposable
         (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
-        _shipper = new ChangeShipper(Path, checksums, lease, database.Folder) { OnProgress = ReportProgress };
+        _shipper = new ChangeShipper(Path, checksums, lease, database.Folder) { OnProgress = ReportProgress, AwaitQuorum = AwaitQuorum };
         Fence = new WriteFence(Path);
         try
         {
@@ -189,8 +189,18 @@ internal sealed class DatabaseWriter : IDisposable
         _shipper.Sync();
         Sql.States.NoteSync(_syncedCommits, Head.Position);
         if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
-        if (_requests.HasTaken && Head.Position == before) BlockingCall.Run(() => _lease.ConfirmAsync(_requests.HasTakenWrite));
+        if (_requests.HasTaken && Head.Position == before) AwaitQuorum(() => _lease.ConfirmAsync(_requests.HasTakenWrite));
         _requests.Answer(Head.Position);
+    }
+
+    /// <summary>
+    /// The reply for a lone request wakes this thread directly. That for several queues in the runtime's pool, behind the requests that
+    /// have arrived meanwhile, so that those join the next sync.
+    /// </summary>
+    private void AwaitQuorum(Func<Task> change)
+    {
+        if (_requests.TakenCount > 1) change().Await();
+        else BlockingCall.Run(change);
     }
 
     private void Seal()

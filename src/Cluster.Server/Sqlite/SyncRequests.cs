@@ -10,9 +10,12 @@ internal sealed class SyncRequests
     private readonly List<TaskCompletionSource<long?>> _taken = [];
     private TaskCompletionSource<long?>? _next;
     private bool _nextHasWrite;
+    private int _nextCount;
     private bool _isClosed;
 
-    public bool HasTaken => _taken.Count > 0;
+    public bool HasTaken => TakenCount > 0;
+
+    public int TakenCount { get; private set; }
 
     /// <summary>One of the taken requests is for a statement that writes.</summary>
     public bool HasTakenWrite { get; private set; }
@@ -25,6 +28,7 @@ internal sealed class SyncRequests
             if (_isClosed) return Task.FromResult<long?>(null);
             Monitor.Pulse(_gate);
             _nextHasWrite |= isForWrite;
+            _nextCount++;
             return (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
@@ -37,7 +41,8 @@ internal sealed class SyncRequests
             if (_next is null) Monitor.Wait(_gate, timeout);
             if (_next is not null) _taken.Add(_next);
             HasTakenWrite |= _nextHasWrite;
-            (_next, _nextHasWrite) = (null, false);
+            TakenCount += _nextCount;
+            (_next, _nextHasWrite, _nextCount) = (null, false, 0);
         }
     }
 
@@ -45,7 +50,7 @@ internal sealed class SyncRequests
     {
         foreach (var request in _taken) request.SetResult(position);
         _taken.Clear();
-        HasTakenWrite = false;
+        (HasTakenWrite, TakenCount) = (false, 0);
     }
 
     public void Close()

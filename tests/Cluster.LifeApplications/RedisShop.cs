@@ -35,7 +35,7 @@ internal sealed class RedisShop(Func<Task<IConnectionMultiplexer>> connect) : IS
         }
         catch (RedisConnectionException failure)
         {
-            // Fault 474: the library also asks each address that it has never reached. The check of events shows if the others listen.
+            // The library also asks each address that it has never reached. The check of events shows if the others listen.
             await Console.Error.WriteLineAsync($"not subscribed at every node: {failure.Message}");
             _hasReconnected = true;
         }

@@ -52,11 +52,16 @@ If a Job were part of a release, a rollback would repeat it, and the next upgrad
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $replicas := dig "spec" "replicas" 0 $running | int }}
 {{- $applied := dig "metadata" "annotations" "cluster/rollout" "" $running }}
-{{- /* Under the chart of 0.4.0, Kubernetes has filled in rollingUpdate. Helm 4 cannot remove a field that it has not set. */}}
-{{- $hasForeignField := and (not $applied) (dig "spec" "updateStrategy" "rollingUpdate" dict $running) }}
+{{- /*
+Helm 4 cannot remove a field that it has not set. Under the chart of 0.4.0, Kubernetes has filled in rollingUpdate.
+With the feature gate MaxUnavailableStatefulSet, it fills in maxUnavailable, which the chart sets only once it has seen it.
+*/}}
+{{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" dict $running }}
+{{- $ownsLimit := contains "f:maxUnavailable" (dig "metadata" "managedFields" list $running | toJson) }}
+{{- $hasForeignField := or (and $rolling (not $applied)) (and $rolling.maxUnavailable (not $ownsLimit)) }}
 {{- if and .Values.voters.manualRestarts $hasForeignField (not (hasPrefix "v3" .Capabilities.HelmVersion.Version)) }}
-{{- fail (print "voters.manualRestarts: an older chart has made this release, so first run: kubectl --namespace " .Release.Namespace
-  " patch statefulset " $name ` --type merge -p '{"spec":{"updateStrategy":{"rollingUpdate":null}}}'`) }}
+{{- fail (print "voters.manualRestarts: Kubernetes has set a field that Helm cannot remove, so first run: kubectl --namespace "
+  .Release.Namespace " patch statefulset " $name ` --type merge -p '{"spec":{"updateStrategy":{"rollingUpdate":null}}}'`) }}
 {{- end }}
 {{- if and $replicas (not .Values.stopped) }}
 {{- if lt (add1 .Values.voters.count) $replicas }}

@@ -77,12 +77,14 @@ spec:
         - name: {{ $task }}
           {{- include "cluster.container" (list $ $group) | nindent 10 }}
           command: {{ toJson $command }}
-          args: {{ toStrings $values.job.args | toJson }}
+          {{- with $values.job.args }}
+          args: {{ toStrings . | toJson }}
+          {{- end }}
           env: {{- include "cluster.env" (list $ (include "cluster.name" $)) | nindent 12 }}
           volumeMounts:
             {{- include "cluster.mounts" $ | nindent 12 }}
             {{- if $hasData }}
-            - {name: data, mountPath: /var/lib/cluster, readOnly: {{ eq $task "verify" }}}
+            - {name: data, mountPath: /var/lib/cluster{{ if eq $task "verify" }}, readOnly: true{{ end }}}
             {{- end }}
             {{- if $reports }}
             - {name: reports, mountPath: /etc/cluster-reports, readOnly: true}

@@ -62,7 +62,14 @@ spec:
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
   # These are the defaults. Helm can remove only fields that it has set, and Kubernetes refuses them beside OnDelete.
-  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0, maxUnavailable: 1}}
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: 0
+      {{- /* A server without the feature gate MaxUnavailableStatefulSet would drop it. */}}
+      {{- if dig "spec" "updateStrategy" "rollingUpdate" "maxUnavailable" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name) }}
+      maxUnavailable: 1
+      {{- end }}
   {{- end }}
   selector:
     matchLabels: {{ $selector }}

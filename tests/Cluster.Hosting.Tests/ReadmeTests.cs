@@ -14,7 +14,7 @@ public class ReadmeTests(ITestOutputHelper log)
     /// <summary>A fresh clone, from .ci/install. Without one, ./cluster is the built program and dotnet commands are skipped.</summary>
     private static readonly string? Clone = Environment.GetEnvironmentVariable("CLUSTER_README_CLONE");
 
-    /// <summary>A folder whose ./cluster is an installed program, from .ci/tour.</summary>
+    /// <summary>A folder whose ./cluster is an installed program, from .ci/tour, which has its own network.</summary>
     private static readonly string? Installed = Environment.GetEnvironmentVariable("CLUSTER_README_INSTALLED");
 
     /// <summary>Inside tests/windows/session, which has its own network.</summary>
@@ -30,7 +30,7 @@ public class ReadmeTests(ITestOutputHelper log)
         File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
         var patience = Clone is null ? Client.Patience : TimeSpan.FromMinutes(30);
         string workingFolder = Clone ?? Installed ?? folder.Path;
-        using var terminal = new Terminal(workingFolder, ownNetwork: Clone is null && !UsesWine, patience);
+        using var terminal = new Terminal(workingFolder, ownNetwork: Clone is null && Installed is null && !UsesWine, patience);
         if (UsesWine) await terminal.UseWindowsAsync(Repository.Path("tests", "windows", "run"));
         var commands = new ShownCommands(terminal, log) { SkipsDotnet = Clone is null };
         await commands.RunAsync(Readme);

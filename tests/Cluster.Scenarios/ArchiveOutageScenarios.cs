@@ -16,11 +16,11 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
 
     [Fact]
     [Trait("Guarantee", "G45")]
-    [Trait("Needs", "s3rver")]
+    [Trait("Needs", "minio")]
     public async Task No_record_is_lost_while_a_bucket_rejects_uploads_or_is_unreachable()
     {
         using var server = new S3Server();
-        using var proxy = new S3Proxy(server.Endpoint, conditions: true);
+        using var proxy = new S3Proxy(server.Endpoint);
         string url = Url(server.Endpoint);
         var written = new Dictionary<string, string>();
         await LiveAsync("stranger", async node =>

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Cluster.Archive.Tests.Restore;
 
-[Trait("Needs", "s3rver")]
+[Trait("Needs", "minio")]
 public sealed class BucketRestoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     [Fact, Trait("Tier", "2")]

@@ -7,7 +7,7 @@ using Xunit;
 namespace Cluster.ObjectStores.Tests.Stores;
 
 /// <summary>Runs the archiver against each kind of store.</summary>
-[Trait("Needs", "s3rver")]
+[Trait("Needs", "minio")]
 public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Servers>
 {
     private static readonly RetryPolicy Fast =
@@ -31,7 +31,9 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
     [Fact, Trait("Tier", "2")]
     public async Task An_archive_on_a_server_without_conditional_puts_can_be_restored()
     {
-        await using var store = await S3ObjectStore.OpenAsync(Options(servers.Get().Endpoint, "plain"));
+        using var proxy = new S3Proxy(servers.Get().Endpoint) { IgnoresConditions = true };
+        await using var store = await S3ObjectStore.OpenAsync(Options(proxy.Endpoint, "plain"));
+        Assert.False(store.Protections.Creates);
         await using var bench = new UploadBench { Remote = store, Place = new("plain", ReplicatedShard.Cluster, 1) };
         await LiveAsync(bench);
     }
@@ -39,7 +41,7 @@ public sealed class ArchiverStoreTests(S3Servers servers) : IClassFixture<S3Serv
     [Fact, Trait("Tier", "2")]
     public async Task Server_errors_truncated_bodies_and_lost_responses_lose_no_records()
     {
-        using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
+        using var proxy = new S3Proxy(servers.Get().Endpoint);
         await using var store = await S3ObjectStore.OpenAsync(Options(proxy.Endpoint, "faulty"));
         await using var bench = new UploadBench { Remote = store, Place = new("faulty", ReplicatedShard.Cluster, 1) };
         using var shard = new ReplicatedShard(9);

@@ -12,8 +12,6 @@ public abstract class ObjectStoreConformance
     /// <summary>Longer than a part of a store that sends objects in parts.</summary>
     protected virtual int LargeBytes => 700_000;
 
-    protected virtual bool ServesRangesOfEmptyObjects => true;
-
     protected async Task AllAsync(IObjectStore store)
     {
         await Objects_do_not_come_back_as_they_went(store);
@@ -49,8 +47,6 @@ public abstract class ObjectStoreConformance
                 var rest = new MemoryStream();
                 await part.Content.CopyToAsync(rest);
                 Assert.Equal(bytes[offset..], rest.ToArray());
-                if (length == 0 && !ServesRangesOfEmptyObjects)
-                    continue;
                 await using var range = await store.OpenRangeAsync(name, offset, 3000);
                 rest.SetLength(0);
                 await range.Content.CopyToAsync(rest);

@@ -4,22 +4,22 @@ using Xunit;
 
 namespace Cluster.ObjectStores.Tests.Stores;
 
-[Trait("Needs", "s3rver")]
+[Trait("Needs", "minio")]
 public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IClassFixture<S3Servers>
 {
+    /// <summary>The least that S3 accepts.</summary>
+    private const int PartBytes = 5 << 20;
+
     private static readonly RetryPolicy Fast =
         new() { Attempts = 6, Delay = TimeSpan.FromMilliseconds(1), DelayMax = TimeSpan.FromMilliseconds(20) };
 
-    protected override int LargeBytes => (2 << 20) + 1;
-
-    /// <summary>s3rver announces one byte and sends none.</summary>
-    protected override bool ServesRangesOfEmptyObjects => false;
+    protected override int LargeBytes => PartBytes + 1;
 
     [Fact, Trait("Tier", "2")]
     public async Task The_S3_store_conforms_and_reports_its_missing_guarantees()
     {
-        var server = servers.Get();
-        await using var store = await S3ObjectStore.OpenAsync(Options(server.Endpoint));
+        using var proxy = new S3Proxy(servers.Get().Endpoint) { IgnoresConditions = true };
+        await using var store = await S3ObjectStore.OpenAsync(Options(proxy.Endpoint) with { Prefix = "unconditional" });
         Assert.Equal(new StoreProtections(Creates: false, Replaces: false, ChecksUploads: true, ListsAfterWrites: true), store.Protections);
         Assert.Equal(2, store.Protections.Missing.Count);
         Assert.DoesNotContain(S3Server.Key, store.Address, StringComparison.Ordinal);
@@ -32,7 +32,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
     public async Task A_server_with_conditional_puts_conforms_and_its_faults_are_retried()
     {
         var server = servers.Get();
-        using var proxy = new S3Proxy(server.Endpoint, conditions: true);
+        using var proxy = new S3Proxy(server.Endpoint);
         await using var s3 = await S3ObjectStore.OpenAsync(Options(proxy.Endpoint));
         Assert.Equal(StoreProtections.All, s3.Protections);
         await AllAsync(s3);
@@ -81,7 +81,7 @@ public sealed class S3StoreTests(S3Servers servers) : ObjectStoreConformance, IC
         Endpoint = endpoint,
         AccessKey = S3Server.Key,
         SecretKey = S3Server.Key,
-        PartBytes = 1 << 20,
+        PartBytes = PartBytes,
         Prefix = "archive",
         Retries = Fast,
     };

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
+using Cluster.TestSupport.ObjectStores;
 
 namespace Cluster.Scenarios.Harness;
 
@@ -13,7 +14,7 @@ internal sealed partial class NodeProcess : IDisposable
     /// <summary>The keys of the tests' own S3 server, so that the AWS SDK looks for no others.</summary>
     private static readonly (string, string?)[] Cloud =
     [
-        ("AWS_ACCESS_KEY_ID", "S3RVER"), ("AWS_SECRET_ACCESS_KEY", "S3RVER"),
+        ("AWS_ACCESS_KEY_ID", S3Server.Key), ("AWS_SECRET_ACCESS_KEY", S3Server.Key),
         ("AWS_EC2_METADATA_DISABLED", "true"), ("AWS_CSM_ENABLED", "false"),
     ];
 

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Cluster.Scenarios.Sqlite;
 
 /// <summary>CLUSTER_SQLITE_SEED chooses other plans; timing varies in any case.</summary>
-[Trait("Tier", "3"), Trait("Needs", "python s3rver")]
+[Trait("Tier", "3"), Trait("Needs", "python minio")]
 public class SqliteTortureScenarios(ITestOutputHelper output)
 {
     private const int RoundsPerDatabase = 10;

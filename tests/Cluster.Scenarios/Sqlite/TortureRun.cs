@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Cluster.Scenarios.Harness;
 using Cluster.Sqlite;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -42,7 +41,7 @@ internal sealed class TortureRun : IDisposable
         (_random, _count) = (random, count);
         _disk = new SmallDisk(PathOf("disk"), 512 << 20);
         _server = usesS3 ? new S3Server() : null;
-        _proxy = usesS3 ? new S3Proxy(_server!.Endpoint, conditions: true) : null;
+        _proxy = usesS3 ? new S3Proxy(_server!.Endpoint) : null;
         string url = usesS3 ? $"s3://{S3Server.Bucket}/db?region=us-east-1&endpoint={_proxy!.Endpoint}" : $"file://{_disk.Folder}/replica";
         string[] keys = random.Next(3) == 0 ? [AgeIdentity.Generate().ToSecretText()] : [];
         _replica = ReplicaOptions.Parse(url) with { AccessKeyId = S3Server.Key, SecretAccessKey = S3Server.Key, AgeIdentities = keys };
@@ -176,7 +175,7 @@ internal sealed class TortureRun : IDisposable
         ulong? last = null;
         await Poll.UntilAsync("a sync", async () => (last = await _replicator.TrySyncAsync(Database)) is null ? "it fails" : null);
         await using var mirror = ReplicaStore.Open(PathOf("mirror"));
-        if (_server is not null) await Poll.UntilAsync("a copy of the bucket", () => MirrorAsync(store, mirror));
+        if (_server is not null) await MirrorAsync(store, mirror);
 
         // Each new transaction id, an old one that compaction may have reached, and the latest state.
         int old = _random.Next(1, _commits.Count);
@@ -196,27 +195,17 @@ internal sealed class TortureRun : IDisposable
         foreach (string copy in copies) File.Delete(copy);
     }
 
-    /// <summary>Downloads each object once. Restoring every transaction id from s3rver would take most of the time.</summary>
-    private async Task<string?> MirrorAsync(IReplicaStore store, IReplicaStore mirror)
+    /// <summary>Downloads each object once. Restoring every transaction id from the bucket would take most of the time.</summary>
+    private async Task MirrorAsync(IReplicaStore store, IReplicaStore mirror)
     {
-        try
+        foreach (int level in (int[])[0, 1, 2, LtxFileInfo.SnapshotLevel])
         {
-            foreach (int level in (int[])[0, 1, 2, LtxFileInfo.SnapshotLevel])
+            foreach (var file in (await store.ListAsync(level)).ExceptBy(_mirrored, file => (level, file.MinTxId, file.MaxTxId)))
             {
-                foreach (var file in (await store.ListAsync(level)).ExceptBy(_mirrored, file => (level, file.MinTxId, file.MaxTxId)))
-                {
-                    using var content = await store.OpenAsync(file);
-                    await mirror.WriteAsync(level, file.MinTxId, file.MaxTxId, file.CreatedAt, content.CopyTo);
-                    _mirrored.Add((level, file.MinTxId, file.MaxTxId));
-                }
+                using var content = await store.OpenAsync(file);
+                await mirror.WriteAsync(level, file.MinTxId, file.MaxTxId, file.CreatedAt, content.CopyTo);
+                _mirrored.Add((level, file.MinTxId, file.MaxTxId));
             }
-
-            return null;
-        }
-        catch (ObjectStoreException e)
-        {
-            // s3rver lists objects that it is still writing.
-            return e.Message;
         }
     }
 }

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
-[Trait("Needs", "s3rver azurite")]
+[Trait("Needs", "minio azurite")]
 public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Servers>, IDisposable
 {
     private readonly ReplicaFolder _replica = new();
@@ -23,9 +23,9 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     [Fact, Trait("Tier", "2")]
     public async Task A_bucket_keeps_the_store_contract_with_and_without_conditions()
     {
-        using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
-        await using var plain = ReplicaStore.Open(Bucket(".data/my app (1).db"));
-        await using var encrypted = ReplicaStore.Open(Encrypted(Bucket("conditions", proxy)));
+        using var proxy = new S3Proxy(servers.Get().Endpoint) { IgnoresConditions = true };
+        await using var plain = ReplicaStore.Open(Bucket(".data/my app (1).db", proxy));
+        await using var encrypted = ReplicaStore.Open(Encrypted(Bucket("conditions")));
         await AssertContractAsync(plain);
         await AssertContractAsync(encrypted);
     }
@@ -74,10 +74,10 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     [Fact, Trait("Tier", "2")]
     public async Task A_lease_in_a_bucket_has_one_holder_and_needs_conditional_writes()
     {
-        using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: true);
-        await using var store = ReplicaStore.Open(Bucket("lease", proxy));
+        using var proxy = new S3Proxy(servers.Get().Endpoint) { IgnoresConditions = true };
+        await using var store = ReplicaStore.Open(Bucket("lease"));
         await AssertLeasesAsync(store);
-        await using var unconditional = ReplicaStore.Open(Bucket("no-lease"));
+        await using var unconditional = ReplicaStore.Open(Bucket("no-lease", proxy));
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => new ReplicaLeases(unconditional).AcquireAsync());
         Assert.Equal(ObjectStoreProblem.Unsupported, error.Problem);
     }
@@ -131,7 +131,7 @@ public sealed class ReplicaStoreTests(S3Servers servers) : IClassFixture<S3Serve
     [Fact, Trait("Tier", "2")]
     public async Task Encrypted_downloads_resume_after_broken_connections_and_a_restore_only_reads()
     {
-        using var proxy = new S3Proxy(servers.Get().Endpoint, conditions: false);
+        using var proxy = new S3Proxy(servers.Get().Endpoint);
         var options = Encrypted(Bucket("faults", proxy));
         await using (var writer = ReplicaStore.Open(options))
             await PageHistory.PutAsync(writer, _history.Next(2000));

@@ -1,7 +1,8 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Cluster.TestSupport.ObjectStores;
@@ -30,21 +31,17 @@ internal enum S3Fault
     Full,
 }
 
-/// <summary>A proxy for a real server that injects faults and enforces conditional puts. Bodies and signatures pass unchanged.</summary>
+/// <summary>A proxy for a real server that injects faults. Bodies pass unchanged.</summary>
 internal sealed class S3Proxy : IDisposable
 {
     private readonly HttpListener _listener = new();
     private readonly HttpClient _client;
     private readonly Uri _target;
-    private readonly bool _conditions;
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _locks = new();
-    private readonly ConcurrentDictionary<string, string> _tags = new();
     private readonly Task _accepting;
 
-    public S3Proxy(Uri target, bool conditions)
+    public S3Proxy(Uri target)
     {
         _target = target;
-        _conditions = conditions;
         _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
         Endpoint = FreeEndpoint();
 
@@ -60,6 +57,9 @@ internal sealed class S3Proxy : IDisposable
 
     /// <summary>The access keys that are valid, in place of the server's own. Null passes every request on as it is.</summary>
     public IReadOnlyCollection<string>? AccessKeys { get; set; }
+
+    /// <summary>Writes lose their conditions, as on a server that does not know them.</summary>
+    public bool IgnoresConditions { get; init; }
 
     /// <summary>The probe does not listen: a child process that starts meanwhile would keep the port in use.</summary>
     public static Uri FreeEndpoint()
@@ -109,24 +109,8 @@ internal sealed class S3Proxy : IDisposable
                 return;
             }
 
-            var gate = _locks.GetOrAdd(request.Url!.AbsolutePath, static _ => new SemaphoreSlim(1));
-            await gate.WaitAsync();
-            try
-            {
-                if (_conditions && request.HttpMethod is "PUT" or "POST" && !Holds(request))
-                {
-                    Answer(context, 412, "PreconditionFailed");
-                    return;
-                }
-
-                using var response = await _client.SendAsync(Forward(request, body), HttpCompletionOption.ResponseContentRead);
-                Note(request, response);
-                await BackAsync(context, response, fault);
-            }
-            finally
-            {
-                gate.Release();
-            }
+            using var response = await _client.SendAsync(Forward(request, body), HttpCompletionOption.ResponseContentRead);
+            await BackAsync(context, response, fault);
         }
         catch (Exception error) when (error is HttpListenerException or IOException or HttpRequestException or ObjectDisposedException)
         {
@@ -150,12 +134,13 @@ internal sealed class S3Proxy : IDisposable
         var forward = new HttpRequestMessage(new HttpMethod(request.HttpMethod), new Uri(_target, request.RawUrl));
         if (request.HasEntityBody || request.HttpMethod is "PUT" or "POST")
             forward.Content = new ByteArrayContent(body.ToArray());
+        bool dropsConditions = IgnoresConditions && forward.Content is not null;
         foreach (string name in request.Headers)
         {
             var value = request.Headers[name];
+            if (name == "Authorization" && dropsConditions) value = SignWithoutConditions(request);
             if (name == "Authorization" && AccessKeys is not null) value = Regex.Replace(value!, "(?<=Credential=)[^/]+", S3Server.Key);
-            if (name is "Content-Length" or "Transfer-Encoding" or "Connection" or "Expect"
-                || (_conditions && name is "If-Match" or "If-None-Match"))
+            if (name is "Content-Length" or "Transfer-Encoding" or "Connection" or "Expect" || (dropsConditions && IsCondition(name)))
                 continue;
             if (!forward.Headers.TryAddWithoutValidation(name, value))
                 forward.Content?.Headers.TryAddWithoutValidation(name, value);
@@ -165,26 +150,28 @@ internal sealed class S3Proxy : IDisposable
         return forward;
     }
 
-    /// <summary>The proxy has seen every object that exists: all requests pass through it, one per path at a time.</summary>
-    private bool Holds(HttpListenerRequest request)
-    {
-        var tag = _tags.GetValueOrDefault(request.Url!.AbsolutePath);
-        return request.Headers["If-None-Match"] is null
-            ? request.Headers["If-Match"] is not { } match || tag == match
-            : tag is null;
-    }
+    private static bool IsCondition(string header) => header.StartsWith("if-", StringComparison.OrdinalIgnoreCase);
 
-    private void Note(HttpListenerRequest request, HttpResponseMessage response)
+    /// <summary>The client's signature covers the conditions. This one is of version 4 too, with the server's key.</summary>
+    private static string SignWithoutConditions(HttpListenerRequest request)
     {
-        if (!response.IsSuccessStatusCode || request.Url!.Query.Contains("partNumber", StringComparison.Ordinal)
-            || request.Url.Query.Contains("uploads", StringComparison.Ordinal))
-            return;
-        if (request.HttpMethod == "DELETE")
-            _tags.TryRemove(request.Url.AbsolutePath, out _);
-        else if (request.HttpMethod == "PUT")
-            _tags[request.Url.AbsolutePath] = response.Headers.ETag!.ToString();
-        else if (request.HttpMethod == "POST")
-            _tags[request.Url.AbsolutePath] = "parts";
+        const string Algorithm = "AWS4-HMAC-SHA256";
+        var headers = request.Headers;
+        var given = Regex.Match(headers["Authorization"]!, "Credential=[^/]+/(?<scope>[^,]+), ?SignedHeaders=(?<names>[^,]+)").Groups;
+        string scope = given["scope"].Value;
+        string[] names = [.. given["names"].Value.Split(';').Where(name => !IsCondition(name))];
+        string[] url = request.RawUrl!.Split('?');
+        var query = url.Skip(1).SelectMany(text => text.Split('&')).Select(pair => pair.Contains('=') ? pair : pair + "=");
+        string canonical = string.Join('\n',
+        [
+            request.HttpMethod, url[0], string.Join('&', query.Order(StringComparer.Ordinal)),
+            .. names.Select(name => $"{name}:{headers[name]}"), "", string.Join(';', names), headers["x-amz-content-sha256"],
+        ]);
+        string digest = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)));
+        byte[] signature = scope.Split('/').Append($"{Algorithm}\n{headers["x-amz-date"]}\n{scope}\n{digest}")
+            .Select(Encoding.UTF8.GetBytes).Aggregate(Encoding.UTF8.GetBytes("AWS4" + S3Server.Key), HMACSHA256.HashData);
+        return $"{Algorithm} Credential={S3Server.Key}/{scope}, SignedHeaders={string.Join(';', names)}, "
+            + $"Signature={Convert.ToHexStringLower(signature)}";
     }
 
     private static async Task BackAsync(HttpListenerContext context, HttpResponseMessage response, S3Fault fault)
@@ -229,7 +216,7 @@ internal sealed class S3Proxy : IDisposable
     private static void Answer(HttpListenerContext context, int status, string code)
     {
         var body =
-            System.Text.Encoding.UTF8.GetBytes($"<?xml version=\"1.0\"?><Error><Code>{code}</Code><Message>{code}</Message></Error>");
+            Encoding.UTF8.GetBytes($"<?xml version=\"1.0\"?><Error><Code>{code}</Code><Message>{code}</Message></Error>");
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/xml";
         context.Response.ContentLength64 = body.Length;

@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
+using Amazon.Runtime;
+using Amazon.S3;
 
 namespace Cluster.TestSupport.ObjectStores;
 
@@ -16,22 +19,26 @@ public sealed class S3Servers : IDisposable
     internal S3Server Get() => _server.Value;
 }
 
-/// <summary>A real S3 server in a separate process, with an empty bucket on a free port. It ignores conditions on puts.</summary>
+/// <summary>MinIO in a separate process, with an empty bucket on a free port. It checks signatures and conditions.</summary>
 internal sealed class S3Server : IDisposable
 {
     public const string Bucket = "archive-test";
-    public const string Key = "S3RVER";
+
+    /// <summary>Both the access key and the secret key.</summary>
+    public const string Key = "key-of-the-tests";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("cluster-s3-").FullName;
     private Process _process;
 
     public S3Server()
     {
-        (_process, var port) = Start(0);
-        Endpoint = new Uri($"http://127.0.0.1:{port}");
+        _process = Start();
+        var config = new AmazonS3Config { ServiceURL = Endpoint.ToString(), AuthenticationRegion = "us-east-1", ForcePathStyle = true };
+        using var client = new AmazonS3Client(new BasicAWSCredentials(Key, Key), config);
+        Task.Run(() => client.PutBucketAsync(Bucket)).Wait();
     }
 
-    public Uri Endpoint { get; }
+    public Uri Endpoint { get; } = S3Proxy.FreeEndpoint();
 
     /// <summary>Connections are refused until <see cref="Return"/>; the objects stay.</summary>
     public void GoAway()
@@ -41,7 +48,7 @@ internal sealed class S3Server : IDisposable
         _process.Dispose();
     }
 
-    public void Return() => (_process, _) = Start(Endpoint.Port);
+    public void Return() => _process = Start();
 
     public void Dispose()
     {
@@ -49,29 +56,30 @@ internal sealed class S3Server : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private (Process Process, int Port) Start(int wanted)
+    private Process Start()
     {
-        string[] arguments = ["-d", _folder, "-a", "127.0.0.1", "-p", $"{wanted}", "--no-vhost-buckets", "--configure-bucket", Bucket];
-        var process = new Process
+        string[] arguments = ["server", "--address", Endpoint.Authority, "--certs-dir", $"{_folder}/certs", $"{_folder}/data"];
+        var start = new ProcessStartInfo("minio", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        start.Environment["MINIO_ROOT_USER"] = start.Environment["MINIO_ROOT_PASSWORD"] = Key;
+        foreach (string feature in (string[])["UPDATE", "CALLHOME_ENABLE", "BROWSER"]) start.Environment[$"MINIO_{feature}"] = "off";
+
+        // Otherwise it refuses a folder on the system's disk.
+        start.Environment["MINIO_CI_CD"] = "on";
+
+        var process = new Process { StartInfo = start };
+        var output = new ConcurrentQueue<string>();
+        var serves = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        process.OutputDataReceived += (_, line) => output.Enqueue(line.Data ?? "");
+        process.ErrorDataReceived += (_, line) =>
         {
-            StartInfo = new ProcessStartInfo("s3rver", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+            output.Enqueue(line.Data ?? "");
+            if (line.Data?.StartsWith("API:", StringComparison.Ordinal) != false) serves.TrySetResult(line.Data is not null);
         };
-        var listening = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        process.OutputDataReceived += (_, line) =>
-        {
-            var text = line.Data ?? "";
-            if (text.Contains("listening", StringComparison.OrdinalIgnoreCase)
-                && int.TryParse(text[(text.LastIndexOf(':') + 1)..], out var port))
-                listening.TrySetResult(port);
-        };
-        process.ErrorDataReceived += static (_, _) => { };
-        process.EnableRaisingEvents = true;
-        process.Exited += (_, _) => listening.TrySetException(new InvalidOperationException("s3rver ended"));
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
-        if (!listening.Task.Wait(TimeSpan.FromSeconds(60)))
-            throw new TimeoutException("s3rver does not listen");
-        return (process, listening.Task.Result);
+        if (serves.Task.Wait(TimeSpan.FromSeconds(60)) && serves.Task.Result) return process;
+        using (process) process.Kill();
+        throw new InvalidOperationException($"MinIO does not serve:\n{string.Join('\n', output)}");
     }
 }

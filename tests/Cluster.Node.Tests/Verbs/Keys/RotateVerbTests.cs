@@ -122,11 +122,11 @@ public sealed class RotateVerbTests : IDisposable
         (await _first.DialAsync(In("next.pem"))).Dispose();
     }
 
-    [Fact, Trait("Needs", "s3rver")]
+    [Fact, Trait("Needs", "minio")]
     public async Task New_credentials_are_tried_reach_the_running_archiver_and_a_later_node_and_outlast_the_configured_ones()
     {
         using var server = new S3Server();
-        using var store = new S3Proxy(server.Endpoint, conditions: true) { AccessKeys = ["old", "new"] };
+        using var store = new S3Proxy(server.Endpoint) { AccessKeys = ["old", "new"] };
         foreach (string key in (string[])["old", "new", "wrong"])
             File.WriteAllText(In(key), $"cluster.archive {{ access-key = {key}, secret-key = {S3Server.Key} }}");
         string url = $"s3://{S3Server.Bucket}/shop?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";

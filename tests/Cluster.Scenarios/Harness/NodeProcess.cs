@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
-using Cluster.TestSupport.ObjectStores;
 
 namespace Cluster.Scenarios.Harness;
 
@@ -14,7 +13,7 @@ internal sealed partial class NodeProcess : IDisposable
     /// <summary>The keys of the tests' own S3 server, so that the AWS SDK looks for no others.</summary>
     private static readonly (string, string?)[] Cloud =
     [
-        ("AWS_ACCESS_KEY_ID", S3Server.Key), ("AWS_SECRET_ACCESS_KEY", S3Server.Key),
+        ("AWS_ACCESS_KEY_ID", "key-of-the-tests"), ("AWS_SECRET_ACCESS_KEY", "key-of-the-tests"),
         ("AWS_EC2_METADATA_DISABLED", "true"), ("AWS_CSM_ENABLED", "false"),
     ];
 

@@ -1,19 +1,18 @@
-using System.Net;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
 
 namespace Cluster.Storage.Platform.Portable;
 
 /// <summary>
-/// Polls with <see cref="Socket"/>'s Select, which needs no thread of the application's pool. A datagram to itself ends a wait.
+/// Polls with <see cref="Socket"/>'s Select, which needs no thread of the application's pool. A byte to itself ends a wait.
 /// Invariants:
 /// I1 An event disarms its direction, so a socket whose owner is busy does not keep the thread awake.
 /// I2 A removed socket is in no running Select. .NET would close it with a reset, and the peer could lose its last replies.
-/// I3 While the poller counts as woken, a datagram waits or is being sent. All further wakers rely on that one.
+/// I3 While the poller counts as woken, a byte waits or is being sent. All further wakers rely on that one.
 /// </summary>
 internal sealed class SelectPoller : IPoller
 {
-    private readonly Socket _wake = CreateWakeSocket();
+    private readonly SocketPair _wake = SocketPair.Open();
     private readonly object _gate = new();
     private readonly Dictionary<long, Entry> _byKey = [];
     private readonly Dictionary<Socket, Entry> _bySocket = [];
@@ -76,9 +75,9 @@ internal sealed class SelectPoller : IPoller
         {
             _phase++;
             Monitor.PulseAll(_gate);
-            if (_reads.Remove(_wake))
+            if (_reads.Remove(_wake.Reader))
             {
-                _wake.Receive(stackalloc byte[1], SocketFlags.None, out _);
+                _wake.Reader.Receive(stackalloc byte[1], SocketFlags.None, out _);
                 Interlocked.Exchange(ref _isWoken, 0);
             }
 
@@ -94,7 +93,7 @@ internal sealed class SelectPoller : IPoller
         if (Interlocked.Exchange(ref _isWoken, 1) == 1) return;
 
         // I3. The system may refuse a send while the last waker is still inside its own, or while it is short of buffers.
-        for (SpinWait backoff = default; _wake.Send("!"u8, SocketFlags.None, out var error) == 0; backoff.SpinOnce())
+        for (SpinWait backoff = default; _wake.Writer.Send("!"u8, SocketFlags.None, out var error) == 0; backoff.SpinOnce())
         {
             if (error is SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable) continue;
             Volatile.Write(ref _isWoken, 0);
@@ -104,29 +103,10 @@ internal sealed class SelectPoller : IPoller
 
     public void Dispose() => _wake.Dispose();
 
-    /// <summary>It is connected to itself, and so takes no datagrams from others.</summary>
-    private static Socket CreateWakeSocket()
-    {
-        Socket? socket = null;
-        try
-        {
-            socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            socket.Connect(socket.LocalEndPoint!);
-            socket.Blocking = false;
-            return socket;
-        }
-        catch (SocketException error)
-        {
-            socket?.Dispose();
-            throw new IOException($"cannot open a loopback socket: {error.Message}", error);
-        }
-    }
-
     private void Begin()
     {
         Clear();
-        _reads.Add(_wake);
+        _reads.Add(_wake.Reader);
         lock (_gate)
         {
             _phase++;

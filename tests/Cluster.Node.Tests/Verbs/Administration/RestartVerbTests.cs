@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using Cluster.Node.Tests.Start;
 using Cluster.Scenarios.Harness;
 using Xunit;
@@ -53,6 +55,22 @@ public sealed class RestartVerbTests : IDisposable
         Assert.Contains("PONG", await _node.CallAsync("PING"));
         await File.WriteAllTextAsync(file, "cluster.write-timeout = 9s");
         Assert.Equal(0, (await _node.TryVerbAsync("restart")).Code);
+    }
+
+    [Fact]
+    public async Task A_signal_between_the_stop_and_the_new_start_ends_the_process()
+    {
+        // The last export waits for this collector, and so keeps the process between the two.
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        _node.More = ["-D", $"cluster.telemetry.otlp-endpoint=\"http://{silent.LocalEndpoint}\""];
+        await _node.StartAsync();
+
+        var restarting = _node.TryVerbAsync("restart", "--timeout", "5");
+        await Poll.UntilAsync("the node has stopped", () => !File.Exists(Path.Combine(_node.Data, "node.pid")));
+
+        await _node.StopAsync();
+        Assert.Equal(1, (await restarting).Code);
     }
 
     [Fact]

@@ -23,7 +23,12 @@ internal enum RotationStage
 
 /// <param name="Id">Names the new key, and tells nothing about a secret.</param>
 /// <param name="Forgotten">How many nodes were forgotten when it began. Those never get the new key.</param>
-internal sealed record Rotation(string Id, RotationStage Stage, int Forgotten);
+internal sealed record Rotation(string Id, RotationStage Stage, int Forgotten)
+{
+    /// <summary>The names of the keys that it ends.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Replaced { get; init; }
+}
 
 /// <summary>The rotations and reminders that a cluster stores (docs/formats/shared-config.md). It holds no key (M60). Pure.</summary>
 /// <param name="Revision">Rises with each change, so that none is made to a state that it was not meant for.</param>
@@ -48,6 +53,10 @@ internal sealed record KeyState(
     [JsonIgnore]
     public IEnumerable<KeyValuePair<string, Rotation>> Unfinished => Rotations.Where(one => one.Value.Stage != RotationStage.Done);
 
+    /// <summary>Before anything is stored. If the first node is still there, it corrects the reminder.</summary>
+    /// <param name="mayHaveLostArchiveKey">A node has left while the cluster could not store where that key was.</param>
+    public static KeyState Unrecorded(bool mayHaveLostArchiveKey) => mayHaveLostArchiveKey ? None.Reminding(ArchiveKey, "") : None;
+
     /// <summary>Each newly forgotten node has taken all kinds of keys with it.</summary>
     public KeyState WithForgotten(int count) =>
         count <= Forgotten ? this : Kinds.Aggregate(this with { Forgotten = count }, (state, kind) => state.Reminding(kind, ""));
@@ -57,8 +66,8 @@ internal sealed record KeyState(
         ? this
         : this with { Reminders = detail is null ? Reminders.Remove(topic) : Reminders.SetItem(topic, detail) };
 
-    public KeyState Beginning(string kind, string id) =>
-        this with { Rotations = Rotations.SetItem(kind, new(id, RotationStage.Accept, Forgotten)) };
+    public KeyState Beginning(string kind, string id, string[]? replaced = null) =>
+        this with { Rotations = Rotations.SetItem(kind, new(id, RotationStage.Accept, Forgotten) { Replaced = replaced }) };
 
     /// <summary>A node that was forgotten during the rotation may have the new key, so its reminder stays.</summary>
     public KeyState Advancing(string kind)

@@ -53,16 +53,26 @@ internal sealed class RotateVerb
 
     private Command CreateCredentials()
     {
-        var config = new Option<string>("--config")
+        var config = new Option<string?>("--config")
         {
             Description = "A configuration file with the new cluster.archive.access-key and secret-key.",
             HelpName = "FILE",
-            Required = true,
+        };
+        var fromEnvironment = new Option<bool>("--from-environment")
+        {
+            Description = "In place of keys: each node uses its machine's role, or the variables and profile of the cloud's own tools.",
         };
         var command = new Command(KeyState.Credentials, "Tries new credentials on the archive's store, and gives them to all nodes.")
-            { config, _timeout, _http };
-        command.SetAction((parsed, cancellation) => RunAsync(parsed, CredentialsIn(parsed.GetValue(config)!),
-            "All nodes use the new credentials. Now revoke the old ones at the store: they are valid until you do.", cancellation));
+            { config, fromEnvironment, _timeout, _http };
+        command.SetAction((parsed, cancellation) => (parsed.GetValue(config), parsed.GetValue(fromEnvironment)) switch
+        {
+            ({ } file, false) => RunAsync(parsed, CredentialsIn(file),
+                "All nodes use the new credentials. Now revoke the old ones at the store: they are valid until you do.", cancellation),
+            (null, true) => RunAsync(parsed, new(KeyState.Credentials, FromEnvironment: true),
+                "All nodes use the credentials of their environment. Only the asked node has tried its own, so check the other "
+                + "machines before you revoke the old ones at the store.", cancellation),
+            _ => throw new NodeRefusedException("give either --config FILE or --from-environment"),
+        });
         return command;
     }
 

@@ -32,6 +32,9 @@ internal sealed record Protection(string Key, Func<string, bool> IsGivenBy, stri
         return !IsMoot(node, key, other) && protection.IsGivenBy(other) && !protection.IsGivenBy(node.Values[key]) ? protection : null;
     }
 
+    public static bool HasEncryptedArchive(IReadOnlyDictionary<string, string> values) =>
+        values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients", "[]") != "[]";
+
     /// <summary>Null unless the cluster's values give it an archive without encryption.</summary>
     public static string? AdviceOnEncryption(IReadOnlyDictionary<string, string> values) =>
         values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients") == "[]"

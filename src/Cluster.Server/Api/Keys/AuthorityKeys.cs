@@ -46,6 +46,8 @@ internal sealed class AuthorityKeys(LoadedSettings loaded, PeerClient peers, Cer
     public override string? Find(string id) =>
         CertificateIssuer.Read(Files).Part(id.Split(Separator)) is { } found ? found.Certificates + found.Key : null;
 
+    public override string[] NamesBeside(NewKey key) => [.. CertificateIssuer.Read(Files).Fingerprints.Except(key.Id.Split(Separator))];
+
     public override void Take(RotationStage stage, NewKey key)
     {
         var (held, next) = (CertificateIssuer.Read(Files), NodeAuthority.Parse(key.Text));

@@ -36,7 +36,11 @@ internal sealed class CredentialsFile(NodeSettings settings) : KeyFiles
     /// <summary>The id is random, because a hash would confirm a guess at a weak password.</summary>
     public override async Task<NewKey> CreateAsync(RotationRequest request, CancellationToken cancellation)
     {
-        if (string.IsNullOrEmpty(request.SecretKey)) throw ConsoleRequest.Invalid("the new cluster.archive.secret-key is missing");
+        bool hasKeys = request.FromEnvironment != true;
+        if (hasKeys && string.IsNullOrEmpty(request.SecretKey))
+            throw ConsoleRequest.Invalid("the new cluster.archive.secret-key is missing");
+        if (!hasKeys && (request.AccessKey ?? request.SecretKey) is not null)
+            throw ConsoleRequest.Invalid("fromEnvironment goes without accessKey and secretKey");
         var keys = new StoreKeys(request.AccessKey is "" ? null : request.AccessKey, request.SecretKey);
         try
         {
@@ -52,7 +56,7 @@ internal sealed class CredentialsFile(NodeSettings settings) : KeyFiles
 
         async Task TryAsync(ArchiveTarget archive)
         {
-            if (archive.Address.Bucket is not null && keys.AccessKey is null)
+            if (hasKeys && archive.Address.Bucket is not null && keys.AccessKey is null)
                 throw ConsoleRequest.Invalid("the new cluster.archive.access-key is missing");
             var trial = archive with { Keys = keys };
             var store = await trial.OpenAsync(new RetryPolicy { Attempts = 2 }, cancellation).ConfigureAwait(false);
@@ -61,6 +65,9 @@ internal sealed class CredentialsFile(NodeSettings settings) : KeyFiles
     }
 
     public override string? Find(string id) => Read() is { } content && content.Id == id ? ApiJson.Indented(content) + "\n" : null;
+
+    /// <summary>A node with earlier credentials can always join, and the operator has no part in this file.</summary>
+    public override bool HaveMissed(Rotation done) => Find(done.Id) is null;
 
     public override void Take(RotationStage stage, NewKey key)
     {

@@ -23,7 +23,12 @@ internal static class KeyAdvice
             yield return $"the folder of a forgotten node may still have {string.Join(" and ", exposed.Select(NameOf))}. "
                 + $"Run {string.Join(" and ", exposed.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
                 + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', exposed)}` ends this advice.";
-        if (state.Reminders.TryGetValue(KeyState.ArchiveKey, out string? place))
+        string? place = state.Reminders.GetValueOrDefault(KeyState.ArchiveKey);
+        // Only `cluster start` leaves that key on a node, and only it puts the secret into the data folder.
+        if (place is "" && isInFolder(KeyState.Secret))
+            yield return "check that you have the archive's private key, because a node that has left may have had the only copy. If you "
+                + $"do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.";
+        if (place is [_, ..])
             yield return $"{place} off that machine: if its disk is lost, nothing can be restored. If it is lost already, and you have no "
                 + $"copy, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` then ends this advice.";
         if (state.Reminders.ContainsKey(KeyState.Keep))

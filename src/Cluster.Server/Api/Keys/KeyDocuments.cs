@@ -3,8 +3,10 @@ namespace Cluster.Server.Api.Keys;
 /// <param name="Kind">secret, authority or credentials.</param>
 /// <param name="Finish">The clients have both authorities, so the old one may end.</param>
 /// <param name="Authority">Certificates and key in PEM format. Without it the cluster makes one.</param>
+/// <param name="FromEnvironment">No keys: each node finds its credentials as the cloud's own tools do.</param>
 internal sealed record RotationRequest(
-    string Kind, bool? Finish = null, string? Authority = null, string? AccessKey = null, string? SecretKey = null)
+    string Kind, bool? Finish = null, string? Authority = null, string? AccessKey = null, string? SecretKey = null,
+    bool? FromEnvironment = null)
 {
     public override string ToString() => Kind;
 }

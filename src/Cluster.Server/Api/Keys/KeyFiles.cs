@@ -29,6 +29,16 @@ internal abstract class KeyFiles
     /// <summary>The text of that key, if the files have it.</summary>
     public abstract string? Find(string id);
 
+    /// <summary>Names the other keys that the files have. A name tells nothing to somebody who lacks the given key.</summary>
+    public virtual string[] NamesBeside(NewKey key) => [];
+
+    /// <summary>
+    /// A node that traded its token during a rotation, and has joined after it, still has a key that was replaced. Whatever else the
+    /// files have by then is the operator's.
+    /// </summary>
+    public virtual bool HaveMissed(Rotation done) =>
+        Find(done.Id) is { } text && NamesBeside(new(done.Id, text)).Intersect(done.Replaced ?? []).Any();
+
     /// <summary>Makes the stage durable, and then puts it into force. It can be repeated, and finishes what a crash has cut.</summary>
     public abstract void Take(RotationStage stage, NewKey key);
 

@@ -52,10 +52,8 @@ internal sealed class KeyFollower(
         if (view.Topology.Find(self.NodeId) is null) return;
         foreach (var (kind, rotation) in view.State.Rotations)
         {
-            // After a rotation the files belong to the operator again. But a node with earlier credentials can still join.
-            if (rotation.Stage == RotationStage.Done && kind != KeyState.Credentials) continue;
             var before = ReportOf(kind);
-            if (before.Taken == MarkOf(rotation)) continue;
+            if (before.Taken == MarkOf(rotation) || (rotation.Stage == RotationStage.Done && before.Obstacle is not null)) continue;
             string? problem = before.Obstacle ?? await TryTakeAsync(kind, rotation).ConfigureAwait(false);
             _reports[kind] = problem is null ? new(Taken: MarkOf(rotation)) : new(Problem: problem);
             if (problem is null) log.LogInformation("rotation of the {Kind}: this node is at the stage {Stage}", kind, rotation.Stage);
@@ -64,13 +62,18 @@ internal sealed class KeyFollower(
     }
 
     /// <summary>A pause asks nothing new of a node, but one that joins during it must accept the new key too.</summary>
-    private static RotationStage StageOf(Rotation rotation) =>
-        rotation.Stage == RotationStage.Pause ? RotationStage.Accept : rotation.Stage;
+    private static RotationStage StageOf(Rotation rotation) => rotation.Stage switch
+    {
+        RotationStage.Pause => RotationStage.Accept,
+        RotationStage.Done => RotationStage.End,
+        var stage => stage,
+    };
 
     private async Task<string?> TryTakeAsync(string kind, Rotation rotation)
     {
         try
         {
+            if (rotation.Stage == RotationStage.Done && !files[kind].HaveMissed(rotation)) return null;
             if (await FetchAsync(kind, rotation.Id).ConfigureAwait(false) is not { } key)
                 return $"no node that answers has the new {kind}, so run `cluster rotate {kind}` again";
             files[kind].Take(StageOf(rotation), key);

@@ -60,8 +60,8 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
         OneOf(KeyState.Kinds, order.Kind);
         if (order.Kind != KeyState.Authority && (order.Finish == true || order.Authority is not null))
             throw Invalid("finish and authority go only with the kind authority");
-        if (order.Kind != KeyState.Credentials && (order.AccessKey ?? order.SecretKey) is not null)
-            throw Invalid("accessKey and secretKey go only with the kind credentials");
+        if (order.Kind != KeyState.Credentials && ((order.AccessKey ?? order.SecretKey) is not null || order.FromEnvironment == true))
+            throw Invalid("accessKey, secretKey and fromEnvironment go only with the kind credentials");
         await Keys.Rotations.OrderAsync(order, request.Aborted).ConfigureAwait(false);
         return await DescribeAsync().ConfigureAwait(false);
     }

@@ -60,7 +60,7 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
     {
         string kind = request.Kind;
         var last = view.State.Rotations.GetValueOrDefault(kind);
-        bool isGiven = (request.Authority ?? request.SecretKey) is not null;
+        bool isGiven = (request.Authority ?? request.SecretKey) is not null || request.FromEnvironment == true;
         bool isInUse = last?.Stage is RotationStage.Use or RotationStage.End;
         bool isUnused = last?.Stage is RotationStage.Accept or RotationStage.Pause;
         await RefuseObstaclesAsync(view, kind).ConfigureAwait(false);
@@ -74,7 +74,7 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
         if (!isUnused && follower.Files[kind].Find(key.Id) is not null)
             throw ConsoleRequest.Invalid($"the cluster has that {kind} already");
         follower.Offer(kind, key);
-        await stored.ChangeAsync(view, view.State.Beginning(kind, key.Id)).ConfigureAwait(false);
+        await stored.ChangeAsync(view, view.State.Beginning(kind, key.Id, follower.Files[kind].NamesBeside(key))).ConfigureAwait(false);
     }
 
     /// <summary>The pause lasts while a member does not answer. The reply then names it.</summary>

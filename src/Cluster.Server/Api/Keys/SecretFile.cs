@@ -46,6 +46,8 @@ internal sealed class SecretFile : KeyFiles, IDisposable
 
     public override string? Find(string id) => Array.Find(Read(), secret => IdOf(secret) == id);
 
+    public override string[] NamesBeside(NewKey key) => [.. Read().Except([key.Text]).Select(other => NameOf(other, keyedBy: key.Text))];
+
     public override void Take(RotationStage stage, NewKey key)
     {
         string[] held = Read();
@@ -61,8 +63,10 @@ internal sealed class SecretFile : KeyFiles, IDisposable
 
     public void Dispose() => _watch?.Dispose();
 
-    private static string IdOf(string secret) =>
-        Convert.ToHexString(SharedSecrets.Prove(Encoding.UTF8.GetBytes(secret), "rotation"u8), 0, IdBytes);
+    private static string IdOf(string secret) => NameOf("rotation", keyedBy: secret);
+
+    private static string NameOf(string text, string keyedBy) =>
+        Convert.ToHexString(SharedSecrets.Prove(Encoding.UTF8.GetBytes(keyedBy), Encoding.UTF8.GetBytes(text)), 0, IdBytes);
 
     private string[] Read() => SharedSecrets.WordsOf(File.ReadAllText(_settings.SecretFile));
 

@@ -1,3 +1,4 @@
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
@@ -31,10 +32,13 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
             if (access.IsBehind || !settings.Stored.AreKept || topology() is not { } content) return null;
             var parsed = _parsed;
             if (parsed is null || !ReferenceEquals(parsed.Of, content.SharedConfig))
-                _parsed = parsed = new(content.SharedConfig, SharedDocument.Read(content.SharedConfig).Keys ?? KeyState.None);
-            var state = parsed.State.WithForgotten(content.Life?.Left.Length ?? 0);
+                _parsed = parsed = new(content.SharedConfig, SharedDocument.Read(content.SharedConfig));
+            int forgotten = content.Life?.Left.Length ?? 0;
+            var stored = parsed.Document.Keys
+                ?? KeyState.Unrecorded(forgotten > 0 && Protection.HasEncryptedArchive(settings.Stored.Values));
+            var state = stored.WithForgotten(forgotten);
             if (FindArchiveKey is { } find) state = state.Reminding(KeyState.ArchiveKey, find());
-            return new(content, parsed.State, state);
+            return new(content, stored, state);
         }
     }
 
@@ -58,5 +62,5 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
             throw new RequestRefusedException(Status503ServiceUnavailable, error);
     }
 
-    private sealed record Parsed(SharedConfig? Of, KeyState State);
+    private sealed record Parsed(SharedConfig? Of, SharedDocument Document);
 }

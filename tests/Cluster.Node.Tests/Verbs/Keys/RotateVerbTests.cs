@@ -1,6 +1,7 @@
 using Cluster.Node.Start;
 using Cluster.Node.Tests.Start;
 using Cluster.Scenarios.Harness;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Resources;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -122,14 +123,65 @@ public sealed class RotateVerbTests : IDisposable
         (await _first.DialAsync(In("next.pem"))).Dispose();
     }
 
+    [Fact]
+    public async Task A_node_that_comes_with_the_files_of_a_finished_rotation_drops_the_old_keys_and_keeps_the_operators()
+    {
+        await FoundAsync();
+        var (secret, old) = (Read(_first, "secret"), OwnAuthority.Read(Keep.Folder));
+        await _first.VerbAsync("rotate", "secret");
+        await _first.VerbAsync("rotate", "authority", "--keep", Keep.Folder);
+        await _first.VerbAsync("rotate", "authority", "--finish", "--keep", Keep.Folder);
+        await JoinAsync();
+        await _second.StopAsync();
+
+        // This is what a token buys in the stage use.
+        var both = OwnAuthority.Read(Keep.Folder).Beside(old);
+        File.AppendAllText(PathOf(_second, "secret"), secret);
+        File.WriteAllText(PathOf(_second, "authority.pem"), both.Certificates);
+        File.WriteAllText(PathOf(_second, "authority.key"), both.Key);
+        await _second.StartAsync();
+
+        await _second.LogsAsync("rotation of the secret");
+        Assert.All(["secret", "authority.pem", "authority.key"], file => Assert.Equal(Read(_first, file), Read(_second, file)));
+        using var client = await _second.DialAsync(Keep.AuthorityFile);
+        Assert.StartsWith("WRONGPASS", (await client.CallAsync("AUTH", "(secret)", secret)).Text);
+
+        await _second.StopAsync();
+        File.AppendAllText(PathOf(_second, "secret"), "a-secret-that-the-operator-made");
+        await _second.StartAsync();
+        await _second.LogsAsync("rotation of the secret");
+        Assert.EndsWith("the-operator-made", Read(_second, "secret"));
+    }
+
+    [Fact]
+    public async Task The_status_asks_for_the_archives_key_if_the_first_node_has_left_before_the_cluster_could_store_its_place()
+    {
+        _first.More = ["--archive", In("archive")];
+        await _first.StartAsync(("CLUSTER_FEATURE_LEVELS", "1-9"));
+        await JoinAsync();
+        await _second.VerbAsync("drain", "first", "--lose-copies");
+        await _first.StopAsync();
+        await Poll.UntilAsync("first is forgotten", async () =>
+            await _second.TryVerbAsync("forget", "first") is (not 0, var why) ? why : null);
+        await _second.VerbAsync("level", "raise");
+
+        await _second.StatusAsync(AsksForKey);
+        await _second.VerbAsync("dismiss", "archive-key");
+        await _second.StatusAsync(status => !AsksForKey(status));
+
+        static bool AsksForKey(ClusterStatus status) => status.Advice?.Any(line => line.Contains("the archive's private key")) == true;
+    }
+
     [Fact, Trait("Needs", "minio")]
-    public async Task New_credentials_are_tried_reach_the_running_archiver_and_a_later_node_and_outlast_the_configured_ones()
+    public async Task New_credentials_reach_the_running_archiver_and_a_later_node_and_hold_until_the_environments_take_over()
     {
         using var server = new S3Server();
         using var store = new S3Proxy(server.Endpoint) { AccessKeys = ["old", "new"] };
         foreach (string key in (string[])["old", "new", "wrong"])
             File.WriteAllText(In(key), $"cluster.archive {{ access-key = {key}, secret-key = {S3Server.Key} }}");
         string url = $"s3://{S3Server.Bucket}/shop?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";
+        (string, string)[] role =
+            [("AWS_ACCESS_KEY_ID", "role"), ("AWS_SECRET_ACCESS_KEY", S3Server.Key), ("AWS_EC2_METADATA_DISABLED", "true")];
         await FoundAsync("--archive", url, "--config", In("old"));
 
         await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--config", In("wrong"));
@@ -137,11 +189,23 @@ public sealed class RotateVerbTests : IDisposable
         store.AccessKeys = ["new"];
         await UploadsAsync();
         await _first.StopAsync();
-        await _first.StartAsync();
+        await _first.StartAsync(role);
         await UploadsAsync();
-        await JoinAsync("--config", In("old"));
+        _second.More = ["--join", await _first.VerbAsync("token"), "--config", In("old")];
+        await _second.StartAsync(role);
         await _second.LogsAsync("rotation of the credentials");
         await AdviceAsync(advice => !advice.Contains("differs"));
+
+        await _first.VerbRefusesAsync("either --config FILE or --from-environment", "rotate", "credentials");
+        await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--from-environment");
+        store.AccessKeys = ["new", "role"];
+        await _first.VerbAsync("rotate", "credentials", "--from-environment");
+        store.AccessKeys = ["role"];
+        await UploadsAsync();
+        await _first.StopAsync();
+        await _first.StartAsync(role);
+        await LinkedAsync();
+        await UploadsAsync();
 
         async Task UploadsAsync()
         {
@@ -151,7 +215,7 @@ public sealed class RotateVerbTests : IDisposable
             string[] find = ["archive", "find", "--from", url, "--identity", Keep.ArchiveKeyFile, "--key", key];
             await Poll.UntilAsync("the write is archived", async () =>
             {
-                using var verb = Support.NodeProcess.Start(find, [("AWS_ACCESS_KEY_ID", "new"), ("AWS_SECRET_ACCESS_KEY", S3Server.Key)]);
+                using var verb = Support.NodeProcess.Start(find, [.. role, ("AWS_ACCESS_KEY_ID", store.AccessKeys!.First())]);
                 string found = await verb.RestAsync();
                 return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.Errors;
             }, Poll.ByProcess);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Sqlite.Client;
 using Microsoft.EntityFrameworkCore;
 
 namespace Cluster.Twins.EntityFramework;
@@ -19,6 +20,11 @@ internal static class RequestsProgram
         "PRAGMA foreign_keys = OFF", "PRAGMA case_sensitive_like = ON", "PRAGMA recursive_triggers = ON",
     ];
 
+    /// <summary>What the manual promises for a pooled context without Keep Sessions. A file has to be told.</summary>
+    private const string EndOfSession = "DROP TRIGGER IF EXISTS temp.audit; DROP TABLE IF EXISTS temp.seen; PRAGMA foreign_keys = ON";
+
+    private static readonly bool KnowsKeepSessions = typeof(ClusterSqliteConnection).Assembly.GetName().Version >= new Version(0, 6);
+
     private static readonly ShopAction All = new("all rows", async r => (object[])
     [
         .. await r.Shop.Audits.AsNoTracking().OrderBy(a => a.Id).ToListAsync(),
@@ -32,8 +38,9 @@ internal static class RequestsProgram
         CultureInfo.CurrentCulture = new(CultureInfo.CurrentCulture.Name) { NumberFormat = NumberFormatInfo.InvariantInfo };
         var random = new Random(run.Seed);
         var actions = new Actions(random);
-        var (file, cluster) = (Application.OnFile(run.PathOf("db")), Application.OnCluster(run.Servers, run.Name));
-        bool usesSessions = run.Seed % 3 == 0;
+        bool usesSessions = run.Seed % 3 != 1, keepsSessions = run.Seed % 3 == 2 && KnowsKeepSessions;
+        var file = Application.OnFile(run.PathOf("db"));
+        var cluster = Application.OnCluster(run.Servers, run.Name, keepsSessions ? ";Keep Sessions=true" : "");
         SortedSet<string> earlier = new(StringComparer.Ordinal);
         for (int number = 1; number <= Requests; number++)
         {
@@ -61,6 +68,7 @@ internal static class RequestsProgram
                 if (!run.Compare($"{text}: {action.Name}", expected, actual)) return false;
             }
 
+            if (instance == Application.Pooled && usesSessions && !keepsSessions) await ExecuteAsync(onFile, EndOfSession);
             return true;
         }
     }

@@ -62,6 +62,16 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         await RefuseAsync(client, "not trusted");
     }
 
+    [Fact]
+    public async Task The_last_authorities_hold_while_their_file_is_empty_or_missing_as_in_the_middle_of_a_copy()
+    {
+        await using var client = NewClient(_own.Certificate, ";User=shop;Password='pä;ss'");
+        string file = _folder.File("authority.pem", "");
+        await using (var redis = await client.ConnectRedisAsync()) Assert.True(await redis.GetDatabase().StringSetAsync("a", 1));
+        File.Delete(file);
+        await using (var redis = await client.ConnectRedisAsync()) Assert.Equal(1, await redis.GetDatabase().StringGetAsync("a"));
+    }
+
     private static (string, string) NewCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -84,7 +84,7 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         rotate-without credentials
         """);
 
-    [Fact]
+    [Fact, Trait("Needs", "releases")]
     public Task An_upgraded_cluster_retires_a_machine_and_its_keys_with_no_outcome_unknown() => LiveAsync("""
         found 16 on-last-release
         upgrade

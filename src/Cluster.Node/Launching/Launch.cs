@@ -15,9 +15,6 @@ namespace Cluster.Node.Launching;
 /// <param name="Definitions">Those that the verb's options stand for come first, so that -D overrides them.</param>
 internal sealed record Launch(string[] Files, string[] Definitions, string? Data)
 {
-    /// <summary>Long enough for the runtime to report a signal that it has received.</summary>
-    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(100);
-
     /// <summary>Null runs one node in this process.</summary>
     public int? Nodes { get; init; }
 
@@ -56,25 +53,25 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
         var parentAsked = new Lazy<Task>(() => WithParent ? ParentWatch.WhenAskedAsync() : Task.Delay(Timeout.Infinite));
         while (true)
         {
-            var (code, signalled) = await RunUntilRestartAsync(preset, console, stopWait, parentAsked).ConfigureAwait(false);
-            if (code is not null) return code.Value;
+            var (loaded, prepare) = await preset.LoadAsync(this, console.Error).ConfigureAwait(false);
+            // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
+            using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: WithParent);
+            var running = RunUntilRestartAsync(preset, loaded, prepare, console, signals, stopWait, parentAsked);
+            if (await running.ConfigureAwait(false) is { } code) return code;
 
-            // From now on a signal ends the process. One that has come since the node stopped would be lost with this program.
-            await Task.Delay(SignalDelay, signalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (signalled.IsCancellationRequested) return ExitCode.Ok;
+            // A signal that has come since the node stopped would be lost with this program.
+            if (signals.Token.IsCancellationRequested) return ExitCode.Ok;
 
             // Where a process cannot replace its program, it reads its files again and goes on with the same one.
             if (ProcessCalls.RunAgain() is { } failure) throw new NodeRefusedException($"the restart has failed: {failure}");
         }
     }
 
-    /// <summary>The exit code is null if the node has stopped to start again.</summary>
-    private async Task<(int? Code, CancellationToken Signalled)> RunUntilRestartAsync(
-        Preset preset, InvocationConfiguration console, StopWait stopWait, Lazy<Task> parentAsked)
+    /// <summary>Returns the exit code, or null if the node has stopped to start again.</summary>
+    private async Task<int?> RunUntilRestartAsync(
+        Preset preset, LoadedSettings loaded, Action<NodeHost>? prepare, InvocationConfiguration console, StopSignals signals,
+        StopWait stopWait, Lazy<Task> parentAsked)
     {
-        var (loaded, prepare) = await preset.LoadAsync(this, console.Error).ConfigureAwait(false);
-        // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
-        using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: WithParent);
         using var output = new ServerOutput(console.Output, console.Error);
         var stopAsked = Task.WhenAny(signals.WhenAskedAsync(), parentAsked.Value);
         var restart = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -105,9 +102,9 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
                 if (restart.Task.IsCompleted) nodeLog.LogInformation("restarting, as `cluster restart` has asked");
             }
 
-            if (stopAsked.IsCompleted) return (code, signals.Token);
-            if (restart.Task.IsCompleted) return (null, signals.Token);
-            if (!host.IsOutdated) return (code, signals.Token);
+            if (stopAsked.IsCompleted) return code;
+            if (restart.Task.IsCompleted) return null;
+            if (!host.IsOutdated) return code;
         }
     }
 

@@ -15,7 +15,7 @@ public class PlatformTests
     [
         "errno", "fcntl", "limits", "sched", "signal", "stddef", "stdio", "stdlib", "time", "unistd",
         "sys/epoll", "sys/eventfd", "sys/file", "sys/mman", "sys/resource", "sys/socket", "sys/stat", "sys/syscall", "sys/uio",
-        "sys/prctl", "linux/futex", "linux/mman", "netinet/tcp",
+        "sys/auxv", "sys/prctl", "linux/futex", "linux/mman", "netinet/tcp",
     ];
 
     private static readonly Type[] Types =

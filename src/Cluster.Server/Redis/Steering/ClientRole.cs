@@ -131,7 +131,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
         (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
     }
 
-    /// <summary>Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks.</summary>
+    /// <summary>
+    /// Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks.
+    /// </summary>
     public Prompt Tick()
     {
         if (_isWaiting || ToldReplica is not { } toldReplica) return Prompt.None;

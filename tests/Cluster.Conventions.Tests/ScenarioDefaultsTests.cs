@@ -24,6 +24,7 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
         "AlarmScenarios", // nodes of older releases, and nodes whose settings differ
         "FailoverScenarios", // a node without a majority that keeps its clients
         "ReaderScenarios", "VerdictScenarios", "LostDiskScenarios", // nodes that serve after a start without the meta shard
+        "ReplacementScenarios", // the same
         "TelemetryScenarios", // the routes that adopt the set
     ];
 

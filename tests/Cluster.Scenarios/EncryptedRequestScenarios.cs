@@ -32,7 +32,6 @@ public class EncryptedRequestScenarios
             SslOptions = { RemoteCertificateValidationCallback = (_, shown, _, _) => issued.Equals(shown) },
         });
 
-        var redirects = new List<string>();
         foreach (var node in nodes)
         {
             string api = $"https://127.0.0.1:{node.HttpPort}/api";
@@ -40,9 +39,21 @@ public class EncryptedRequestScenarios
                 await http.GetStringAsync($"{api}/status") + await http.GetStringAsync($"{api}/archive") is var text
                 && (text.Contains("no answer") || text.Contains("silent")) ? text : null);
             await BucketApi.LinesAsync(node, $"PUT /b/documents/{node.Name} {{'pad':'{new string('x', 1 << 20)}'}}");
-            using var feed = await http.GetAsync($"{api}/changes/none?shard=0", HttpCompletionOption.ResponseHeadersRead);
-            if (feed.StatusCode == HttpStatusCode.TemporaryRedirect) redirects.Add(feed.Headers.Location!.Scheme);
         }
+
+        // A node redirects only to a member that is up, which can be later than its first answer.
+        var redirects = new List<string>();
+        await Poll.UntilAsync("a node redirects", async () =>
+        {
+            foreach (var node in nodes)
+            {
+                string url = $"https://127.0.0.1:{node.HttpPort}/api/changes/none?shard=0";
+                using var feed = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
+                if (feed.StatusCode == HttpStatusCode.TemporaryRedirect) redirects.Add(feed.Headers.Location!.Scheme);
+            }
+
+            return redirects.Count > 0 ? null : "none has";
+        });
 
         Assert.Equal(["https"], redirects);
         Assert.Equal(2, (await BucketApi.LinesAsync(first, "GET /b/documents")).Length);

@@ -46,7 +46,8 @@ public class ReplacementScenarios(ITestOutputHelper output)
     [Trait("Guarantee", "G8")]
     public async Task Data_shards_fail_over_and_serve_without_a_quorum_of_the_meta_shard()
     {
-        using var cluster = new ThreeNodes();
+        // With the set of defaults, the two nodes that restart would wait for the meta shard to confirm their users.
+        using var cluster = new ThreeNodes(Member.OlderDefaults);
         try
         {
             await cluster.StartAsync();

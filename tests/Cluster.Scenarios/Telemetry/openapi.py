@@ -3,6 +3,7 @@ import json
 import sys
 from http.client import HTTPConnection
 from urllib.parse import urlencode
+from uuid import uuid4
 
 import jsonschema
 from openapi_spec_validator import validate
@@ -50,6 +51,7 @@ call("confirmFeed", cursor=call("streamFeed", until="now", **{"from": "now"})["c
 call("dropSlot")
 names["slot"] = "s"
 call("checkReplica")
+assert call("holdPresence", client=uuid4(), notice=uuid4()) == "present\n"
 call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
 call("getLtxPart")  # before a compaction removes it

@@ -111,7 +111,8 @@ internal static class ApiOperations
 
         "GET /api/changes/{slot}" => new(
             "streamChanges", "Stream a shard's changes; a node without a replica redirects with 307", Lines with { Fields = Change },
-            Number("shard", "The default is 0."), Text("after", "A position or an LSN. The default is the slot's position."),
+            Number("shard", "The default is 0."),
+            Number("after", "An LSN. The route also takes the text of a position. The default is the slot's position."),
             Number("maxValue", "Values of more bytes are omitted. The default is 1 MiB."),
             Text("db", "A database, or all. The default is 0.")),
         "GET /api/feeds/{slot}" => new(

@@ -9,6 +9,9 @@ internal sealed class ClientCheck(World world)
 {
     private long _checkedUntil = Stopwatch.GetTimestamp();
 
+    /// <summary>The last release spreads keys without a warning, and they stay spread after the upgrade.</summary>
+    private bool _hasLastReleaseSpreadKeys;
+
     public async Task RunAsync()
     {
         long settled = Stopwatch.GetTimestamp();
@@ -63,8 +66,12 @@ internal sealed class ClientCheck(World world)
     private void JudgeErrors(Application shop, LedgerEntry[] entries)
     {
         foreach (var wrong in entries.Where(entry => entry.Outcome == Outcome.Wrong).DistinctBy(KindOfError))
-            if (!WasAnnounced(wrong.Message))
-                world.Report.Found("errors", $"{shop.Name} got an error that nothing had announced: {wrong.Message}");
+        {
+            bool isOfSpreadKeys = wrong.Message.Contains("CROSSSLOT", StringComparison.Ordinal);
+            if (WasAnnounced(wrong.Message) || (isOfSpreadKeys && _hasLastReleaseSpreadKeys)) continue;
+            world.Report.Found("errors", $"{shop.Name} got an error that nothing had announced: {wrong.Message}");
+            _hasLastReleaseSpreadKeys |= isOfSpreadKeys && world.Report.IsOnLastRelease;
+        }
     }
 
     /// <summary>A verb has named the error's code to the operator, who went on.</summary>

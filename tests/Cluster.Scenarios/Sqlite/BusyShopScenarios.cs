@@ -57,7 +57,7 @@ public sealed class BusyShopScenarios(ITestOutputHelper output) : IDisposable
                 await writer!.Node.KillAsync();
                 await ProgressAsync();
                 await writer.Node.StartAsync();
-                await _cluster.IsWholeAsync();
+                await _cluster.IsWholeUnderLoadAsync();
             }
         }
         catch

@@ -21,7 +21,9 @@ public sealed class StalenessTests : ShardTestKit
         var reader = follower.Client();
         reader.ReadOnly = true;
         reader.MaxStaleness = TimeSpan.FromSeconds(10);
-        await UntilHolds(async () => Assert.Equal("before", await reader.Get(0, "key")));
+        // A new replica forwards its reads until it has been fresh once, so a reply does not show that it has the key.
+        await Until(() => follower.Cell.FreshAt != 0 && follower.Cell.CommitLsn == leader.Cell.CommitLsn);
+        Assert.Equal("before", await reader.Get(0, "key"));
 
         shards.Network.Isolate(follower.Id);
         reader.MaxStaleness = TimeSpan.FromMilliseconds(300);

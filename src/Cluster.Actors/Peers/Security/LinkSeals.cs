@@ -1,37 +1,45 @@
 namespace Cluster.Actors.Peers.Security;
 
 /// <summary>
-/// The keys of a link's last two handshakes. Both ends may start one at the same time, so frames with the earlier keys can still arrive.
+/// The keys of a link's last handshakes. Both ends may start one at the same time, so the peer may send with either of the last two.
+/// It goes on doing so while the next two are under way.
 /// </summary>
 internal sealed class LinkSeals
 {
-    private FrameSeal? _earlier;
+    private const int KeptMax = 4;
+
+    /// <summary>The newest is first.</summary>
+    private readonly List<FrameSeal> _kept = [];
 
     /// <summary>Null without a shared secret.</summary>
-    public FrameSeal? Newest { get; private set; }
+    public FrameSeal? Newest => _kept is [var newest, ..] ? newest : null;
 
     public void Take(FrameSeal? seal)
     {
-        _earlier?.Dispose();
-        _earlier = Newest;
-        Newest = seal;
+        if (seal is null) Drop();
+        else _kept.Insert(0, seal);
+        if (_kept.Count > KeptMax) DropAt(KeptMax);
     }
 
-    /// <summary>Whether one of the two comes from a secret that has been removed.</summary>
-    public bool AreOutdated(SharedSecrets secrets) => IsOutdated(Newest, secrets) || IsOutdated(_earlier, secrets);
+    /// <summary>Whether one of them comes from a secret that has been removed.</summary>
+    public bool AreOutdated(SharedSecrets secrets)
+    {
+        foreach (var seal in _kept)
+            if (!secrets.StillHave(seal.Secret)) return true;
+        return false;
+    }
 
     /// <summary>Returns false if the newest is outdated, so that the link must end.</summary>
     public bool TryDropOutdated(SharedSecrets secrets)
     {
-        _earlier?.Dispose();
-        _earlier = null;
-        return !IsOutdated(Newest, secrets);
+        for (int i = _kept.Count - 1; i > 0; i--)
+            if (!secrets.StillHave(_kept[i].Secret)) DropAt(i);
+        return !AreOutdated(secrets);
     }
 
     public void Drop()
     {
-        Take(null);
-        Take(null);
+        while (_kept.Count > 0) DropAt(0);
     }
 
     /// <summary>PeerLink.P5. Returns the length of the frame's authenticated content, or 0 if it must be dropped.</summary>
@@ -40,9 +48,14 @@ internal sealed class LinkSeals
         var bytes = frame.Bytes;
         if (Newest is null) return bytes.Length > 0 && bytes[0] == PeerFrame.FormatVersion ? bytes.Length : 0;
         long session = FrameSeal.SessionOf(bytes);
-        var seal = Newest.IsOf(session) ? Newest : _earlier?.IsOf(session) == true ? _earlier : null;
-        return seal?.TryOpen(bytes) == true ? bytes.Length - FrameSeal.TrailerBytes : 0;
+        foreach (var seal in _kept)
+            if (seal.IsOf(session)) return seal.TryOpen(bytes) ? bytes.Length - FrameSeal.TrailerBytes : 0;
+        return 0;
     }
 
-    private static bool IsOutdated(FrameSeal? seal, SharedSecrets secrets) => seal is not null && !secrets.StillHave(seal.Secret);
+    private void DropAt(int index)
+    {
+        _kept[index].Dispose();
+        _kept.RemoveAt(index);
+    }
 }

@@ -54,8 +54,16 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
         {
             using var request = new HttpRequestMessage(method, path);
             var response = await _client.SendAsync(request, cancellation).ConfigureAwait(false);
-            if (response.StatusCode != HttpStatusCode.ServiceUnavailable || failing?.Elapsed > RetryTime) return response;
+            bool mayHaveDeleted = method == HttpMethod.Delete && failing is not null && response.StatusCode == HttpStatusCode.NotFound;
+            bool isRepeated = response.StatusCode == HttpStatusCode.ServiceUnavailable && !(failing?.Elapsed > RetryTime);
+            if (!isRepeated && !mayHaveDeleted) return response;
             response.Dispose();
+            if (mayHaveDeleted)
+            {
+                throw new PageLogException(
+                    PageLogProblem.NotFound, $"the cluster has no database at {Name} now. An interrupted attempt may have deleted it");
+            }
+
             await Task.Delay(RetryDelay, cancellation).ConfigureAwait(false);
         }
     }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Cluster.Actors.PageLogs;
 using Cluster.Node.Configuration;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Node.Verbs.Sqlite;
@@ -22,6 +23,21 @@ public class HttpPageLogTests
             _ => socket);
         using var log = new HttpPageLog($"cluster://{socket.LocalEndPoint}/app");
         Assert.Equal("2"u8.ToArray(), await log.ReadPartAsync(0, 1, 0, default));
+    }
+
+    [Theory]
+    [InlineData(503, true)]
+    [InlineData(404, false)]
+    public async Task A_delete_that_finds_no_database_says_whether_its_own_attempt_may_have_deleted_it(int firstStatus, bool mayHave)
+    {
+        int requests = 0;
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var node = await HttpServer.StartAsync(
+            socket.LocalEndPoint!, context => context.ReplyAsync(++requests == 1 ? firstStatus : 404, "no database"), _ => socket);
+        using var log = new HttpPageLog($"cluster://{socket.LocalEndPoint}/app");
+        var error = await Assert.ThrowsAsync<PageLogException>(() => log.RequestAsync(HttpMethod.Delete, "", default));
+        Assert.Equal(mayHave, error.Message.Contains("may have deleted it", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -20,7 +20,12 @@ internal static class DataSteps
         Shell.Run("sqlite3", file, $"CREATE TABLE files AS SELECT value, randomblob({bytes}) content FROM generate_series(1, {Rows})");
         await world.Fleet.RunRemotelyAsync("sqlite", "create", $"{Http}/scratch");
         await world.Fleet.RunRemotelyAsync("sqlite", "import", "--replace", file, $"{Http}/{name}");
-        await world.Fleet.RunRemotelyAsync("sqlite", "delete", $"{Http}/scratch");
+        await Poll.UntilAsync("the scratch database is gone", async () =>
+        {
+            // An attempt that a fault interrupts may delete it and still fail.
+            var deleted = await world.Fleet.TryRemotelyAsync("sqlite", "delete", $"{Http}/scratch");
+            return deleted.Code == 0 || deleted.Text.Contains("has no database", StringComparison.Ordinal) ? null : deleted.Text;
+        });
         await ExpectAsync(world, "rows of an imported database", Rows, async () =>
         {
             string copy = In(world, $"{Guid.NewGuid():N}.db");

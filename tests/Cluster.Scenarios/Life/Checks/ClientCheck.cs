@@ -7,6 +7,9 @@ namespace Cluster.Scenarios.Life.Checks;
 /// <summary>What the applications have gone through since the last check: their pauses, and their errors.</summary>
 internal sealed class ClientCheck(World world)
 {
+    /// <summary>The library gives a silent connection up at the first timeout after four of them, of 5 s each (docs/limits.md).</summary>
+    private static readonly TimeSpan PauseByDefault = TimeSpan.FromSeconds(30);
+
     private long _checkedUntil = Stopwatch.GetTimestamp();
 
     /// <summary>The last release spreads keys without a warning, and they stay spread after the upgrade.</summary>
@@ -55,7 +58,7 @@ internal sealed class ClientCheck(World world)
                 Length: world.Outages.LongestOwed(shop.Name, Math.Max(gap.First, _checkedUntil), gap.Second));
         var longest = pauses.DefaultIfEmpty().MaxBy(pause => pause.Length);
         world.Report.Raise($"longest-pause-ms.{shop.Name}", (long)longest.Length.TotalMilliseconds);
-        if (longest.Length <= Limited.Pause) return;
+        if (longest.Length <= (shop.Name == Shops.ByDefault ? PauseByDefault : Limited.Pause)) return;
         string errors = string.Join("; ", longest.Lane
             .Where(entry => entry.End > longest.From && entry.Begin < longest.To && entry.Message != "")
             .CountBy(KindOfError)

@@ -6,6 +6,9 @@ namespace Cluster.Scenarios.Life.Clients;
 /// <summary>The applications that write to the cluster, and the haproxy through which two of them reach it.</summary>
 internal sealed class Shops : IDisposable
 {
+    /// <summary>StackExchange.Redis with its default options.</summary>
+    public const string ByDefault = "redis-default";
+
     private const string Balanced = "-balanced";
 
     private readonly Site _site;
@@ -18,7 +21,7 @@ internal sealed class Shops : IDisposable
         _fleet = fleet;
         (string Name, string Kind, int Lanes)[] all =
         [
-            ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), ("redis-default", "redis", 1), ("plain" + Balanced, "plain", 6),
+            ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), (ByDefault, "redis", 1), ("plain" + Balanced, "plain", 6),
             ("sql-1", "sql", 4), ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
         ];
         var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());

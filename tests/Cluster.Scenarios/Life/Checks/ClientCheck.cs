@@ -58,11 +58,13 @@ internal sealed class ClientCheck(World world)
                 Length: world.Outages.LongestOwed(shop.Name, Math.Max(gap.First, _checkedUntil), gap.Second));
         var longest = pauses.DefaultIfEmpty().MaxBy(pause => pause.Length);
         world.Report.Raise($"longest-pause-ms.{shop.Name}", (long)longest.Length.TotalMilliseconds);
-        if (longest.Length <= (shop.Name == Shops.ByDefault ? PauseByDefault : Limited.Pause)) return;
+        if (longest.Length <= Limited.Pause) return;
         string errors = string.Join("; ", longest.Lane
             .Where(entry => entry.End > longest.From && entry.Begin < longest.To && entry.Message != "")
             .CountBy(KindOfError)
             .OrderByDescending(error => error.Value).Take(2).Select(error => $"{error.Value} times {error.Key}"));
+        bool metSilentNode = shop.Name == Shops.ByDefault && errors.Contains("RedisTimeoutException", StringComparison.Ordinal);
+        if (metSilentNode && longest.Length <= PauseByDefault) return;
         world.Report.Found("pause", $"{shop.Name} paused for {longest.Length.TotalSeconds:F0} s while a majority served: {errors}");
     }
 

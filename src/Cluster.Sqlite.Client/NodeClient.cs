@@ -98,7 +98,9 @@ internal sealed class NodeClient(ConnectionSettings settings)
         while (failover.TryAgainAtOnce());
 
         string causes = string.Join("; ", unreached.Select(pair => $"{pair.Node.Authority}: {pair.Cause.GetBaseException().Message}"));
-        throw unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
+
+        // If only one node was asked, another may still have a good certificate.
+        throw only is null && unreached.TrueForAll(pair => pair.Cause.InnerException is AuthenticationException)
             ? new ClusterSqliteException($"TLS failed. {causes}", SQLITE_CANTOPEN)
             : ClusterSqliteException.Unreachable(causes);
     }

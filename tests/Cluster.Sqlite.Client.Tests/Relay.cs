@@ -1,5 +1,7 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
 namespace Cluster.Sqlite.Client.Tests;
@@ -14,6 +16,7 @@ internal sealed class Relay : IDisposable
     private volatile bool _isDead;
     private volatile bool _isSilent;
     private volatile bool _isFrozen;
+    private int _connections;
     private int _pipelines;
     private int _checks;
     private int _presences;
@@ -29,6 +32,12 @@ internal sealed class Relay : IDisposable
 
     /// <summary>To append to a connection string.</summary>
     public string Setting { get; }
+
+    /// <summary>If it is set, new clients must speak TLS.</summary>
+    public X509Certificate2? Certificate { get; set; }
+
+    /// <summary>The connections so far, also those whose handshake has failed.</summary>
+    public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>The requests with SQL so far.</summary>
     public int Pipelines => Volatile.Read(ref _pipelines);
@@ -67,11 +76,11 @@ internal sealed class Relay : IDisposable
         _disposed.TrySetResult();
     }
 
-    private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> passes, Func<string, string> change)
+    private static async Task CopyAsync(Stream from, Stream to, Func<string, bool> passes, Func<string, string> change)
     {
         byte[] buffer = new byte[1 << 16];
-        while (await from.GetStream().ReadAsync(buffer) is > 0 and var count && passes(Encoding.Latin1.GetString(buffer, 0, count)))
-            await to.GetStream().WriteAsync(Encoding.Latin1.GetBytes(change(Encoding.Latin1.GetString(buffer, 0, count))));
+        while (await from.ReadAsync(buffer) is > 0 and var count && passes(Encoding.Latin1.GetString(buffer, 0, count)))
+            await to.WriteAsync(Encoding.Latin1.GetBytes(change(Encoding.Latin1.GetString(buffer, 0, count))));
     }
 
     private async Task AcceptAsync()
@@ -79,13 +88,23 @@ internal sealed class Relay : IDisposable
         while (true) _ = ServeAsync(await _listener.AcceptTcpClientAsync());
     }
 
+    private async Task<Stream> OpenAsync(TcpClient client)
+    {
+        Interlocked.Increment(ref _connections);
+        if (Certificate is not { } certificate) return client.GetStream();
+        var secure = new SslStream(client.GetStream());
+        await secure.AuthenticateAsServerAsync(certificate);
+        return secure;
+    }
+
     private async Task ServeAsync(TcpClient accepted)
     {
         using var client = accepted;
         using var node = new TcpClient { NoDelay = client.NoDelay = true };
         await node.ConnectAsync(IPAddress.Loopback, _target);
+        var (front, back) = (await OpenAsync(client), node.GetStream());
         bool dropsReply = false, isPresence = false;
-        await Task.WhenAny(CopyAsync(node, client, PassesReply, reply => Rewrite(reply)), CopyAsync(client, node, request =>
+        await Task.WhenAny(CopyAsync(back, front, PassesReply, reply => Rewrite(reply)), CopyAsync(front, back, request =>
         {
             if (request.Contains("\"steps\"", StringComparison.Ordinal)) Interlocked.Increment(ref _pipelines);
             if (request.Contains("/replica", StringComparison.Ordinal)) Interlocked.Increment(ref _checks);

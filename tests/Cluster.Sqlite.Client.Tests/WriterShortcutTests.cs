@@ -1,4 +1,7 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Cluster.TestSupport;
 
 namespace Cluster.Sqlite.Client.Tests;
 
@@ -59,6 +62,27 @@ public sealed class WriterShortcutTests : IDisposable
     }
 
     [Fact]
+    public async Task A_transaction_takes_the_usual_node_if_the_writers_certificate_is_refused()
+    {
+        using var folder = new TemporaryFolder();
+        using X509Certificate2 trusted = NewCertificate(), foreign = NewCertificate();
+        _usual.Certificate = _writer.Certificate = trusted;
+        string nodes = string.Join(',', ((Relay[])[_usual, _writer]).Select(relay => $"https://{relay.Setting.Split('=')[1]}"));
+        string authority = folder.File("authority.pem", trusted.ExportCertificatePem());
+        using var db = TestNode.Open($"{_db.ConnectionString};Nodes={nodes};Root Certificate={authority}");
+        await UntilShortcutAsync(() => db.Execute("SELECT 1"));
+
+        _writer.Certificate = foreign;
+        int connections = _writer.Connections, rows = 0;
+        await UntilShortcutAsync(() =>
+        {
+            db.Execute("BEGIN IMMEDIATE");
+            rows += db.Execute("INSERT INTO t VALUES(1); COMMIT");
+        }, until: () => _writer.Connections > connections);
+        Assert.Equal(rows, db.ExecuteScalar<int>("SELECT count(*) FROM t"));
+    }
+
+    [Fact]
     [Trait("Tier", "2")]
     public async Task A_query_leaves_a_silent_writer_when_the_usual_node_knows_a_later_lease()
     {
@@ -78,6 +102,15 @@ public sealed class WriterShortcutTests : IDisposable
     }
 
     private static string AsReplica(string reply) => reply.Replace("\"writer\"", "\"second\"");
+
+    /// <summary>Windows needs a key that was loaded from PKCS #12.</summary>
+    private static X509Certificate2 NewCertificate()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(90));
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
+    }
 
     private Task UntilShortcutAsync(Action work, Func<bool>? until = null) => TestNode.UntilAsync(() =>
     {

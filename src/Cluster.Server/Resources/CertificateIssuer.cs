@@ -20,6 +20,9 @@ internal sealed class CertificateIssuer : IDisposable
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);
 
+    /// <summary>Apple's systems refuse a certificate of over 825 days.</summary>
+    private static readonly TimeSpan CoveredStepMax = TimeSpan.FromDays(730);
+
     private readonly ClusterSettings _settings;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
@@ -86,10 +89,12 @@ internal sealed class CertificateIssuer : IDisposable
 
     private void Renew(DateTimeOffset now)
     {
+        // If the clock has jumped, either time may be the clients'. So the certificate covers both.
+        var former = _triedAt is { } last && (now - last).Duration() <= CoveredStepMax ? last : now;
         _triedAt = now;
         try
         {
-            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now);
+            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now, former);
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
             Volatile.Write(ref _failure, null);
         }

@@ -100,7 +100,7 @@ internal sealed class NodeAuthority(string certificates, string? key)
         if (!Roots()[0].Extensions.OfType<X509KeyUsageExtension>().Any())
             throw new CryptographicException("it names no key usage, so Python and other strict clients would refuse it. "
                 + "With openssl, add -addext keyUsage=critical,keyCertSign");
-        var issued = new NodeAuthority(Issue("trial", names, now), key: null).Roots();
+        var issued = new NodeAuthority(Issue("trial", names, now, alsoAt: now), key: null).Roots();
         using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(Roots())! };
         chain.ChainPolicy.ExtraStore.AddRange(issued);
         chain.ChainPolicy.DisableCertificateDownloads = true;
@@ -114,11 +114,13 @@ internal sealed class NodeAuthority(string certificates, string? key)
 
     /// <summary>A node's certificate, those of the authority that are no roots, and a new key.</summary>
     /// <param name="hosts">Names and IP addresses.</param>
+    /// <param name="alsoAt">The certificate also covers the time that one would which was issued then.</param>
     /// <exception cref="CryptographicException">The authority has expired, or the key is not its own.</exception>
-    public string Issue(string node, IEnumerable<string> hosts, DateTimeOffset now)
+    public string Issue(string node, IEnumerable<string> hosts, DateTimeOffset now, DateTimeOffset alsoAt)
     {
         using var issuer = Issuer();
-        var end = issuer.NotAfter < now + NodeLifetime ? issuer.NotAfter : now + NodeLifetime;
+        var (earlier, later) = alsoAt < now ? (alsoAt, now) : (now, alsoAt);
+        var end = issuer.NotAfter < later + NodeLifetime ? issuer.NotAfter : later + NodeLifetime;
         if (end <= now) throw new CryptographicException($"the authority has expired at {issuer.NotAfter.ToUniversalTime():u}");
         using var own = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = RequestOf(node, hosts, own);
@@ -129,7 +131,7 @@ internal sealed class NodeAuthority(string certificates, string? key)
         var signer = ecdsa is not null
             ? X509SignatureGenerator.CreateForECDsa(ecdsa)
             : X509SignatureGenerator.CreateForRSA(rsa!, RSASignaturePadding.Pkcs1);
-        using var issued = request.Create(issuer.SubjectName, signer, now - Backdating, end, RandomNumberGenerator.GetBytes(16));
+        using var issued = request.Create(issuer.SubjectName, signer, earlier - Backdating, end, RandomNumberGenerator.GetBytes(16));
         var chain = Roots().Where(certificate => certificate.Subject != certificate.Issuer).Prepend(issued);
         return string.Join('\n', [.. chain.Select(certificate => certificate.ExportCertificatePem()), own.ExportPkcs8PrivateKeyPem(), ""]);
     }

@@ -73,7 +73,27 @@ public sealed class CertificateIssuerTests : IDisposable
         _time.Pass(TimeSpan.FromDays(-days));
         Assert.Equal(TimeSpan.FromSeconds(1), _time.Period);
         Assert.Null(issuer.Failure);
+        using var issued = Trusted(settings, authority);
+        Assert.True(issued.NotAfter - issued.NotBefore < TimeSpan.FromDays(825));
+    }
+
+    [Theory]
+    [InlineData(-365)]
+    [InlineData(365)]
+    public void A_certificate_that_a_jump_of_the_clock_renews_is_valid_for_both_times_and_the_usual_length_returns(int days)
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        _time.Pass(TimeSpan.FromDays(days));
         Trusted(settings, authority).Dispose();
+        _time.Now -= TimeSpan.FromDays(days);
+        Trusted(settings, authority).Dispose();
+
+        _time.Pass(TimeSpan.Zero);
+        _time.Pass(TimeSpan.FromDays(30));
+        using var issued = Trusted(settings, authority);
+        Assert.Equal(30 + 90 + 1, Math.Round((issued.NotAfter - issued.NotBefore).TotalDays));
     }
 
     [Fact]

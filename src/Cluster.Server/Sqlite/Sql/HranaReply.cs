@@ -19,13 +19,16 @@ internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Co
 /// </summary>
 internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes, ResultBudget results)
 {
+    /// <summary>Holds a short reply. The JSON writer would outgrow the default of 256 bytes, and then ask for 4 KiB more.</summary>
+    private const int FirstBytes = 1024;
+
     private readonly List<(int At, RowRange Range)> _gaps = [];
 
     public static SqlReply Write(
         string databaseId, string? baton, bool isResting, string? snapshot, HranaRequest[] requests, object?[] outcomes, bool isCursor,
         ResultBudget results)
     {
-        var bytes = new ArrayBufferWriter<byte>();
+        var bytes = new ArrayBufferWriter<byte>(FirstBytes);
         using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
         var reply = new HranaReply(json, bytes, results);
         json.WriteStartObject();

@@ -114,7 +114,7 @@ internal sealed class NodeAuthority(string certificates, string? key)
 
     /// <summary>A node's certificate, those of the authority that are no roots, and a new key.</summary>
     /// <param name="hosts">Names and IP addresses.</param>
-    /// <param name="alsoAt">The certificate also covers the time that one would which was issued then.</param>
+    /// <param name="alsoAt">Another reading of the clock, from which the certificate also lasts its whole lifetime.</param>
     /// <exception cref="CryptographicException">The authority has expired, or the key is not its own.</exception>
     public string Issue(string node, IEnumerable<string> hosts, DateTimeOffset now, DateTimeOffset alsoAt)
     {

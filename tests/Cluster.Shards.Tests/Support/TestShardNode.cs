@@ -50,6 +50,8 @@ internal sealed class TestShardNode : IDisposable
 
     public NodeStateFile StateFile => _local!.Options.StateFile;
 
+    public bool IsOpening => _local!.IsOpening;
+
     public IActorRef? Actor { get; private set; }
 
     /// <summary>Compares the node's clock with those of its peers.</summary>
@@ -135,22 +137,12 @@ internal sealed class TestShardNode : IDisposable
         _services!.Ticker.Dispose();
         _services.Workers.Dispose();
         _services.Transfers.Dispose();
+        // An opening or a removal needs the writers, and would never end without them.
+        var store = await StoreAfterOpening();
         // The writers end before the store: nothing is written or closed any more.
         _writers!.Dispose();
         _local!.Options.Environment.Space?.Dispose();
-        if (_local.IsVacant) return;
-        try
-        {
-            await _local.OpenAsync();
-        }
-        catch (StorageException e) when (e is ShardFolderException or WalCorruptException)
-        {
-            // The test has removed or damaged the folder: there is no store to dispose.
-            return;
-        }
-
-        // The task may have been the removal of the replica.
-        if (!_local.IsVacant) _local.Store.Dispose();
+        store?.Dispose();
     }
 
     public bool HasFile(string name) => File.Exists(Path.Combine(_folder, "shards", "0", name));
@@ -158,4 +150,20 @@ internal sealed class TestShardNode : IDisposable
     public TestClient Client() => new(Router);
 
     public void Dispose() => Kill().GetAwaiter().GetResult();
+
+    /// <summary>Null if the node has no replica, or the test has removed or damaged its folder.</summary>
+    private async Task<ShardStore?> StoreAfterOpening()
+    {
+        if (_local!.IsVacant) return null;
+        try
+        {
+            await _local.OpenAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        }
+        catch (StorageException e) when (e is ShardFolderException or WalCorruptException)
+        {
+            return null;
+        }
+
+        return _local.IsVacant ? null : _local.Store;
+    }
 }

@@ -273,7 +273,21 @@ public sealed class PlacementFollowTests : ShardTestKit
         }
     }
 
-    private TestShards BornOnTheFirst(int nodes, long copyBytesPerSecond = 0)
+    [Fact]
+    public async Task A_test_node_can_be_killed_while_it_gives_up_its_replica()
+    {
+        var slowStep = TimeSpan.FromMilliseconds(200);
+        using var shards = BornOnTheFirst(
+            nodes: 2, runBlocking: step => Task.Delay(slowStep).ContinueWith(_ => step(), TaskScheduler.Default));
+        var removed = shards.Nodes[1];
+        await Place(shards, [0, 1]);
+        Publish(shards, [0]);
+        await Until(() => removed.IsOpening);
+        await removed.Kill();
+        Assert.False(Directory.Exists(removed.ShardFolder));
+    }
+
+    private TestShards BornOnTheFirst(int nodes, long copyBytesPerSecond = 0, Action<Action>? runBlocking = null)
     {
         var first = new Guid("00000000-0000-0000-0000-000000000001");
         var shards = new TestShards(
@@ -282,6 +296,7 @@ public sealed class PlacementFollowTests : ShardTestKit
             Initial = new Configuration(Lsn.None, [new Member(first, 1)], []),
             InitialIncarnation = options.StateFile.NodeId == first ? 1 : 0,
             StartsVacant = options.StateFile.NodeId != first && options.StateFile.Find(0) is null,
+            RunBlocking = runBlocking ?? options.RunBlocking,
         })
         {
             CopyBytesPerSecond = copyBytesPerSecond,

@@ -276,14 +276,17 @@ public sealed class PlacementFollowTests : ShardTestKit
     [Fact]
     public async Task A_test_node_can_be_killed_while_it_gives_up_its_replica()
     {
-        var slowStep = TimeSpan.FromMilliseconds(200);
-        using var shards = BornOnTheFirst(
-            nodes: 2, runBlocking: step => Task.Delay(slowStep).ContinueWith(_ => step(), TaskScheduler.Default));
+        var (disk, slowDisk) = (Task.CompletedTask, new TaskCompletionSource());
+        using var shards = BornOnTheFirst(nodes: 2, runBlocking: step => disk.ContinueWith(_ => step(), TaskScheduler.Default));
         var removed = shards.Nodes[1];
         await Place(shards, [0, 1]);
+        disk = slowDisk.Task;
         Publish(shards, [0]);
         await Until(() => removed.IsOpening);
-        await removed.Kill();
+        var killed = removed.Kill();
+        await Until(() => removed.Actor is null);
+        slowDisk.SetResult();
+        await killed;
         Assert.False(Directory.Exists(removed.ShardFolder));
     }
 

@@ -555,6 +555,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         bool MayWait() => !_stopping && TimeProvider.System.GetElapsedTime(since) < _settings.WriteTimeout;
         while (MayWait() && !(availability.KnowsAllLeaders && queues.All(queue => queue.IsServed)))
             await timer.WaitForNextTickAsync().ConfigureAwait(false);
+        // The services read the topology, whose actor may start after the shards have elected their leaders.
+        while (!_stopping && _node!.Topology is null) await timer.WaitForNextTickAsync().ConfigureAwait(false);
         if (_stopping) return;
         _sqlite?.Start(_node!, _pageLogs!, _peers, _logs);
         _sharedConfig!.Refresh();

@@ -26,6 +26,7 @@ internal sealed class CertificateIssuer : IDisposable
     private readonly ClusterSettings _settings;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
+    private readonly (DateTimeOffset Time, long Timestamp) _start;
     private readonly ITimer _timer;
     private readonly Lock _renewing = new();
     private DateTimeOffset? _triedAt;
@@ -35,6 +36,7 @@ internal sealed class CertificateIssuer : IDisposable
     public CertificateIssuer(ClusterSettings settings, ILogger log, TimeProvider time)
     {
         (_settings, _log, _time) = (settings, log, time);
+        _start = (time.GetUtcNow(), time.GetTimestamp());
         RenewIfDue();
         // A full disk must not prevent a start while the last certificate is still good.
         if (_failure is not null && !File.Exists(settings.Tls.Certificate)) throw new SettingsException($"cluster.tls: {_failure}");
@@ -89,12 +91,13 @@ internal sealed class CertificateIssuer : IDisposable
 
     private void Renew(DateTimeOffset now)
     {
-        // If the clock has jumped, either time may be the clients'. So the certificate covers both.
-        var former = _triedAt is { } last && (now - last).Duration() <= CoveredStepMax ? last : now;
+        // If the clock has jumped since the start, the clients may have the time with or without that. So the certificate covers both.
+        var withoutJumps = _start.Time + _time.GetElapsedTime(_start.Timestamp);
+        var alsoAt = (now - withoutJumps).Duration() <= CoveredStepMax ? withoutJumps : now;
         _triedAt = now;
         try
         {
-            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now, former);
+            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now, alsoAt);
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
             Volatile.Write(ref _failure, null);
         }

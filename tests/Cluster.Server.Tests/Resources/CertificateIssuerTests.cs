@@ -70,7 +70,7 @@ public sealed class CertificateIssuerTests : IDisposable
         _time.Now += TimeSpan.FromDays(days);
         using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
 
-        _time.Pass(TimeSpan.FromDays(-days));
+        _time.Jump(TimeSpan.FromDays(-days));
         Assert.Equal(TimeSpan.FromSeconds(1), _time.Period);
         Assert.Null(issuer.Failure);
         using var issued = Trusted(settings, authority);
@@ -78,22 +78,47 @@ public sealed class CertificateIssuerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(-365)]
-    [InlineData(365)]
-    public void A_certificate_that_a_jump_of_the_clock_renews_is_valid_for_both_times_and_the_usual_length_returns(int days)
+    [InlineData(-365, 0, 0)]
+    [InlineData(365, 0, 0)]
+    [InlineData(60, 60, 0)]
+    [InlineData(365, -1, 0)]
+    [InlineData(-365, 0, 100)]
+    [InlineData(365, 0, 100)]
+    public void After_jumps_of_the_clock_the_certificate_is_valid_for_both_times_and_the_usual_length_returns(
+        int firstDays, int secondDays, int passedDays)
     {
         var authority = NodeAuthority.Create(_time.Now);
         var settings = SettingsWith(authority);
         using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
-        _time.Pass(TimeSpan.FromDays(days));
+        _time.Jump(TimeSpan.FromDays(firstDays));
+        _time.Jump(TimeSpan.FromDays(secondDays));
+        _time.Pass(TimeSpan.FromDays(passedDays));
         Trusted(settings, authority).Dispose();
-        _time.Now -= TimeSpan.FromDays(days);
+        _time.Now -= TimeSpan.FromDays(firstDays + secondDays);
         Trusted(settings, authority).Dispose();
 
         _time.Pass(TimeSpan.Zero);
-        _time.Pass(TimeSpan.FromDays(30));
         using var issued = Trusted(settings, authority);
-        Assert.Equal(30 + 90 + 1, Math.Round((issued.NotAfter - issued.NotBefore).TotalDays));
+        Assert.Equal(90 + 1, Math.Round((issued.NotAfter - issued.NotBefore).TotalDays));
+    }
+
+    [Theory]
+    [InlineData(-365)]
+    [InlineData(365)]
+    public void A_renewal_that_fails_at_a_jump_of_the_clock_covers_both_times_when_it_is_tried_again(int days)
+    {
+        var authority = NodeAuthority.Create(_time.Now);
+        var settings = SettingsWith(authority);
+        using var issuer = new CertificateIssuer(settings, NullLogger.Instance, _time);
+        File.Delete(settings.Authority!.Key);
+        _time.Jump(TimeSpan.FromDays(days));
+        Assert.NotNull(issuer.Failure);
+        File.WriteAllText(settings.Authority.Key, authority.Key);
+        _time.Pass(TimeSpan.FromMinutes(1));
+
+        Trusted(settings, authority).Dispose();
+        _time.Now -= TimeSpan.FromDays(days);
+        Trusted(settings, authority).Dispose();
     }
 
     [Fact]
@@ -170,12 +195,17 @@ public sealed class CertificateIssuerTests : IDisposable
     private sealed class SteppedTime : TimeProvider
     {
         private TimerCallback? _tick;
+        private TimeSpan _passed;
 
         public DateTimeOffset Now { get; set; } = DateTimeOffset.UtcNow;
 
         public TimeSpan Period { get; private set; }
 
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
         public override DateTimeOffset GetUtcNow() => Now;
+
+        public override long GetTimestamp() => _passed.Ticks;
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
@@ -185,6 +215,12 @@ public sealed class CertificateIssuerTests : IDisposable
         }
 
         public void Pass(TimeSpan time)
+        {
+            _passed += time;
+            Jump(time);
+        }
+
+        public void Jump(TimeSpan time)
         {
             Now += time;
             _tick!(null);

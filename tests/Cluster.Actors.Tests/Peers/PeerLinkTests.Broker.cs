@@ -42,7 +42,8 @@ public sealed partial class PeerLinkTests
         var (a, b) = await Link();
         var subscriber = new FirstMessage();
         b.Peers.Broker.Subscribe(subscriber, TopicKind.Channel, "news"u8);
-        await b.Peers.Broker.ConfirmAsync().WaitAsync(Limit);
+        // The end that is linked later has dropped the other's first frames. Their stream waits until a heartbeat sends them again.
+        await Task.WhenAll(a.Peers.Broker.ConfirmAsync(), b.Peers.Broker.ConfirmAsync()).WaitAsync(Limit);
         return (a, b, subscriber);
     }
 

@@ -64,6 +64,9 @@ public sealed class PeerLink : UntypedActor, IWithTimers
     /// <summary>When the link found that its secret was removed.</summary>
     private long? _outdatedAt;
 
+    /// <summary>The newest keys at that time. Their successors may lose their secret too, before the old ones are dropped.</summary>
+    private FrameSeal? _replaced;
+
     private readonly ItemReassembler _gathered = new();
     private readonly LinkSeals _seals = new();
     private readonly LinkClocks _readings;
@@ -229,9 +232,9 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         {
             _outdatedAt = null;
         }
-        else if (_outdatedAt is null)
+        else if (_outdatedAt is null || (_seals.Newest != _replaced && !_settings.Secrets.StillHave(_seals.Newest!.Secret)))
         {
-            _outdatedAt = Environment.TickCount64;
+            (_outdatedAt, _replaced) = (Environment.TickCount64, _seals.Newest);
             BeginHandshake();
         }
         else if (Environment.TickCount64 - _outdatedAt > _settings.SilenceMax.TotalMilliseconds

@@ -122,6 +122,15 @@ public sealed partial class PeerLinkTests
             }
         }
 
+        /// <summary>Waits for two frames of an idle link. The first begins a handshake that is due, and the second follows it.</summary>
+        public async Task SendsHeartbeats(Side to)
+        {
+            using var patience = new CancellationTokenSource(Limit);
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+            var link = Peers.Links.Of(to.Node);
+            for (long wanted = link.FramesSent + 2; link.FramesSent < wanted;) await timer.WaitForNextTickAsync(patience.Token);
+        }
+
         public async Task<IShardMessage> Next() => await _inbound.Reader.ReadAsync().AsTask().WaitAsync(Limit);
 
         public async Task<long> NextAck() => Assert.IsType<Ack>(await Next()).Echo;

@@ -226,12 +226,22 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
         request.Release();
     }
 
-    [Fact, Trait("Tier", "2")]
-    public async Task A_link_ends_with_its_secret_unless_both_nodes_have_the_next_and_then_loses_no_message()
+    [Theory, Trait("Tier", "2")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_link_ends_with_its_secret_unless_both_nodes_have_the_next_and_then_loses_no_message(bool followsAnotherChange)
     {
-        const string Old = "the-old-secret-of-theirs", New = "the-new-secret-of-theirs";
-        var (a, b) = await Link($"{Old} {New}", $"{Old} {New}");
+        const string First = "the-first-secret-of-theirs", Old = "the-old-secret-of-theirs", New = "the-new-secret-of-theirs";
+        string secrets = followsAnotherChange ? $"{First} {Old}" : $"{Old} {New}";
+        var (a, b) = await Link(secrets, secrets);
         var (c, d) = await Link(Old, Old);
+        if (followsAnotherChange)
+        {
+            await Task.WhenAll(a.SendsHeartbeats(b), b.SendsHeartbeats(a));
+            foreach (var side in (Side[])[a, b]) side.Secrets.Replace($"{Old} {New}");
+            await Task.WhenAll(a.SendsHeartbeats(b), b.SendsHeartbeats(a));
+        }
+
         foreach (var side in (Side[])[a, b, c]) side.Secrets.Replace(New);
 
         var lost = c.Events.Reader.ReadAsync().AsTask().WaitAsync(Limit);

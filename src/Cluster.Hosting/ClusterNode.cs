@@ -5,6 +5,7 @@ using Cluster.Actors.Topology;
 using Cluster.Feed;
 using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
+using Cluster.Server.Http;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Telemetry;
@@ -57,10 +58,10 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     public string Endpoint => Self.Resp;
 
     /// <summary>Where the node serves health, metrics and administration.</summary>
-    public Uri HttpAddress => new($"http://{Self.Http}");
+    public Uri HttpAddress => new($"http://{HostAndPort.InUrl(Self.Http)}");
 
     /// <summary>The same with TLS; null unless the cluster has it.</summary>
-    public Uri? HttpsAddress => Self is var self && Host!.OffersHttps ? new($"https://{self.Http}") : null;
+    public Uri? HttpsAddress => Self is var self && Host!.OffersHttps ? new($"https://{HostAndPort.InUrl(self.Http)}") : null;
 
     /// <summary>What another node lists in <see cref="ClusterOptions.SeedNodes"/> to join this one.</summary>
     public string SeedAddress => Self.Remote;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -22,6 +23,17 @@ public class ClusterNodeTests(ITestOutputHelper output)
         Assert.False(Directory.Exists(folder));
         Assert.Equal("$-1", await other.CallAsync("GET a"));
         await Assert.ThrowsAsync<ClusterNodeException>(() => node.WaitUntilReadyAsync());
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_node_on_IPv6_names_its_address_in_brackets_in_URLs_and_connection_strings()
+    {
+        await using var node = await ClusterNode.StartAsync(
+            options => options.Settings["cluster.resp.host"] = options.Settings["cluster.http.host"] = "::1");
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var connections = JsonNode.Parse(await client.GetStringAsync(new Uri(node.HttpAddress, "api/config")))!["connections"]!;
+        Assert.Equal($"Nodes=[::1]:{node.HttpAddress.Port};Database=NAME", (string?)connections["SQL"]);
+        Assert.All(["Cluster.Client", "StackExchange.Redis", "buckets"], name => Assert.Contains("[::1]:", (string?)connections[name]));
     }
 
     [Fact, Trait("Tier", "2")]

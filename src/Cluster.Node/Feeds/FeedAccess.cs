@@ -3,6 +3,7 @@ using Cluster.Feed;
 using Cluster.Node.Verbs;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Http;
 
 namespace Cluster.Node.Feeds;
 
@@ -66,8 +67,8 @@ internal sealed class FeedAccess : HttpMessageHandler
         {
             var topology = await AdminClient.AskAsync<TopologyDocument>(first, HttpMethod.Get, "api/topology", Patience, cancellation)
                 .ConfigureAwait(false);
-            foreach (var node in topology.Nodes)
-                if (Uri.TryCreate($"{first.Scheme}://{node.Http}/", UriKind.Absolute, out var url) && url != first) _nodes.Add(url);
+            foreach (string address in topology.Nodes.Select(node => HostAndPort.InUrl(node.Http)))
+                if (Uri.TryCreate($"{first.Scheme}://{address}/", UriKind.Absolute, out var url) && url != first) _nodes.Add(url);
         }
         catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
         {

@@ -1,6 +1,7 @@
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
+using static Cluster.Server.Http.HostAndPort;
 using static Cluster.Server.Redis.Steering.RecommendedConnection;
 
 namespace Cluster.Node.Start;
@@ -13,7 +14,7 @@ internal sealed class StartGuide(StartFolder folder)
 
     public static string[] ForLoopback((string Resp, string Http)[] nodes) =>
     [
-        $"connect to {string.Join(',', nodes.Select(node => node.Resp))}, or open http://{nodes[0].Http}/",
+        $"connect to {string.Join(',', nodes.Select(node => InUrl(node.Resp)))}, or open http://{InUrl(nodes[0].Http)}/",
         $".NET: {ForClient(nodes)}",
     ];
 
@@ -29,7 +30,7 @@ internal sealed class StartGuide(StartFolder folder)
                 + $"--user {user} --askpass",
             $".NET: {ForClient([(node.Resp, node.Http)])},OTHER-NODES;User=USER;Password=PASSWORD;"
                 + "Authority=authority.pem",
-            $"StackExchange.Redis: {ForStackExchange([InUrl(node.Resp), "OTHER-NODES"])},"
+            $"StackExchange.Redis: {ForStackExchange([node.Resp, "OTHER-NODES"])},"
                 + "ssl=true,user=USER,password=PASSWORD",
             $"console: https://{InUrl(node.Http)}/",
             "add a node: run `cluster token` here, and `cluster start --listen HOST --join TOKEN` there",

@@ -590,7 +590,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if ((availability.Problem() ?? _health.Hold()) is { } problem)
             _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);
         _health.NotReadyBecause = null;
-        _log.LogInformation("the console is at {Url}", $"{(OffersHttps ? "https" : "http")}://{AnnouncedHttpAddress}/");
+        string console = $"{(OffersHttps ? "https" : "http")}://{HostAndPort.InUrl(AnnouncedHttpAddress)}/";
+        _log.LogInformation("the console is at {Url}", console);
         _ready.SetResult(_node.Contact.Self);
         await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={RespAddress} http={HttpAddress} remoting={remoting}")
             .ConfigureAwait(false);

@@ -66,8 +66,9 @@ internal sealed class PeerClient(SharedSecrets secrets)
             (node, await AskAsync(node, HttpMethod.Get, target, BusyPatience, ifNoRoute?.Invoke(node)).ConfigureAwait(false))));
     }
 
-    public string UrlOf(NodeView node, string target) =>
-        Links.RequestsTo(node.Id) is { IsOlder: true } ? $"http://{node.Http}{target}" : $"http://{node.Id}{LinkDomain}{target}";
+    public string UrlOf(NodeView node, string target) => Links.RequestsTo(node.Id) is { IsOlder: true }
+        ? $"http://{HostAndPort.InUrl(node.Http)}{target}"
+        : $"http://{node.Id}{LinkDomain}{target}";
 
     public HttpClient CreateClient(TimeSpan timeout) => new(new HeaderHandler(secrets, CreateHandler(timeout))) { Timeout = timeout };
 

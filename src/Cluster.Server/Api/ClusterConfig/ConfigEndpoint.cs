@@ -80,7 +80,8 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
 
     private static Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
     {
-        string http = string.Join(',', voters.Select(node => (settings.EnableSsl ? "https://" : "") + node.Http));
+        string scheme = settings.EnableSsl ? "https://" : "";
+        string http = string.Join(',', voters.Select(node => scheme + HostAndPort.InUrl(node.Http)));
         return new()
         {
             ["Cluster.Client"] = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))

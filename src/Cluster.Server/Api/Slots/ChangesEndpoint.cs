@@ -62,7 +62,8 @@ internal sealed class ChangesEndpoint(NodeHandle self, PeerClient peers, Consume
                 || (peers.Tls is not null && context.Request.Headers["X-Forwarded-Proto"] == "https");
             string scheme = isEncrypted ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
             context.Response.Redirect(
-                $"{scheme}://{other}{context.Request.Path}{context.Request.QueryString}", permanent: false, preserveMethod: true);
+                $"{scheme}://{HostAndPort.InUrl(other)}{context.Request.Path}{context.Request.QueryString}",
+                permanent: false, preserveMethod: true);
             return;
         }
 

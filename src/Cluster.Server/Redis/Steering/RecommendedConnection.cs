@@ -1,4 +1,5 @@
 using System.Globalization;
+using static Cluster.Server.Http.HostAndPort;
 
 namespace Cluster.Server.Redis.Steering;
 
@@ -16,12 +17,8 @@ internal static class RecommendedConnection
         PortOf(node.Http) == PortOf(node.Resp) + HttpPortDistance ? InUrl(node.Resp) : $"{InUrl(node.Resp)}:{PortOf(node.Http)}"));
 
     /// <param name="addresses">HOST:PORT of all voters.</param>
-    public static string ForStackExchange(IEnumerable<string> addresses) => string.Join(',', addresses.Append(StackExchangeOptions));
-
-    /// <summary>An IPv6 address gets brackets.</summary>
-    public static string InUrl(string address) => address.LastIndexOf(':') is var colon && address.IndexOf(':') < colon && address[0] != '['
-        ? $"[{address[..colon]}]{address[colon..]}"
-        : address;
+    public static string ForStackExchange(IEnumerable<string> addresses) =>
+        string.Join(',', addresses.Select(InUrl).Append(StackExchangeOptions));
 
     /// <summary>0 for a node that has not announced its address yet.</summary>
     private static int PortOf(string address) =>

@@ -32,6 +32,13 @@ public class ReleasedBehaviourScenarios(RunningBuilds builds) : IClassFixture<Ru
         await builds.Current(withSet).RunAsync(Scripts.Client, PastRelease.Of(version)));
 
     [Theory, MemberData(nameof(Setups))]
+    public async Task The_status_of_the_archive_keeps_its_fields_in_both_programs(string version, bool withSet)
+    {
+        await KeepsAsync(version, withSet, build => build.RunAsync(Scripts.ArchiveStatus));
+        await KeepsAsync(version, withSet, build => build.RunAsync(Scripts.ArchiveStatus, PastRelease.Of(version)));
+    }
+
+    [Theory, MemberData(nameof(Setups))]
     public Task Routes_keep_their_fields_and_metrics_their_labels(string version, bool withSet) =>
         KeepsAsync(version, withSet, build => build.RunAsync(Scripts.Reads));
 

@@ -16,7 +16,6 @@ internal static class Scripts
         slot create reader --http @HTTP --shard 0 --max-idle 600
         slot list --http @HTTP --json
         slot drop reader --http @HTTP
-        archive status --http @HTTP --json
         = bucket import cluster://@HTTP/imported @DIR/people.json
         = bucket find cluster://@HTTP/imported {"age":{"$gt":1}} --sort=-age
         DELETE /api/buckets/imported
@@ -32,6 +31,9 @@ internal static class Scripts
         changes mirror --until-now --at @RESP
         slot drop mirror --at @RESP
         """;
+
+    /// <summary>A node adds its forecast after its first minute, so a single answer depends on the node's age.</summary>
+    public const string ArchiveStatus = "archive status --http @HTTP --json";
 
     public const string Files = """
         ! no-such-verb

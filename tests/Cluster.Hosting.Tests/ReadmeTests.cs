@@ -28,7 +28,9 @@ public class ReadmeTests(ITestOutputHelper log)
     {
         using var folder = new TemporaryFolder();
         File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
-        var patience = Clone is null ? Client.Patience : TimeSpan.FromMinutes(30);
+
+        // A clone builds first, and an installed program may be emulated.
+        var patience = (Clone ?? Installed) is null ? Client.Patience : TimeSpan.FromMinutes(30);
         string workingFolder = Clone ?? Installed ?? folder.Path;
         using var terminal = new Terminal(workingFolder, ownNetwork: Clone is null && Installed is null && !UsesWine, patience);
         if (UsesWine) await terminal.UseWindowsAsync(Repository.Path("tests", "windows", "run"));

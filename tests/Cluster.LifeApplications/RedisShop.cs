@@ -20,9 +20,12 @@ internal sealed class RedisShop(Func<Task<IConnectionMultiplexer>> connect) : IS
     private readonly string _markerPrefix = $"marker:{Guid.NewGuid():N}:";
     private readonly ConcurrentQueue<string> _events = [];
     private IConnectionMultiplexer? _redis;
-    private long _reportedAt = Stopwatch.GetTimestamp();
+    private long? _reportedAt;
     private int _lastMarker;
     private volatile bool _hasReconnected;
+
+    /// <summary>The first comes with the first order, because a resharding can warn only of commands that have run.</summary>
+    private bool IsReportDue => _reportedAt is not { } last || Stopwatch.GetElapsedTime(last) > ReportInterval;
 
     public async Task OpenAsync()
     {
@@ -45,7 +48,7 @@ internal sealed class RedisShop(Func<Task<IConnectionMultiplexer>> connect) : IS
     {
         var db = (await ConnectedAsync()).GetDatabase();
         await db.ListRightPushAsync(Orders, order);
-        if (lane == 0 && Stopwatch.GetElapsedTime(_reportedAt) > ReportInterval) await ReportAsync(db, order);
+        if (lane == 0 && IsReportDue) await ReportAsync(db, order);
     }
 
     public Outcome OutcomeOf(Exception failure) => failure switch

@@ -30,7 +30,7 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
         return programs;
     }
 
-    [Theory, MemberData(nameof(Programs), DisableDiscoveryEnumeration = true)]
+    [Theory, MemberData(nameof(Programs))]
     public Task An_example_gives_the_results_of_its_release(string version, string example, bool isRecompiled)
     {
         string program = _examples.CommandOf(version, example, isRecompiled);

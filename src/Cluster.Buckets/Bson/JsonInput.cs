@@ -135,6 +135,9 @@ internal static class JsonInput
             ("$date", JsonValueKind.Number, 1) => new BsonDateTime(value.GetInt64()),
             ("$binary", JsonValueKind.String, 1) => new BsonBinaryData(value.GetBytesFromBase64()), // LiteDB
             ("$oid", JsonValueKind.String, 1) => ObjectId.Parse(value.GetString()),
+            ("$numberLong", JsonValueKind.String, 1)
+                when long.TryParse(value.GetString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) =>
+                new BsonInt64(number),
             ("$numberDouble", JsonValueKind.String, 1) => ParseDouble(value.GetString()!),
             _ => BsonDocument.Parse($"{{\"v\":{wrapper.GetRawText()}}}")[0],
         };

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using Cluster.Actors.PageLogs;
 using Cluster.Storage.Checksums;
@@ -40,14 +41,19 @@ internal static class PageLogFormat
         if (value is null) return PageLogHead.Empty;
         if (Unpack(value) is not [var revision, var clearedIn, var generation, var nonce, _, _, ..] numbers) throw Damaged();
         var holder = new Guid(value.AsSpan(1 + 4 * sizeof(long), 16), bigEndian: true);
-        var head = new PageLogHead { Revision = revision, ClearedIn = clearedIn, Generation = generation, Nonce = nonce, Holder = holder };
-        foreach (long[] row in numbers.Skip(HeadNumbers).Chunk(LevelNumbers))
+        var levels = new PageLogLevel[PageLogHead.LevelCount];
+        for (int at = HeadNumbers; at < numbers.Length; at += LevelNumbers)
         {
+            var row = numbers.AsSpan(at, Math.Min(LevelNumbers, numbers.Length - at));
             if (row is not [>= 0 and < PageLogHead.LevelCount, >= 0, _, >= 0, >= 0, >= 0, >= 0] || row[2] < row[1]) throw Damaged();
-            head = head.With((int)row[0], new PageLogLevel(row[1], row[2], row[3], row[4], row[5], row[6]));
+            levels[row[0]] = new PageLogLevel(row[1], row[2], row[3], row[4], row[5], row[6]);
         }
 
-        return head;
+        return new PageLogHead
+        {
+            Revision = revision, ClearedIn = clearedIn, Generation = generation, Nonce = nonce, Holder = holder,
+            Levels = ImmutableCollectionsMarshal.AsImmutableArray(levels),
+        };
     }
 
     public static byte[] Write(PageLogEntry entry) => Pack(entry.First, entry.Last, entry.Bytes, entry.Time.ToUnixTimeMilliseconds());

@@ -14,6 +14,8 @@ public sealed record PageLogHead
 {
     public const int LevelCount = 10;
 
+    private static readonly ImmutableArray<PageLogLevel> NoLevels = [.. new PageLogLevel[LevelCount]];
+
     public static readonly PageLogHead Empty = new();
 
     /// <summary>Rises with every change, so that a head never recurs.</summary>
@@ -31,7 +33,7 @@ public sealed record PageLogHead
     /// <summary>The node that holds the lease; empty after a release.</summary>
     public Guid Holder { get; init; }
 
-    public ImmutableArray<PageLogLevel> Levels { get; init; } = [.. new PageLogLevel[LevelCount]];
+    public ImmutableArray<PageLogLevel> Levels { get; init; } = NoLevels;
 
     /// <summary>The newest transaction.</summary>
     public long Position => Levels[0].Last;

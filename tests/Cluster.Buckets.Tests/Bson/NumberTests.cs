@@ -37,5 +37,27 @@ public class NumberTests : BucketTest
     public void A_wrapped_zero_keeps_its_sign() =>
         Assert.Equal("""{"v":-0.0}""", JsonText.Of(JsonInput.ParseDocument("""{"v": {"$numberDouble": "-0.0"}}""")));
 
+    [Theory]
+    [InlineData("\"5\"")]
+    [InlineData("\"+007\"")]
+    [InlineData("\"-9223372036854775808\"")]
+    [InlineData("\" 5 \"")]
+    [InlineData("5")]
+    public void A_wrapped_long_is_read_as_the_BSON_library_reads_it(string number)
+    {
+        string json = $$$"""{"v": {"$numberLong": {{{number}}}}}""";
+        Assert.Equal(BsonDocument.Parse(json)["v"].AsInt64, JsonInput.ParseDocument(json)["v"].AsInt64);
+    }
+
+    [Theory]
+    [InlineData("9223372036854775808")]
+    [InlineData("1.5")]
+    [InlineData("")]
+    public void A_wrapped_long_that_is_none_is_invalid(string number)
+    {
+        var refusal = Assert.Throws<BucketException>(() => JsonInput.ParseDocument($$$"""{"v": {"$numberLong": "{{{number}}}"}}"""));
+        Assert.Equal(BucketError.InvalidInput, refusal.Error);
+    }
+
     private static BsonValue Decimal(string text) => Decimal128.Parse(text);
 }

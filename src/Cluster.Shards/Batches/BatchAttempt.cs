@@ -36,6 +36,20 @@ internal sealed class BatchAttempt(CommandBatch batch)
     /// <summary>The last command whose reply a record of this batch carries, -1 for none.</summary>
     public int RecordedThrough { get; set; } = -1;
 
+    /// <summary>That record may have only replies.</summary>
+    public bool HasRecord => RecordedThrough >= 0;
+
+    /// <summary>The last write whose reply no record carries, -1 for none. It has changed nothing.</summary>
+    public int LastUnrecorded
+    {
+        get
+        {
+            for (int i = batch.Count - 1; i > RecordedThrough; i--)
+                if (HasAnswerToKeep(i)) return i;
+            return -1;
+        }
+    }
+
     /// <summary>The bytes of replies in the stamps of its records.</summary>
     public int RecordedBytes { get; set; }
 
@@ -61,6 +75,9 @@ internal sealed class BatchAttempt(CommandBatch batch)
         }
     }
 
+    /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
+    public bool HasAnswerToKeep(int index) => batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
+
     /// <summary>Undoes the evaluation in that term, so that this or another leader can evaluate the batch again.</summary>
     public void Rewind(long term)
     {
@@ -75,6 +92,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
             }
         }
 
+        MayBeAppended |= HasRecord;
         (RecordedThrough, RecordedBytes) = (-1, 0);
         NewestRecord = Lsn.None;
         batch.ClearReplies();

@@ -3,6 +3,7 @@ using Cluster.Commands.Requests;
 using Cluster.Commands.Scripting;
 using Cluster.Commands.Strings;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Notifications;
@@ -78,6 +79,8 @@ internal sealed class BatchAppender
     public Keyspace Keyspace => _staged.Keyspace;
 
     public LongReplies RecentReplies => _sessions.RecentReplies;
+
+    public UnrecordedBatches Unrecorded => _sessions.Unrecorded;
 
     public IShardLogger? Logger { get; init; }
 
@@ -388,9 +391,10 @@ internal sealed class BatchAppender
         bool isWhole = (batch[index].Flags & CommandFlags.OneDatabase) == 0 || (database == 0 && isAlone);
         if (!isWhole && space is null) throw new CommandInterruptedException();
         batch.SetOk(index);
+        var session = _sessions.Write(batch, index);
         var result = isWhole
-            ? _store.AppendFlushKeys(_term, _store.Stamp(_clock), _sessions.Write(batch, index))
-            : _store.Appender.AppendFlushDatabase(_term, _store.Stamp(_clock), _sessions.Write(batch, index), database, space!.Value);
+            ? _store.AppendFlushKeys(_term, _store.Stamp(_clock), session)
+            : _store.Appender.AppendFlushDatabase(_term, _store.Stamp(_clock), session, database, space!.Value);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         if (isWhole) _watched.AllChanged(result.Lsn);
         else _watched.Flushed(database, result.Lsn);
@@ -446,10 +450,10 @@ internal sealed class BatchAppender
             && !_store.Repair.IsLost(paged.Location))
             throw MissingHead(batch, index, paged);
         batch.SetOk(index); // The record carries the reply (R11).
+        var session = _sessions.Write(batch, index);
         var result = getsPages
-            ? Paged.AppendSet(
-                _term, _store.Stamp(_clock), _sessions.Write(batch, index), key, set.Value, expiresAt, Keyspace.StringPageBits, head)
-            : _store.AppendPut(_term, _store.Stamp(_clock), _sessions.Write(batch, index), key, set.Value, expiresAt);
+            ? Paged.AppendSet(_term, _store.Stamp(_clock), session, key, set.Value, expiresAt, Keyspace.StringPageBits, head)
+            : _store.AppendPut(_term, _store.Stamp(_clock), session, key, set.Value, expiresAt);
         if (!Appended(batch, index, result)) return ReplyDependency.None;
         if (!_watched.IsEmpty) _watched.Changed(_store.HashOf(key), result.Lsn);
         Events?.Changed(result.Lsn, batch.Stamp.Id, key);

@@ -30,7 +30,7 @@ internal sealed class ShardExecution : ReplicaPart
         };
         Appender = NewAppender(services);
         Policies = new PolicyCheck(context);
-        Waiting = new WaitingBatches(context.Shard, services.Settings, services.Features);
+        Waiting = new WaitingBatches(context.Shard, services.Settings, services.Features, Appender.Unrecorded);
         ColdReads = new ColdReads(context, Waiting);
     }
 

@@ -174,7 +174,7 @@ internal sealed class CommandIntake(
         {
             if (WaitingBatches.TryGiveBack(batch)) continue;
             object lane = batch.Owner!.Lane;
-            if (batch.Attempt.MayBeAppended || WaitingBatches.HasAppended(batch)) written.Add(lane);
+            if (batch.Attempt.MayBeAppended || batch.Attempt.HasRecord || WaitingBatches.HasAppended(batch)) written.Add(lane);
             // Only a session knows whether a later write was answered while this batch waited for the disk.
             bool isOvertaken = batch.Session is null ? batch.Progress.IsLate : batch.Attempt.IsOvertaken;
             if (batch.HasStamp || !(isOvertaken || written.Contains(lane) || batch.Owner is ForwardOrigin))

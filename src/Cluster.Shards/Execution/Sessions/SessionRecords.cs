@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Unicode;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Storage.Sessions;
@@ -18,7 +19,8 @@ namespace Cluster.Shards.Execution.Sessions;
 /// - Reads between them are not evaluated again, because a later command was applied.
 /// - Later commands are evaluated only if no later sequence of the session was applied.
 /// A new batch has a higher sequence than any that its session appended, by ConnectionSession.I1 and the order of forward streams.
-/// Sequences that write nothing leave gaps. Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
+/// Sequences that write nothing leave gaps, unless a later one writes before their reply has left.
+/// Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
 /// The reply to a retry waits until the whole log at its evaluation is committed. Only then can no other leader find a record of an
 /// earlier attempt.
 /// Replies that a stamp cannot hold go into a page (C20), which is never later in the log than the stamp that refers to it.
@@ -35,6 +37,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private WritePolicy _policy;
 
     public LongReplies RecentReplies { get; } = new();
+
+    public UnrecordedBatches Unrecorded { get; } = new();
 
     /// <summary>Before each evaluation.</summary>
     public void Begin(Term term, WritePolicy policy) => (_term, _policy) = (term, policy);
@@ -72,10 +76,12 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     }
 
     /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
-    /// <param name="keys">See <see cref="MoveRepliesToPage"/>, which may append a record.</param>
+    /// <remarks>It may append records, so the command's timestamp must be taken afterwards.</remarks>
+    /// <param name="keys">See <see cref="MoveRepliesToPage"/>.</param>
     public SessionWrite Write(CommandBatch batch, int index, StagedKeys? keys = null)
     {
         if (!batch.HasStamp) return default;
+        if (!Unrecorded.IsEmpty && !batch.Attempt.HasRecord) RecordEarlier(batch.Stamp);
         _stamped = index;
         EncodeReplies(batch, index);
         if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, keys);
@@ -119,9 +125,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     /// <summary>An explicit session must get the same reply on a retry even if nothing changed, so that reply needs a record too.</summary>
     public ReplyDependency RecordAnswers(CommandBatch batch)
     {
-        int last = batch.Count - 1;
-        while (last > batch.Attempt.RecordedThrough && !HasAnswerToKeep(batch, last)) last--;
-        if (last <= batch.Attempt.RecordedThrough) return ReplyDependency.None;
+        int last = batch.Attempt.LastUnrecorded;
+        if (last < 0) return ReplyDependency.None;
         EncodeReplies(batch, last);
         var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
         if (result.Appended)
@@ -136,23 +141,41 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         return ReplyDependency.None;
     }
 
+    /// <summary>
+    /// Before the first record of that sequence. From then on no leader may evaluate an earlier one again, so the writes that changed
+    /// nothing and still wait here need their replies in the log.
+    /// Nobody waits for such a record. If it is lost, so are all later ones, and a retry is evaluated again. If it cannot be appended, a
+    /// retry is rejected.
+    /// </summary>
+    private void RecordEarlier(SessionStamp next)
+    {
+        long first = Math.Max(store.Sessions.HighestOf(next.Id), next.Sequence - SessionLimits.Window);
+        for (long sequence = first; sequence < next.Sequence; sequence++)
+        {
+            // Only after the end of its stream can another attempt have appended.
+            if (!Unrecorded.TryTake(next with { Sequence = sequence }, out var batch) || batch.Owner is ForwardOrigin { IsOver: true })
+                continue;
+            int last = batch.Attempt.LastUnrecorded;
+            EncodeReplies(batch, last);
+            if (!FitsStamp(batch)) continue; // A reply that is not kept would make the outcome unknown.
+            var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
+            if (result.Appended) batch.Attempt.RecordedThrough = last;
+        }
+    }
+
     private void EncodeReplies(CommandBatch batch, int through, int bytesMax = SessionLimits.ReplyBytesMax)
     {
         _items.Reset();
         int before = batch.Attempt.RecordedThrough;
         for (int i = before + 1; i <= through; i++)
         {
-            if (i != through && !HasAnswerToKeep(batch, i)) continue;
+            if (i != through && !batch.Attempt.HasAnswerToKeep(i)) continue;
             ReplyItems.Write(_items, i - before - 1, batch.ReplyTo(i), batch.ReplyBytes(i), bytesMax);
             before = i;
         }
 
         if (batch.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
     }
-
-    /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
-    private static bool HasAnswerToKeep(CommandBatch batch, int index) =>
-        batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
 
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
     {

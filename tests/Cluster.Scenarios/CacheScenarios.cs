@@ -29,6 +29,10 @@ public class CacheScenarios
             for (int key = 0; key < 150; key++)
                 Assert.Equal("1", (await client.AnswerAsync("HSET", $"{round}:{key}", "field", new string('v', 10_000))).Text);
             foreach (var node in cluster.All) await Poll.UntilAsync("the data fills the bound", () => MisfitAsync(node));
+
+            // INFO adds up reports, which may be late or count evictions that a crash would undo. DBSIZE waits for their commit.
+            await Poll.UntilAsync("the evictions are committed", async () =>
+                int.Parse((await client.AnswerAsync("DBSIZE")).Text, CultureInfo.InvariantCulture) is > 110 and var n ? $"{n} keys" : null);
             Assert.Equal("value", (await client.AnswerAsync("GET", "used")).Text);
             if (round > 0) return;
             var leader = await cluster.LeaderOfMostAsync();

@@ -60,8 +60,15 @@ public sealed class UserScenarios
         Assert.StartsWith("-NOAUTH", await CallAsync(late, null, "INFO"));
         foreach (string command in new[] { "GET k", "ACL LIST", "MONITOR" })
             Assert.StartsWith("-LOADING this node waits for the meta shard", await CallAsync(late, "gone", command));
+
+        // This password was set while the node was away, so it must not be called wrong.
+        using var current = late.Connect();
+        Assert.StartsWith("LOADING this node waits for the meta shard", (await current.CallAsync("AUTH", "app", "new")).Text);
+        Assert.StartsWith("LOADING ", (await current.CallAsync("HELLO", "3", "AUTH", "app", "new")).Text);
+        Assert.Equal(503, await HttpAsync(late, "default", "/api/session", """{"user":"app","password":"new"}"""));
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         await UntilAsync(late, "default", "PING", "PONG");
+        Assert.True((await current.CallAsync("AUTH", "app", "new")).IsOk);
         Assert.StartsWith("-WRONGPASS", await CallAsync(late, "gone", "PING"));
         Assert.StartsWith("NOAUTH", (await outdated.CallAsync("GET", "node-1:0")).Text);
     }

@@ -33,6 +33,12 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         """);
 
     [Fact]
+    public Task A_new_node_that_cannot_join_yet_calls_no_password_wrong() => LiveAsync("""
+        found 404967308
+        replace oldest in-place + crash-loop leader 22s
+        """);
+
+    [Fact]
     public Task A_shard_goes_on_among_two_of_five_nodes_that_have_its_majority() => LiveAsync("""
         found 3
         join

@@ -17,6 +17,13 @@ internal sealed class Credentials(
 {
     public HttpSessions Sessions { get; } = new(TimeProvider.System);
 
+    /// <inheritdoc cref="AccessControl.IsBehind"/>
+    public bool AreUsersBehind => access.IsBehind;
+
+    /// <summary>The request has a name and a password, and not only a secret or a session.</summary>
+    public static bool ShowsUser(HttpContext context) =>
+        Shown(context, "Basic") is not null || Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
+
     /// <summary>What follows that scheme in the Authorization header, or null.</summary>
     public static string? Shown(HttpContext context, string scheme) =>
         // Split by hand: a secret may contain commas and quotes, which the header's grammar forbids.

@@ -55,7 +55,14 @@ internal sealed class HttpGuard
             return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
         bool isBehind = _access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
-        if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right)))) return ChallengeAsync(context);
+        if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right))))
+        {
+            // Clients give up at a 401, and the cluster may well know this user.
+            return isBehind && Credentials.ShowsUser(context) && HttpRoute.Of(context) is { } route
+                ? route.Postpone(context, AccessControl.BehindText)
+                : ChallengeAsync(context);
+        }
+
         if (_browsers.Refusal(context.Request, needsCredentials: NeedsCredentials || caller is { IsAnonymous: false }) is { } reason)
             return context.ReplyAsync(Status403Forbidden, reason);
         if (caller is null) return next(context);

@@ -44,11 +44,13 @@ internal static class SessionEndpoint
             return;
         }
 
+        bool isBehind = credentials.AreUsersBehind; // Read first: the users are then at least as new.
         if (credentials.Check(context, Encoding.UTF8.GetBytes(request.User ?? ""), Encoding.UTF8.GetBytes(request.Password)) is { } caller)
         {
             audit.Request(caller.Name, Credentials.AddressOf(context), "sign-in", Status200OK);
             await context.ReplyJsonAsync(DocumentOf(caller) with { Token = credentials.Sessions.Begin(caller) }).ConfigureAwait(false);
         }
+        else if (isBehind) await context.FailAsync(Status503ServiceUnavailable, AccessControl.BehindText).ConfigureAwait(false);
         else await context.FailAsync(Status401Unauthorized, "wrong user or password, or the user is off or nopass").ConfigureAwait(false);
     }
 

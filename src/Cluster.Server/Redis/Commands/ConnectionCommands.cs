@@ -1,3 +1,5 @@
+using System.Text;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Steering;
 using Cluster.Server.Users;
@@ -116,6 +118,7 @@ internal static class ConnectionCommands
     private static bool TrySignIn(CommandRouter router, CommandArguments arguments, ReadOnlySpan<byte> name, ReadOnlySpan<byte> password)
     {
         var access = router.Services.Access;
+        bool isBehind = access.IsBehind; // Read first: the users are then at least as new.
         if (access.Authenticate(name, password) is { } user)
         {
             (router.Session.PasswordHash, router.Session.User, router.Session.IsKnown) = (UserRules.HashOf(password), user, true);
@@ -123,7 +126,8 @@ internal static class ConnectionCommands
         }
 
         access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
-        router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
+        if (isBehind && !Ascii.Equals(name, User.SecretName)) router.Fail("LOADING " + AccessControl.BehindText);
+        else router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;
     }
 

@@ -163,6 +163,18 @@ public sealed class RouteRightsTests
         Assert.Empty(await SurprisesAsync(":p", [Probe, Public, SignedIn, Metrics, View], 503, [Required]));
     }
 
+    [Fact]
+    public async Task While_the_users_may_be_outdated_an_unknown_user_is_postponed_and_others_are_challenged()
+    {
+        _resp.Access.IsBehind = true;
+        Assert.Empty(await SurprisesAsync("new:p", [Probe, Public], 503, [Required]));
+        Assert.Empty(await SurprisesAsync("", [Probe, Public], 503, [Required], request => request.Headers.Authorization = "Bearer new:p"));
+        Assert.Empty(await SurprisesAsync("", [Probe, Public], 401, [Required], request => request.Headers.Authorization = "Bearer wrong"));
+        Assert.Empty(await SurprisesAsync(null, [Probe, Public], 401, [Required]));
+        _resp.Access.IsBehind = false;
+        Assert.Empty(await SurprisesAsync("new:p", [Probe, Public], 401, [Required]));
+    }
+
     /// <summary>Tries every method of every row. Returns those that answer otherwise than expected, or name no right.</summary>
     private async Task<List<string>> SurprisesAsync(
         string? pair, Right[] rights, int refusal, string[] definitions, Action<HttpRequest>? prepare = null)

@@ -125,6 +125,8 @@ public sealed class SharedDocumentTests
         await using var joined =
             new SharedConfigService(node.Services, new PeerClient(new()), _content.SharedConfig, isWanted: false, NullLogger.Instance);
         await node.Admin.Ended;
+        Assert.StartsWith("-LOADING", await node.Connect().CallAsync("AUTH", "early", "p"));
+        node.Services.Access.IsBehind = false;
         Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p"));
     }
 

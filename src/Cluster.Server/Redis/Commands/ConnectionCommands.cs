@@ -104,7 +104,8 @@ internal static class ConnectionCommands
             return;
         }
 
-        if (arguments.Count == 2 && router.Services.Access.Default.Rules.NeedsNoPassword)
+        // A node that is behind cannot tell whether the cluster has a password.
+        if (arguments.Count == 2 && router.Services.Access is { IsBehind: false, Default.Rules.NeedsNoPassword: true })
         {
             router.Fail("ERR AUTH <password> called without any password configured for the default user. "u8
                 + "Are you sure your configuration is correct?"u8);

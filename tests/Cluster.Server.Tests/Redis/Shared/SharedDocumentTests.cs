@@ -130,6 +130,22 @@ public sealed class SharedDocumentTests
         Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p"));
     }
 
+    [Theory]
+    [InlineData("right", "$-1")]
+    [InlineData("wrong", "-NOAUTH")]
+    public async Task A_password_that_an_open_node_takes_before_it_knows_the_users_is_checked_when_they_arrive(string password, string reply)
+    {
+        await using var node = new OneNode();
+        var access = node.Services.Access;
+        access.IsBehind = true;
+        Assert.Equal("+OK", await node.CallAsync($"AUTH {password}"));
+        Assert.StartsWith("-LOADING", await node.CallAsync("GET k"));
+        access.Replace(new Dictionary<string, UserRules> { ["default"] = UserEditor.Parse("user default on >right ~* +@all")! });
+        access.RecheckSignIns();
+        access.IsBehind = false;
+        Assert.StartsWith(reply, await node.CallAsync("GET k"));
+    }
+
     private static SharedChange Set(long stamp, string words) =>
         new() { Stamp = stamp, User = UserChange.Of(new AccessControl([]), words.Split(' ')[0], words.Split(' ')[1..]) };
 

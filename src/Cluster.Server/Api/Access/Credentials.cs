@@ -20,9 +20,16 @@ internal sealed class Credentials(
     /// <inheritdoc cref="AccessControl.IsBehind"/>
     public bool AreUsersBehind => access.IsBehind;
 
-    /// <summary>The request has a name and a password, and not only a secret or a session.</summary>
-    public static bool ShowsUser(HttpContext context) =>
-        Shown(context, "Basic") is not null || Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
+    /// <summary>
+    /// The request has a password that its client would give up at a 401. The command line does not give up one with white space around
+    /// it: it needs the 401 to try that password trimmed.
+    /// </summary>
+    public static bool ShowsFinalPassword(HttpContext context)
+    {
+        if (BasicPair(context) is not var (_, bytes)) return Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
+        string password = Encoding.UTF8.GetString(bytes);
+        return password == password.Trim();
+    }
 
     /// <summary>What follows that scheme in the Authorization header, or null.</summary>
     public static string? Shown(HttpContext context, string scheme) =>
@@ -43,11 +50,7 @@ internal sealed class Credentials(
             return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes) || IsTokenOfNode(token)) ?? OfToken(context, bytes);
         }
 
-        if (Shown(context, "Basic") is not { } encoded) return null;
-        var pair = new byte[encoded.Length];
-        return Convert.TryFromBase64String(encoded, pair, out int length) && pair.AsSpan(0, length).IndexOf((byte)':') is >= 0 and var colon
-            ? Check(context, pair[..colon], pair[(colon + 1)..length])
-            : null;
+        return BasicPair(context) is var (name, password) ? Check(context, name, password) : null;
     }
 
     /// <summary>The secret goes with any name. A `nopass` user never passes, or the unconfigured `default` would open the port.</summary>
@@ -60,6 +63,15 @@ internal sealed class Credentials(
         if (caller.IsValid()) return caller with { NeedsGrants = usersNeedGrants };
         access.Log.Add("auth", "http", "AUTH"u8, named, clientAt(AddressOf(context)));
         return null;
+    }
+
+    private static (byte[] Name, byte[] Password)? BasicPair(HttpContext context)
+    {
+        if (Shown(context, "Basic") is not { } encoded) return null;
+        var pair = new byte[encoded.Length];
+        return Convert.TryFromBase64String(encoded, pair, out int length) && pair.AsSpan(0, length).IndexOf((byte)':') is >= 0 and var colon
+            ? (pair[..colon], pair[(colon + 1)..length])
+            : null;
     }
 
     /// <summary>Only with the name of a user. The start of an outdated secret must not appear in the ACL log.</summary>

@@ -58,7 +58,7 @@ internal sealed class HttpGuard
         if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right))))
         {
             // Clients give up at a 401, and the cluster may well know this user.
-            return isBehind && Credentials.ShowsUser(context) && HttpRoute.Of(context) is { } route
+            return isBehind && Credentials.ShowsFinalPassword(context) && HttpRoute.Of(context) is { } route
                 ? route.Postpone(context, AccessControl.BehindText)
                 : ChallengeAsync(context);
         }

@@ -175,6 +175,15 @@ public sealed class RouteRightsTests
         Assert.Empty(await SurprisesAsync("new:p", [Probe, Public], 401, [Required]));
     }
 
+    [Fact]
+    public async Task While_the_users_may_be_outdated_a_password_with_a_line_ending_is_challenged_so_that_verbs_try_it_without()
+    {
+        _resp.Access.Set("default", [">p"]);
+        _resp.Access.IsBehind = true;
+        Assert.Empty(await SurprisesAsync(":p\n", [Probe, Public], 401, [Required]));
+        Assert.Empty(await SurprisesAsync("new: p", [Probe, Public], 401, [Required]));
+    }
+
     /// <summary>Tries every method of every row. Returns those that answer otherwise than expected, or name no right.</summary>
     private async Task<List<string>> SurprisesAsync(
         string? pair, Right[] rights, int refusal, string[] definitions, Action<HttpRequest>? prepare = null)

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Client;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
@@ -45,7 +46,7 @@ public sealed class UserScenarios
         await late.KillAsync();
         using var open = third.Connect();
         Assert.True((await open.CallAsync("AUTH", "gone", "p")).IsOk);
-        await UntilAsync(first, "default", "ACL SETUSER app resetpass >new", "OK");
+        await UntilAsync(first, "default", "ACL SETUSER app resetpass >new +@connection +info", "OK");
         Assert.Equal("1", await CallAsync(second, "gone", "ACL DELUSER gone nobody"));
         await Assert.ThrowsAnyAsync<IOException>(open.ReceiveAsync);
 
@@ -65,10 +66,16 @@ public sealed class UserScenarios
         using var current = late.Connect();
         Assert.StartsWith("LOADING this node waits for the meta shard", (await current.CallAsync("AUTH", "app", "new")).Text);
         Assert.StartsWith("LOADING ", (await current.CallAsync("HELLO", "3", "AUTH", "app", "new")).Text);
+        await using var client = new ClusterClient($"Hosts=127.0.0.1:{late.RespPort}:{late.HttpPort};User=app;Password=new");
+        await using var redis = await client.ConnectRedisAsync();
+        Assert.False(redis.IsConnected);
+        Assert.StartsWith("LOADING ", (await current.CallAsync("PING")).Text);
         Assert.Equal(503, await HttpAsync(late, "default", "/api/session", """{"user":"app","password":"new"}"""));
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         await UntilAsync(late, "default", "PING", "PONG");
+        Assert.StartsWith("NOAUTH", (await current.CallAsync("PING")).Text);
         Assert.True((await current.CallAsync("AUTH", "app", "new")).IsOk);
+        await Poll.UntilAsync("the client signs in", () => redis.IsConnected);
         Assert.StartsWith("-WRONGPASS", await CallAsync(late, "gone", "PING"));
         Assert.StartsWith("NOAUTH", (await outdated.CallAsync("GET", "node-1:0")).Text);
     }

@@ -23,6 +23,9 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>The client has authenticated, or no password is required.</summary>
     public bool IsKnown { get; set; }
 
+    /// <summary>The node could not judge its password yet. The rest of its handshake must not call that password missing.</summary>
+    public bool WasSignInPostponed { get; set; }
+
     /// <summary>What it has signed in with, for <see cref="Redis.Access.AccessControl.Review"/>.</summary>
     public string PasswordHash { get; set; } = "";
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Cluster.Commands.Table;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Commands;
@@ -21,7 +22,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
         [NotNullWhen(true)] CommandSpec? spec, [NotNullWhen(true)] CommandSpec? named, CommandArguments arguments, bool isQueued)
     {
         if (spec is null) Unknown(arguments);
-        else if (!Session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) router.Fail("NOAUTH Authentication required."u8);
+        else if (!Session.IsKnown && (spec.Traits & CommandTraits.NoAuth) == 0) FailWithoutSignIn();
         else if (!spec.Accepts(arguments.Count)) FailArity(spec);
         else if (named is null) router.Fail($"ERR unknown subcommand '{arguments.Text(1)}'. Try {spec.Name.ToUpperInvariant()} HELP.");
         // The subcommands of CLUSTER explain their arguments in errors of their own.
@@ -105,6 +106,12 @@ internal readonly struct CommandAdmission(CommandRouter router)
     public bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
         || ((router.Map.Serving.Length == 1 || (router.OnlyShard is not null && spec.Name != "flushall"))
             && Services.Topology.Features.Allows(Feature.DataCommands));
+
+    private void FailWithoutSignIn()
+    {
+        if (Session.WasSignInPostponed && Services.Access.IsBehind) router.Fail("LOADING " + AccessControl.BehindText);
+        else router.Fail("NOAUTH Authentication required."u8);
+    }
 
     private void FailArity(CommandSpec spec)
     {

@@ -127,7 +127,8 @@ internal static class ConnectionCommands
         }
 
         access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
-        if (isBehind && !Ascii.Equals(name, User.SecretName)) router.Fail("LOADING " + AccessControl.BehindText);
+        router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName);
+        if (router.Session.WasSignInPostponed) router.Fail("LOADING " + AccessControl.BehindText);
         else router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;
     }

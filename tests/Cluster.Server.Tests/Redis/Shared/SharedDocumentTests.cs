@@ -133,7 +133,7 @@ public sealed class SharedDocumentTests
     [Theory]
     [InlineData("right", "$-1")]
     [InlineData("wrong", "-NOAUTH")]
-    public async Task A_password_that_an_open_node_takes_before_it_knows_the_users_is_checked_when_they_arrive(string password, string reply)
+    public async Task A_password_that_an_open_node_takes_early_is_checked_when_the_users_arrive(string password, string reply)
     {
         await using var node = new OneNode();
         var access = node.Services.Access;

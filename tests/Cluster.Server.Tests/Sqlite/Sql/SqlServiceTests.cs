@@ -168,7 +168,9 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         string? baton = (await CallAsync(Body(null, "BEGIN IMMEDIATE"))).Baton();
         var waiting = RunAsync(Insert);
         await RunAsync(Count);
-        var slow = CallAsync(Body(baton, "COMMIT", Endless + "SELECT max(i) FROM n", Count), aborted: leaves.Token);
+
+        // The test may be on a thread for SQL by now, where a call would run its query before it returns.
+        var slow = Task.Run(() => CallAsync(Body(baton, "COMMIT", Endless + "SELECT max(i) FROM n", Count), aborted: leaves.Token));
         Assert.Equal("1", await waiting.WaitAsync(Patience / 2));
         await leaves.CancelAsync();
         await Assert.ThrowsAsync<SqlCallException>(() => slow);

@@ -33,7 +33,10 @@ internal static class Scripts
         """;
 
     /// <summary>A node adds its forecast after its first minute, so a single answer depends on the node's age.</summary>
-    public const string ArchiveStatus = "archive status --http @HTTP --json";
+    public const string ArchiveStatus = """
+        archive status --http @HTTP --json
+        POST /api/archive/snapshot
+        """;
 
     public const string Files = """
         ! no-such-verb
@@ -86,7 +89,6 @@ internal static class Scripts
         ! POST /api/buckets/people/find {"filter": 1}
         ! POST /api/status
         ! GET /api/missing
-        POST /api/archive/snapshot
         since 0.3.0
         = POST /api/buckets/people/distinct {"field": "city"}
         = POST /api/buckets/people/find-and-modify {"filter": {"_id": 1}, "update": {"$inc": {"age": 1}}, "new": true}

@@ -187,10 +187,9 @@ internal static class AdminClient
         if (command is not null) answer = channel.Send(command).TrimStart('-');
         else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && offersSecret && SignsInWithSecret(channel)) return true;
         bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
-        bool isPostponed = command is not null && answer.StartsWith("LOADING", StringComparison.Ordinal);
         // Surrounding white space may be part of the password, or the line ending of the file it was read from.
-        if ((isWrong || isPostponed) && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);
-        if (isPostponed) throw new NodeRefusedException(answer);
+        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);
+        if (command is not null && answer.StartsWith("LOADING", StringComparison.Ordinal)) throw new NodeRefusedException(answer);
         if (isWrong || answer.StartsWith("NOAUTH", StringComparison.Ordinal))
             throw new NodeRefusedException($"{answer} Set the environment variable {PasswordVariable} to "
                 + (command is [_, var name, _] ? $"the password of the user {name}" : "the client password (cluster.resp.password)"));

@@ -20,16 +20,10 @@ internal sealed class Credentials(
     /// <inheritdoc cref="AccessControl.IsBehind"/>
     public bool AreUsersBehind => access.IsBehind;
 
-    /// <summary>
-    /// The request has a password that its client would give up at a 401. The command line does not give up one with white space around
-    /// it: it needs the 401 to try that password trimmed.
-    /// </summary>
-    public static bool ShowsFinalPassword(HttpContext context)
-    {
-        if (BasicPair(context) is not var (_, bytes)) return Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
-        string password = Encoding.UTF8.GetString(bytes);
-        return password == password.Trim();
-    }
+    /// <summary>The request has a password that <see cref="AccessControl.MayPostpone"/>, and not only a token.</summary>
+    public static bool ShowsFinalPassword(HttpContext context) => BasicPair(context) is var (_, password)
+        ? AccessControl.MayPostpone(password)
+        : Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
 
     /// <summary>What follows that scheme in the Authorization header, or null.</summary>
     public static string? Shown(HttpContext context, string scheme) =>

@@ -127,7 +127,7 @@ internal static class ConnectionCommands
         }
 
         access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
-        router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName);
+        router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName) && AccessControl.MayPostpone(password);
         if (router.Session.WasSignInPostponed) router.Fail("LOADING " + AccessControl.BehindText);
         else router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;

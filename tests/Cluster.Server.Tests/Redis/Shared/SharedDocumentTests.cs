@@ -126,6 +126,7 @@ public sealed class SharedDocumentTests
             new SharedConfigService(node.Services, new PeerClient(new()), _content.SharedConfig, isWanted: false, NullLogger.Instance);
         await node.Admin.Ended;
         Assert.StartsWith("-LOADING", await node.Connect().CallAsync("AUTH", "early", "p"));
+        Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p\n")); // Verbs then try it trimmed.
         node.Services.Access.IsBehind = false;
         Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p"));
     }

@@ -90,7 +90,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: cluster}
       containers:
         - name: node
-          image: localhost/cluster:0.6.0-preview
+          image: localhost/cluster:0.6.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -90,7 +90,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: cluster}
       containers:
         - name: node
-          image: localhost/cluster:0.6.0
+          image: localhost/cluster:0.7.0-preview
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -37,7 +37,7 @@ spec:
         # With this restart policy it runs beside the application, starts before it, and stops after it.
         - name: replicator
           restartPolicy: Always
-          image: localhost/cluster:0.6.0
+          image: localhost/cluster:0.7.0-preview
           args: [sqlite, replicate, -restore-if-db-not-exists, -config, /etc/replica/litestream.yml]
           envFrom:
             - secretRef: {name: app-replica}

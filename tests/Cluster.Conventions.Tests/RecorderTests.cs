@@ -20,13 +20,6 @@ public class RecorderTests
     }
 
     [Fact]
-    public void Only_the_rows_of_the_newest_release_count()
-    {
-        TestResult[] rows = [Result("A", 5) with { Release = new(0, 9, 0) }, Result("A", 6) with { Release = new(0, 10, 0) }];
-        Assert.Equal(6, Recorder.Merge(new Durations(), Tests, rows, new Durations()).Of("Class", "A"));
-    }
-
-    [Fact]
     public void A_test_that_ran_twice_counts_once_unless_it_failed()
     {
         TestResult[] again = [Result("A", 1), Result("B", 1)];
@@ -55,5 +48,5 @@ public class RecorderTests
     }
 
     private static TestResult Result(string method, double seconds, string outcome = "Passed") =>
-        new("Class", method, Release: null, outcome, seconds);
+        new("Class", method, outcome, seconds);
 }

@@ -11,17 +11,15 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
     /// <summary>The classes that have only nodes without the set of defaults.</summary>
     private static readonly string[] Older =
     [
-        "AnonymousCallerScenarios", "OldMeaningScenarios", // clusters from 0.2.0 and 0.3.0
         "FutureTimesScenarios", // a golden folder from before the set
     ];
 
     /// <summary>The classes that have nodes with the set and without.</summary>
     private static readonly string[] Both =
     [
-        "UpgradeScenarios", "ReleasedBehaviourScenarios", "ReleasedConfigurationScenarios", // each release's defaults
-        "ReshardScenarios", // the same, before the upgrade
+        "UpgradeScenarios", "ReleasedConfigurationScenarios", // the last release's defaults
         "RestorableScenarios", // nodes with different archives
-        "AlarmScenarios", // nodes of older releases, and nodes whose settings differ
+        "AlarmScenarios", // nodes whose settings differ
         "FailoverScenarios", // a node without a majority that keeps its clients
         "ReaderScenarios", "VerdictScenarios", "LostDiskScenarios", // nodes that serve after a start without the meta shard
         "ReplacementScenarios", // the same
@@ -29,7 +27,7 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
     ];
 
     private static readonly string[] WithoutNodes =
-        ["FileBucketScenarios", "ReleasedHelpScenarios", "SqliteProcessScenarios", "SqliteTortureScenarios"];
+        ["FileBucketScenarios", "SqliteProcessScenarios", "SqliteTortureScenarios"];
 
     [Fact]
     public void Only_the_listed_scenarios_have_nodes_without_the_set_of_defaults()
@@ -47,5 +45,5 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
 
     /// <summary>By name, or through a helper whose nodes may lack the set.</summary>
     private static bool AsksForOlderDefaults(string source) =>
-        Regex.IsMatch(source, @"\bOlderDefaults\b|\bRunningBuilds\b|\)\.Defaults\b|\brelease\.Defaults\b|\bNodeProcess\.StartNode\(");
+        Regex.IsMatch(source, @"\bOlderDefaults\b|\bNodeProcess\.StartNode\(");
 }

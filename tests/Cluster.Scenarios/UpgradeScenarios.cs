@@ -11,29 +11,27 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios;
 
-/// <summary>Rolling upgrades under load, from each release.</summary>
+/// <summary>Rolling upgrades under load, from the last release.</summary>
 [Trait("Tier", "2")]
 public class UpgradeScenarios(ITestOutputHelper output)
 {
     /// <summary>The message about a peer with an incompatible protocol.</summary>
     private const string Refusal = "run the same version on both";
 
-    private const int HighestLevel = 10;
+    private const int HighestLevel = 11;
     private const string OlderLevels = "1-1";
 
     private static readonly string LevelRefusal =
         $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
 
-    [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
+    [Fact]
     [Trait("Needs", "releases")]
-    public Task Node_by_node_from_the_previous_build_loses_no_acknowledged_write_of_any_kind(string version) =>
-        RunAsync(PastRelease.Of(version), PastRelease.Of(version).Defaults);
+    public Task Node_by_node_from_the_last_release_and_back_loses_no_acknowledged_write_of_any_kind() => RunAsync();
 
     /// <summary>It has three shards, so both builds lead at once.</summary>
     [Fact]
     [Trait("Needs", "releases")]
-    public Task A_cluster_of_the_newest_release_without_the_set_of_defaults_loses_no_acknowledged_write_either() =>
-        RunAsync(PastRelease.Compared[^1], Member.OlderDefaults);
+    public Task A_cluster_with_the_older_defaults_loses_no_acknowledged_write_either() => RunAsync(Member.OlderDefaults);
 
     /// <summary>A node of this build reads the feed of strings over its links, and learns of commits from whichever build leads.</summary>
     [Fact]
@@ -41,7 +39,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     public async Task A_node_without_a_replica_follows_strings_and_SQL_while_the_others_are_upgraded()
     {
         using var cluster = new ThreeNodes(SqliteApi.Setting);
-        foreach (var node in cluster.All) node.Program = PastRelease.Compared[^1].Program;
+        foreach (var node in cluster.All) node.Program = PastRelease.Program;
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
         await using var embedded = await ClusterNode.StartAsync(options =>
@@ -133,15 +131,15 @@ public class UpgradeScenarios(ITestOutputHelper output)
         Assert.Equal(0, await node.Process.ExitCodeAsync());
     }
 
-    private async Task RunAsync(PastRelease release, string defaults)
+    private async Task RunAsync(params string[] definitions)
     {
-        using var cluster = new ThreeNodes(defaults, SqliteApi.Setting);
-        foreach (var node in cluster.All) node.Program = release.Program;
+        using var cluster = new ThreeNodes([.. definitions, SqliteApi.Setting]);
+        foreach (var node in cluster.All) node.Program = PastRelease.Program;
         try
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            await UpgradeAsync(cluster, release);
+            await UpgradeAsync(cluster);
         }
         catch
         {
@@ -150,16 +148,16 @@ public class UpgradeScenarios(ITestOutputHelper output)
         }
     }
 
-    private async Task UpgradeAsync(ThreeNodes cluster, PastRelease release)
+    private async Task UpgradeAsync(ThreeNodes cluster)
     {
         await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema + TransactionLoad.Schema);
         await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
-        await using var feeds = release.HasFeedOfElements ? new FeedLoad(cluster.All) : null;
-        if (feeds is not null) await feeds.StartAsync((await cluster.All[0].TopologyAsync()).Shards.Select(shard => shard.Shard));
+        await using var feeds = new FeedLoad(cluster.All);
+        await feeds.StartAsync((await cluster.All[0].TopologyAsync()).Shards.Select(shard => shard.Shard));
         await using var strings = cluster.Load("upgrade");
         await using var collections = new CollectionLoad(cluster.All.Select(node => node.RespPort));
         var (rows, documents) = (new LedgerLoad(cluster.All), new DocumentLoad(cluster.All));
-        var transactions = release.HasSqlOverHttp ? new TransactionLoad(cluster.All.Select(node => node.HttpPort)) : null;
+        var transactions = new TransactionLoad(cluster.All.Select(node => node.HttpPort));
         await using (transactions)
         await using (rows)
         await using (documents)
@@ -171,25 +169,20 @@ public class UpgradeScenarios(ITestOutputHelper output)
                 foreach (var node in cluster.All)
                 {
                     await StopAsync(node);
-                    await StartAsync(cluster, node, previous ? release : null);
+                    await StartAsync(cluster, node, previous ? PastRelease.Program : null);
                     await ServesAsync($"{node.Name} runs {(previous ? "the previous" : "this")} build");
                 }
             }
 
-            Assert.Equal(release.Level, (await cluster.All[0].TopologyAsync()).Level);
+            Assert.Equal(PastRelease.Level, (await cluster.All[0].TopologyAsync()).Level);
             await RaiseAsync(cluster);
             await ServesAsync("raised");
             var last = cluster.All[^1];
-            if (release.Level < HighestLevel)
-            {
-                last.Program = release.Program;
-                // Once the topology is stored in the new level's format, the previous build stops before it reads the level.
-                await AssertShutOutAsync(
-                    last, $"supports feature levels.*{LevelRefusal}|bootstrap.state was written by a newer build.*has been raised");
-            }
-            else await StopAsync(last);
-
-            await StartAsync(cluster, last, release: null);
+            last.Program = PastRelease.Program;
+            // Once the topology is stored in the new level's format, the previous build stops before it reads the level.
+            await AssertShutOutAsync(
+                last, $"supports feature levels.*{LevelRefusal}|bootstrap.state was written by a newer build.*has been raised");
+            await StartAsync(cluster, last, program: null);
             await ServesAsync("restarted at the new level");
         }
 
@@ -204,20 +197,20 @@ public class UpgradeScenarios(ITestOutputHelper output)
             await documents.VerifyAsync(node);
             string replica = await SqliteApi.ReplicaAsync(node, txid);
             LedgerLoad.AssertHas(replica, rows.Acknowledged.Select(row => row.Id));
-            transactions?.Verify(replica);
+            transactions.Verify(replica);
             Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
         }
 
-        if (feeds is not null) await feeds.VerifyAsync(writes);
-        output.WriteLine($"transactions: {transactions}; keys in the feeds: {string.Join(" and ", feeds?.Counts ?? [])}");
+        await feeds.VerifyAsync(writes);
+        output.WriteLine($"transactions: {transactions}; keys in the feeds: {string.Join(" and ", feeds.Counts)}");
         output.WriteLine($"strings: {writes.Count(write => write.Outcome == WriteOutcome.Refused)} refused, "
             + $"{writes.Count(write => write.Outcome == WriteOutcome.Unknown)} of unknown outcome; "
             + $"longest pause {strings.LongestPause.TotalMilliseconds:F0} ms");
 
         int[] Counts() =>
         [
-            strings.Acknowledged, .. collections.Counts, rows.Acknowledged.Length, .. documents.Counts, .. feeds?.Counts ?? [],
-            .. transactions is null ? [] : new[] { transactions.Acknowledged },
+            strings.Acknowledged, .. collections.Counts, rows.Acknowledged.Length, .. documents.Counts, .. feeds.Counts,
+            transactions.Acknowledged,
         ];
 
         async Task ServesAsync(string stage)
@@ -232,9 +225,9 @@ public class UpgradeScenarios(ITestOutputHelper output)
         }
     }
 
-    private static async Task StartAsync(ThreeNodes cluster, Member node, PastRelease? release)
+    private static async Task StartAsync(ThreeNodes cluster, Member node, string? program)
     {
-        node.Program = release?.Program;
+        node.Program = program;
         var ready = node.StartAsync();
         await Poll.UntilAsync($"{node.Name} is ready or refused", () => ready.IsCompleted || cluster.All.Any(Refuses));
         Assert.False(cluster.All.Any(Refuses), "the builds refuse each other");

@@ -22,11 +22,6 @@ internal static class Recorder
         return merged;
     }
 
-    /// <summary>.ci/run compares only with the newest release, so the rows of older ones do not count.</summary>
-    private static double? SecondsOf(TestResult[] rows)
-    {
-        if (rows.Length == 0 || rows.Any(row => row.Outcome != "Passed")) return null;
-        var newest = rows.Max(row => row.Release);
-        return rows.Where(row => row.Release == newest).Sum(row => row.Seconds);
-    }
+    private static double? SecondsOf(TestResult[] rows) =>
+        rows.Length == 0 || rows.Any(row => row.Outcome != "Passed") ? null : rows.Sum(row => row.Seconds);
 }

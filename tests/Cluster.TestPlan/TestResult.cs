@@ -1,13 +1,11 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace Cluster.TestPlan;
 
 /// <summary>The outcome of a fact, or of one row of a theory.</summary>
-/// <param name="Release">The row's argument <c>version</c>, if it compares with a release.</param>
 /// <param name="Seconds">Includes the time before it in which no test ran, because a fixture starts then.</param>
-internal sealed partial record TestResult(string Class, string Method, Version? Release, string Outcome, double Seconds)
+internal sealed record TestResult(string Class, string Method, string Outcome, double Seconds)
 {
     private static readonly XNamespace Schema = "http://microsoft.com/schemas/VisualStudio/TeamTest/2010";
 
@@ -23,13 +21,11 @@ internal sealed partial record TestResult(string Class, string Method, Version? 
         foreach (var result in trx.Descendants(Schema + "UnitTestResult").OrderBy(StartOf))
         {
             var method = methods[result.Attribute("testId")!.Value];
-            var release = VersionArgument().Match(result.Attribute("testName")!.Value);
             double wait = Math.Max(0, (StartOf(result) - idleSince).TotalSeconds);
             if (EndOf(result) > idleSince) idleSince = EndOf(result);
             results.Add(new(
                 method.Attribute("className")!.Value, method.Attribute("name")!.Value.Split('(')[0],
-                release.Success ? Version.Parse(release.Groups[1].Value) : null, result.Attribute("outcome")!.Value,
-                wait + DurationOf(result).TotalSeconds));
+                result.Attribute("outcome")!.Value, wait + DurationOf(result).TotalSeconds));
         }
 
         return results;
@@ -41,7 +37,4 @@ internal sealed partial record TestResult(string Class, string Method, Version? 
     private static DateTimeOffset EndOf(XElement result) => (DateTimeOffset)result.Attribute("endTime")!;
 
     private static DateTimeOffset StartOf(XElement result) => EndOf(result) - DurationOf(result);
-
-    [GeneratedRegex("""\bversion: "(\d+\.\d+\.\d+)"[,)]""")]
-    private static partial Regex VersionArgument();
 }

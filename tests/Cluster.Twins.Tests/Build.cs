@@ -12,5 +12,5 @@ internal sealed record Build(string Name, string Root, string Configuration)
 
     public string Node => Libraries.Replace("*", "Cluster.Node")[..^".dll".Length];
 
-    public static Build Of(PastRelease release) => new(release.Version, release.PathOf(""), "release");
+    public static Build Release => new(PastRelease.Version, PastRelease.PathOf(""), "release");
 }

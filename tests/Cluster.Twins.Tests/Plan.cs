@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Scenarios.Releases;
 
 namespace Cluster.Twins.Tests;
 
@@ -30,9 +29,8 @@ internal sealed record Plan(Build Subject, Build Release, Round[] Rounds, int No
                select new Round(program.Name, next),
         ];
         Assert.NotEmpty(rounds);
-        var subject = Variable("SUBJECT") is { } version ? Build.Of(PastRelease.Of(version)) : Build.Current;
-        var release = Variable("RELEASE") is { } other ? PastRelease.Of(other) : PastRelease.Compared[^1];
-        return new(subject, Build.Of(release), rounds, Number("NODES") ?? nodes);
+        var subject = Variable("SUBJECT") == "release" ? Build.Release : Build.Current;
+        return new(subject, Build.Release, rounds, Number("NODES") ?? nodes);
     }
 
     private static string? Variable(string name) =>

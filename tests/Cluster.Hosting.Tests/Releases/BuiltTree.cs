@@ -5,18 +5,21 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests.Releases;
 
-/// <summary>A source tree with its build: this checkout, or a release from .ci/releases.</summary>
+/// <summary>A source tree with its build: this checkout, or the last release from .ci/releases.</summary>
 internal sealed record BuiltTree(string Root, string Configuration)
 {
     public static BuiltTree Current { get; } = new(Repository.Root, new DirectoryInfo(AppContext.BaseDirectory).Name);
 
-    /// <summary>The oldest first, or only the newest with CLUSTER_COMPARE=latest.</summary>
-    public static IEnumerable<string> Versions
+    public static string ReleaseVersion { get; } = Regex.Match(Repository.Text(".ci", "releases"), @"(?m)^version=(\S+)").Groups[1].Value;
+
+    public static BuiltTree Release
     {
         get
         {
-            var all = Regex.Matches(Repository.Text(".ci", "releases"), @"(?m)^ +(\d\S+)=").Select(line => line.Groups[1].Value);
-            return Environment.GetEnvironmentVariable("CLUSTER_COMPARE") == "latest" ? all.TakeLast(1) : all;
+            string folder = Environment.GetEnvironmentVariable("CLUSTER_RELEASES") ?? Path.Combine(Path.GetTempPath(), "cluster-releases");
+            string root = Path.Combine(folder, ReleaseVersion);
+            Assert.True(File.Exists(Path.Combine(root, "complete")), $"{folder} lacks {ReleaseVersion}: run .ci/releases");
+            return new(root, "release");
         }
     }
 
@@ -32,13 +35,6 @@ internal sealed record BuiltTree(string Root, string Configuration)
 
     /// <summary>Where NuGet keeps what the build has restored.</summary>
     public string PackageFolder => AssetsOf("Cluster.Node")["packageFolders"]!.AsObject().First().Key;
-
-    public static BuiltTree Release(string version)
-    {
-        string releases = Environment.GetEnvironmentVariable("CLUSTER_RELEASES") ?? Path.Combine(Path.GetTempPath(), "cluster-releases");
-        Assert.True(File.Exists(Path.Combine(releases, version, "complete")), $"{releases} lacks {version}: run .ci/releases");
-        return new(Path.Combine(releases, version), "release");
-    }
 
     public string AssemblyOf(string project) => Path.Combine(Root, "artifacts", "bin", project, Configuration, project + ".dll");
 

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests.Releases;
 
-/// <summary>Released types of the engine stay public, but an editor offers only those that users need.</summary>
+/// <summary>Many types of the engine are public, but an editor offers only those that users need.</summary>
 public sealed class HiddenTypeTests : IDisposable
 {
     /// <summary>Types of the engine's packages that the manual names, or that the users' API throws.</summary>
@@ -35,6 +35,18 @@ public sealed class HiddenTypeTests : IDisposable
 
     [Fact]
     public void The_listed_types_exist() => Assert.Empty(AlsoForUsers.Concat(NotForUsers).Except(_api.Types.Select(type => type.Name)));
+
+    [Fact, Trait("Tier", "2"), Trait("Needs", "releases")]
+    public void A_new_type_of_the_engine_is_public_only_if_a_released_one_exposes_it()
+    {
+        using var released = new PublicApi(BuiltTree.Release);
+        var exposed = _api.Reach(_api.Types.IntersectBy(released.Types.Select(PublicApi.NameOf), PublicApi.NameOf));
+        None(_api.Types.Except(_api.ForUsers).Except(exposed), "should be internal");
+    }
+
+    [Fact]
+    public void Packages_for_users_have_XML_docs() => Assert.All(
+        PublicApi.PackagesForUsers, name => Assert.True(File.Exists(Path.ChangeExtension(BuiltTree.Current.AssemblyOf(name), "xml"))));
 
     public void Dispose() => _api.Dispose();
 

@@ -43,29 +43,6 @@ public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageF
         Assert.True(succeeded, output);
     }
 
-    [Fact]
-    public async Task A_typed_call_on_a_bucket_gets_a_notice_that_fails_no_build()
-    {
-        feed.AddProject("typed", Package("Cluster.Buckets", New));
-        feed.AddSource("typed", """
-            using Cluster.Buckets;
-            record Order(int Id)
-            {
-                void Typed(Bucket bucket) => bucket.Insert(this);
-                object Remote(IBucket bucket) => bucket.GetAsync<Order>(1);
-                object Untyped(Bucket bucket) => (bucket.Insert("{}"), bucket.Get<MongoDB.Bson.BsonDocument>(1), bucket.Get<byte[]>(1));
-                object Current(DocumentStore store) => store.Collection<Order>().InsertAsync(this);
-            }
-            """);
-
-        var (output, succeeded) = await feed.BuildAsync("typed", "-v quiet -warnaserror -p:TreatWarningsAsErrors=true -p:ErrorLog=log");
-
-        // The compiler prints no suggestions, but lists them in that file.
-        Assert.True(succeeded, output);
-        var notices = Regex.Matches(feed.TextOf("typed", "log"), """(?s)"ruleId": "CLUSTER002".*?<Order>.*?"startLine": (\d+)""");
-        Assert.Equal(["4", "5"], notices.Select(notice => notice.Groups[1].Value).Order());
-    }
-
     private static string Package(string name, string version) => $"<PackageReference Include='{name}' Version='{version}' />";
 
     private static string Project(string name) => $"<ProjectReference Include='../{name}/{name}.csproj' />";

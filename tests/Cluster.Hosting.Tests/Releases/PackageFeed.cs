@@ -61,14 +61,10 @@ public sealed class PackageFeed : IAsyncLifetime, IDisposable
             """);
     }
 
-    public void AddSource(string project, string code) => _folder.File(Path.Combine(project, "Code.cs"), code);
-
-    public string TextOf(string project, string file) => File.ReadAllText(Path.Combine(_folder.Path, project, file));
-
-    public async Task<(string Output, bool Succeeded)> BuildAsync(string project, string options = "-v quiet")
+    public async Task<(string Output, bool Succeeded)> BuildAsync(string project)
     {
         using var terminal = NewTerminal();
-        return await terminal.RunAsync($"dotnet build {project} -m:1 {options} -clp:NoSummary 2>&1");
+        return await terminal.RunAsync($"dotnet build {project} -m:1 -v quiet -clp:NoSummary 2>&1");
     }
 
     public Task DisposeAsync() => Task.CompletedTask;

@@ -45,32 +45,7 @@ internal sealed class PublicApi : IDisposable
         return reached;
     }
 
-    /// <summary>Compares what ApiCompat does not, in the types that both builds have: modifiers and default arguments.</summary>
-    public IEnumerable<ApiBreak> BreaksIn(PublicApi next) => Types
-        .Join(next.Types, NameOf, NameOf, (old, now) => Offers(old).Except(Offers(now)).Concat(Demands(now).Except(Demands(old))))
-        .SelectMany(breaks => breaks);
-
     public void Dispose() => _context.Dispose();
-
-    private static IEnumerable<ApiBreak> Offers(Type type) =>
-        Visible(type).SelectMany(TraitsOf, (member, trait) => At(member, $"is gone or no longer {trait}: {member}"));
-
-    private static IEnumerable<ApiBreak> Demands(Type type) => type.GetMembers(Declared)
-        .Where(IsRequired).Select(member => At(member, "is required"))
-        .Concat(type.GetMethods(Declared).Where(method => method.IsAbstract).Select(method => At(method, $"is abstract: {method}")));
-
-    private static IEnumerable<string> TraitsOf(MemberInfo member)
-    {
-        yield return member is MethodBase { IsStatic: true } or FieldInfo { IsStatic: true } ? "static" : "an instance member";
-        foreach (var parameter in (member as MethodBase)?.GetParameters() ?? [])
-            if (parameter.IsOptional) yield return $"declared with {parameter.Name} = {parameter.RawDefaultValue ?? "default"}";
-    }
-
-    private static ApiBreak At(MemberInfo member, string reason) =>
-        new($"{NameOf(member.DeclaringType!)}.{member.Name.Replace('.', '#')}", reason);
-
-    private static bool IsRequired(MemberInfo member) =>
-        member is not Type && member.CustomAttributes.Any(attribute => attribute.AttributeType.Name == "RequiredMemberAttribute");
 
     /// <summary>Properties and events appear as their accessors.</summary>
     private static IEnumerable<MemberInfo> Visible(Type type) => type.GetMembers(Declared).Where(member => member switch

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Cluster.Hosting.Tests.Releases;
 
-/// <summary>Runs each release's examples on this build. .ci/releases adds tests/fixtures/programs to them as "manual".</summary>
+/// <summary>Runs the last release's examples on this build. .ci/releases adds tests/fixtures/programs to them as "manual".</summary>
 [Trait("Tier", "2"), Trait("Needs", "releases")]
 public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisposable
 {
@@ -15,28 +15,25 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
     public ReleasedProgramTests(RebuiltExamples examples) =>
         (_examples, _terminal) = (examples, new Terminal(_folder.Path, ownNetwork: false, 2 * Client.Patience));
 
-    public static TheoryData<string, string, bool> Programs()
+    public static TheoryData<string, bool> Programs()
     {
-        TheoryData<string, string, bool> programs = [];
-        foreach (string version in BuiltTree.Versions)
+        TheoryData<string, bool> programs = [];
+        foreach (string example in BuiltTree.Release.Examples)
         {
-            foreach (string example in BuiltTree.Release(version).Examples)
-            {
-                programs.Add(version, example, false);
-                if (RebuiltExamples.UsesLibraries(version, example)) programs.Add(version, example, true);
-            }
+            programs.Add(example, false);
+            if (RebuiltExamples.UsesLibraries(example)) programs.Add(example, true);
         }
 
         return programs;
     }
 
     [Theory, MemberData(nameof(Programs))]
-    public Task An_example_gives_the_results_of_its_release(string version, string example, bool isRecompiled)
+    public Task An_example_gives_the_results_of_its_release(string example, bool isRecompiled)
     {
-        string program = _examples.CommandOf(version, example, isRecompiled);
+        string program = _examples.CommandOf(example, isRecompiled);
         return example switch
         {
-            "akka-persistence" => CountsOnAsync(program, BuiltTree.Release(version).AssemblyOf(example)),
+            "akka-persistence" => CountsOnAsync(program, BuiltTree.Release.AssemblyOf(example)),
             "bank" => BanksAsync(program),
             "debian-packages" => LoadsAsync(program),
             "embedded" => CountsVisitsAsync(program),
@@ -44,6 +41,7 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
             "feed" => MirrorsAsync(program),
             "identity" => TakesAnOrderAsync(program),
             "manual" => PassesAsync(program),
+            "service" => PlacesAnOrderAsync(program),
             _ => throw new NotSupportedException($"Add the results of the example {example} here."),
         };
     }
@@ -105,6 +103,15 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
         await CallAsync("login?useCookies=true", User);
         Assert.Equal("1", await CallAsync("orders", """--json '[{"product": "tea", "price": 0.1}, {"product": "jam", "price": 0.2}]'"""));
         Assert.Equal("""{"id":1,"total":0.3}""", await CallAsync("orders/1"));
+    }
+
+    private async Task PlacesAnOrderAsync(string program)
+    {
+        await using var node = await ClusterNode.StartAsync();
+        await StartAsync($"OTEL_SDK_DISABLED=true {program} '--ConnectionStrings:store=Hosts={node.Endpoint}'");
+        await AwaitAsync("health", "^Healthy$");
+        await AwaitAsync("orders/tea", "^204$", "-X PUT -w '%{http_code}'");
+        Assert.Equal("""{"isOpen":true,"isPlaced":true,"isInvoiced":true,"isShipped":true}""", await CallAsync("orders/tea"));
     }
 
     private async Task LoadsAsync(string program)

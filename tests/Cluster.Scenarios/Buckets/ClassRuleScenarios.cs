@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Scenarios.Buckets;
 
-/// <summary>What a request says about its class. A node of 0.5.0 knows only part of that, and must still serve it.</summary>
+/// <summary>What a request says about its class, at a node of the last release and after that node's upgrade.</summary>
 [Trait("Tier", "2"), Trait("Needs", "releases")]
 public sealed class ClassRuleScenarios
 {
@@ -19,7 +19,7 @@ public sealed class ClassRuleScenarios
     public async Task A_node_of_the_last_release_serves_all_calls_and_this_build_applies_the_rules_of_their_class()
     {
         using var folder = new Folder();
-        using var node = new Member("node", folder.Path, 0) { Program = PastRelease.Compared[^1].Program };
+        using var node = new Member("node", folder.Path, 0) { Program = PastRelease.Program };
         await node.StartAsync();
         await using var store = DocumentStore.Connect($"127.0.0.1:{node.HttpPort}", "shop", new() { RetryFor = Poll.Patience });
         var (older, items) = (store.Collection<Older>("items"), store.Collection<Item>("items"));

@@ -136,7 +136,7 @@ public sealed class ServiceScenarios : IDisposable
     {
         await _fleet.OrderAsync("ACL", "SETUSER", "shop", "sqlite:old");
         var old = Start(
-            [PastRelease.Compared[^1].PathOf("artifacts/bin/identity/release/identity"), "--urls", UrlOf(OldPort, "")],
+            [PastRelease.ProgramOf("identity"), "--urls", UrlOf(OldPort, "")],
             ("Logging__LogLevel__Microsoft.EntityFrameworkCore", "Warning"),
             ("ConnectionStrings__Shop", "Nodes=https://db1:8379,https://db2:8379,https://db3:8379;Database=old;User=shop;"
                 + $"Password={Fleet.ShopPassword};Root Certificate={_site.Authority}"));

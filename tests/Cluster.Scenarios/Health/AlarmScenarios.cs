@@ -3,7 +3,6 @@ using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.State;
@@ -146,26 +145,6 @@ public sealed class AlarmScenarios : IDisposable
         await nodes[0].AlarmAsync("bucket", "on node-3");
         buckets.Empty();
         databases.Empty();
-        await nodes[0].IsHealthyAsync();
-    }
-
-    [Fact, Trait("Tier", "3"), Trait(Alarms, "older-release"), Trait("Needs", "release-0.2.0 release-0.3.0")]
-    public async Task Nodes_of_older_releases_count_as_copies_and_the_oldest_is_upgraded()
-    {
-        using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1");
-        var nodes = cluster.All;
-        (nodes[1].Program, nodes[2].Program) = (PastRelease.Of("0.3.0").Program, PastRelease.Of("0.2.0").Program);
-        await cluster.StartAsync();
-        await nodes[0].ProbeAsync("stoppable");
-        await nodes[2].StopAsync();
-        await nodes[0].ProbeAsync("stoppable", 503);
-        nodes[2].OwnDefinitions.AddRange(["cluster.free-bytes-low=999999GiB", "cluster.free-bytes-high=999999GiB"]);
-        await nodes[2].StartAsync();
-        await nodes[0].AlarmAsync("older-release", "Upgrade");
-        await nodes[2].StopAsync();
-        nodes[2].OwnDefinitions.Clear();
-        nodes[2].Program = null;
-        await nodes[2].StartAsync();
         await nodes[0].IsHealthyAsync();
     }
 

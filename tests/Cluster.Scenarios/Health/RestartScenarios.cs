@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
-using Cluster.Scenarios.Releases;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -121,20 +120,6 @@ public sealed class RestartScenarios(ITestOutputHelper output)
         nodes[0].Variables[StopWait] = "a while";
         Assert.Equal(2, await nodes[0].Start().ExitCodeAsync());
         Assert.Contains("CLUSTER_STOP_WAIT: expected a duration", nodes[0].Process!.Errors.Single());
-    }
-
-    /// <summary>The permit counts the older node by its answers. Without it, the restart would never begin.</summary>
-    [Fact, Trait("Tier", "3"), Trait("Needs", "releases")]
-    public async Task A_node_of_a_release_without_the_verb_is_named_and_skipped_while_the_others_restart()
-    {
-        using var cluster = new ThreeNodes();
-        cluster.All[2].Program = PastRelease.Of("0.5.0").Program;
-        var nodes = await cluster.StartHealthyAsync();
-        Assert.Contains("runs a release that cannot restart itself", await nodes[2].RunAsync("restart", exitCode: 2));
-        string said = await nodes[0].RunAsync("restart node-2 node-3", exitCode: 1);
-        Assert.Contains("node-2: in service again", said);
-        Assert.Contains("node-3: its release cannot restart itself, so restart it by hand", said);
-        Assert.EndsWith("not restarted: node-3", said);
     }
 
     [Theory, Trait("Tier", "3")]

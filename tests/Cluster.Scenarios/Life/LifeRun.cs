@@ -30,7 +30,7 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         using var site = new Site(fakesClocks: plan.Steps.Any(step => step.Kind.Uses == "clocks"));
         using var administrator = new Administrator(site);
         var outages = new Outages();
-        string program = plan.Founding.IsOnLastRelease ? PastRelease.Compared[^1].Program : site.Build.Program;
+        string program = plan.Founding.IsOnLastRelease ? PastRelease.Program : site.Build.Program;
         var fleet = new Fleet(site, administrator, outages, plan.Founding, program);
         using var shops = new Shops(site, fleet);
         using var mirrors = new Mirrors(site, fleet);

@@ -12,7 +12,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Resharding;
 
-/// <summary>A cluster of each release is upgraded, grows and shrinks.</summary>
+/// <summary>A cluster of the last release is upgraded, grows and shrinks.</summary>
 [Trait("Tier", "3"), Trait("Needs", "clients releases")]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
@@ -27,17 +27,16 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 
     private string Archive => Path.Combine(_store.Path, "archive");
 
-    [Theory, MemberData(nameof(PastRelease.Versions), MemberType = typeof(PastRelease))]
-    public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores(string version)
+    [Fact]
+    public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores()
     {
-        var release = PastRelease.Of(version);
         using var cluster = new GrowingCluster(
-            nodes: 5, release.Defaults, "cluster.shards=1", "cluster.identity=cluster", $"cluster.archive.url={Archive}",
+            nodes: 5, "cluster.shards=1", "cluster.identity=cluster", $"cluster.archive.url={Archive}",
             "cluster.election-timeout=2s", SqliteApi.Setting);
         var timed = default(TimedLoad);
         try
         {
-            await UpgradeAsync(cluster, release);
+            await UpgradeAsync(cluster);
             await using (timed = new TimedLoad(cluster)) await MoveUnderLoadAsync(cluster);
             using var client = cluster.All[0].Connect();
             await BulkData.VerifyAsync(client, Enumerable.Range(0, Megabytes));
@@ -82,13 +81,13 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         return new() { Samples = { new(0, 0, [new(0, 0, voters)]), new(long.MaxValue, long.MaxValue, [new(1, 1, voters)]) } };
     }
 
-    private async Task UpgradeAsync(GrowingCluster cluster, PastRelease release)
+    private async Task UpgradeAsync(GrowingCluster cluster)
     {
         var first = cluster.All[..3];
         foreach (var (i, node) in cluster.All.Index()) node.OwnDefinitions.Add($"cluster.region=region-{i}");
         foreach (var node in first)
         {
-            node.Program = release.Program;
+            node.Program = PastRelease.Program;
             await node.StartAsync();
         }
 
@@ -96,8 +95,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
         using (var client = first[0].Connect()) await BulkData.WriteAsync(client, Megabytes);
         await SqliteApi.WriteAsync(first, LedgerLoad.Schema);
         await BucketApi.LinesAsync(first[0], DocumentLoad.Index);
-        foreach (var node in cluster.All) node.OwnDefinitions.Add("cluster.keep-retired-shards=20s");
-        if (release.HasSetOfDefaults) await first[0].ConfigureAsync("cluster.keep-retired-shards", "20s");
+        await first[0].ConfigureAsync("cluster.keep-retired-shards", "20s");
         foreach (var node in first)
         {
             node.Process!.Send(Signal.Terminate);

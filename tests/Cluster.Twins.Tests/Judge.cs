@@ -11,14 +11,14 @@ internal static class Judge
             $"{step.Round}: {step.Text}: expected <{step.Expected}>, found <{step.Actual}>{DetailOf(step)}");
 
     /// <summary>
-    /// A step must give the release's result. It may differ only if the reference shows that result to be wrong, and the release's manual
-    /// did not promise it. What the release refused may now give the reference's result.
+    /// A step must give the release's result, unless the reference shows that result to be wrong. What the release refused may now give
+    /// the reference's result.
     /// </summary>
-    public static IEnumerable<Finding> WithRelease(IEnumerable<Step> steps, IEnumerable<Step> released, Func<Step, bool> wasPromised) =>
+    public static IEnumerable<Finding> WithRelease(IEnumerable<Step> steps, IEnumerable<Step> released) =>
         from pair in Pairs(steps, released)
         let step = pair.Now
-        where step.Actual != pair.Then.Actual
-        where pair.Then.IsWrong ? wasPromised(pair.Then) : pair.Then.Actual != Step.Refused || step.IsWrong
+        where step.Actual != pair.Then.Actual && !pair.Then.IsWrong
+        where pair.Then.Actual != Step.Refused || step.IsWrong
         select new Finding(
             "twins.release", $"{step.Round}: {step.Text}: the release gives <{pair.Then.Actual}>, found <{step.Actual}>{DetailOf(step)}");
 

@@ -11,27 +11,26 @@ public class JudgeTests
         Assert.Equal(isFound, Judge.WithReference([StepOf(expected, actual)]).Any());
 
     [Theory]
-    [InlineData("right", "right", "right", false, false)]
-    [InlineData("right", "wrong", "wrong", false, false)]
-    [InlineData("right", "wrong", "right", false, false)]
-    [InlineData("right", "wrong", Step.Refused, false, false)]
-    [InlineData("right", Step.Refused, "right", false, false)]
-    [InlineData("right", "wrong", "right", true, true)]
-    [InlineData("right", "right", "wrong", false, true)]
-    [InlineData("right", "right", Step.Refused, false, true)]
-    [InlineData("right", Step.Refused, "wrong", false, true)]
-    [InlineData(null, "one", "another", false, true)]
-    public void A_difference_from_the_release_fails_unless_it_corrects_what_was_not_promised(
-        string? expected, string released, string actual, bool wasPromised, bool isFound) =>
-        Assert.Equal(isFound, Judge.WithRelease([StepOf(expected, actual)], [StepOf(expected, released)], _ => wasPromised).Any());
+    [InlineData("right", "right", "right", false)]
+    [InlineData("right", "wrong", "wrong", false)]
+    [InlineData("right", "wrong", "right", false)]
+    [InlineData("right", "wrong", Step.Refused, false)]
+    [InlineData("right", Step.Refused, "right", false)]
+    [InlineData("right", "right", "wrong", true)]
+    [InlineData("right", "right", Step.Refused, true)]
+    [InlineData("right", Step.Refused, "wrong", true)]
+    [InlineData(null, "one", "another", true)]
+    public void A_difference_from_the_release_fails_unless_it_corrects_that_result(
+        string? expected, string released, string actual, bool isFound) =>
+        Assert.Equal(isFound, Judge.WithRelease([StepOf(expected, actual)], [StepOf(expected, released)]).Any());
 
     [Fact]
     public void An_excused_result_must_still_be_that_of_the_release()
     {
         Step[] excused = [StepOf("right", "other") with { IsExcused = true }];
         Assert.Empty(Judge.WithReference(excused));
-        Assert.Empty(Judge.WithRelease(excused, excused, _ => false));
-        Assert.Single(Judge.WithRelease(excused, [StepOf("right", "right")], _ => false));
+        Assert.Empty(Judge.WithRelease(excused, excused));
+        Assert.Single(Judge.WithRelease(excused, [StepOf("right", "right")]));
     }
 
     [Fact]

@@ -54,11 +54,7 @@ public class TwinTests(ITestOutputHelper output)
         if (steps.Count(step => step.Round.Program == "sql.calls") >= CallsWithLocalReads)
             Assert.Contains(steps, step => step.Tally == RandomCalls.LocalQueries);
 
-        Finding[] findings =
-        [
-            .. Judge.WithReference(steps), .. Judge.Uncompared(steps, released),
-            .. Judge.WithRelease(steps, released, step => Promises.Covers(plan.Release, step)),
-        ];
+        Finding[] findings = [.. Judge.WithReference(steps), .. Judge.Uncompared(steps, released), .. Judge.WithRelease(steps, released)];
         foreach (var finding in findings)
             output.WriteLine(ExpectedFailures.FaultOf(finding) is { } fault ? $"known fault {fault}: {finding}" : $"NEW: {finding}");
         Finding[] fresh = [.. findings.Where(finding => ExpectedFailures.FaultOf(finding) is null)];

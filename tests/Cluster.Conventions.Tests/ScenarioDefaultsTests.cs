@@ -11,6 +11,7 @@ public class ScenarioDefaultsTests(ITestOutputHelper output)
     /// <summary>The classes that have only nodes without the set of defaults.</summary>
     private static readonly string[] Older =
     [
+        "UpgradedAccessScenarios", // a cluster of the last release
         "FutureTimesScenarios", // a golden folder from before the set
     ];
 

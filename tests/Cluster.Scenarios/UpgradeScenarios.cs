@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text;
 using System.Text.Json;
 using Cluster.Hosting;
 using Cluster.Scenarios.Buckets;
@@ -19,7 +18,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     private const string Refusal = "run the same version on both";
 
     private const int HighestLevel = 11;
-    private const string OlderLevels = "1-1";
+    private const string OlderLevels = "10-10";
 
     private static readonly string LevelRefusal =
         $", but the cluster is at level {HighestLevel}, which cannot be lowered: start this node with a build";
@@ -33,10 +32,10 @@ public class UpgradeScenarios(ITestOutputHelper output)
     [Trait("Needs", "releases")]
     public Task A_cluster_with_the_older_defaults_loses_no_acknowledged_write_either() => RunAsync(Member.OlderDefaults);
 
-    /// <summary>A node of this build reads the feed of strings over its links, and learns of commits from whichever build leads.</summary>
+    /// <summary>A node of this build reads a feed over its links, and learns of commits from whichever build leads.</summary>
     [Fact]
     [Trait("Needs", "releases")]
-    public async Task A_node_without_a_replica_follows_strings_and_SQL_while_the_others_are_upgraded()
+    public async Task A_node_without_a_replica_follows_a_feed_and_SQL_while_the_others_are_upgraded()
     {
         using var cluster = new ThreeNodes(SqliteApi.Setting);
         foreach (var node in cluster.All) node.Program = PastRelease.Program;
@@ -44,14 +43,14 @@ public class UpgradeScenarios(ITestOutputHelper output)
         await cluster.IsWholeAsync();
         await using var embedded = await ClusterNode.StartAsync(options =>
         {
-            options.Defaults = "0.5";
             options.NodeName = "embedded";
             options.Settings["cluster.sqlite.databases"] = "[app]";
             options.SeedNodes.Add($"akka.tcp://cluster@127.0.0.1:{cluster.All[0].RemotingPort}");
         });
-        await embedded.Changes("audit").CreateAsync();
+        using var feed = embedded.Feed("audit");
+        await feed.CreateAsync();
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(5));
-        await using var changes = embedded.Changes("audit").ReadAsync().SelectMany(batch => batch.Changes).GetAsyncEnumerator();
+        await using var changes = feed.ReadAsync().SelectMany(batch => batch.Changes).GetAsyncEnumerator();
         await FollowsAsync("none");
         foreach (var node in cluster.All)
         {
@@ -66,8 +65,8 @@ public class UpgradeScenarios(ITestOutputHelper output)
         {
             Assert.DoesNotContain("embedded", (await cluster.All[0].TopologyAsync()).Shards.Single(shard => shard.Shard == 0).Voters);
             using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("SET", "upgraded", upgraded)).IsOk);
-            Assert.True(await changes.MoveNextAsync().AsTask().WaitAsync(deadline.Token));
-            Assert.Equal(upgraded, Encoding.UTF8.GetString(changes.Current.Value.Span));
+            do Assert.True(await changes.MoveNextAsync().AsTask().WaitAsync(deadline.Token));
+            while ($"{changes.Current}" != $"set upgraded {upgraded}");
 
             // The list of databases shows what the node has seen by itself. A request for the status would wake the database.
             var (_, txid) = await SqliteApi.WriteAsync(cluster.All, $"CREATE TABLE IF NOT EXISTS [{upgraded}](v)");
@@ -86,7 +85,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
     [Fact]
     public async Task An_older_build_is_admitted_until_the_feature_level_is_raised()
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults);
+        using var cluster = new ThreeNodes();
         foreach (var node in cluster.All) node.Levels = OlderLevels;
         try
         {
@@ -107,10 +106,10 @@ public class UpgradeScenarios(ITestOutputHelper output)
                 await cluster.IsWholeUnderLoadAsync();
             }
 
-            Assert.Equal(1, (await cluster.All[0].TopologyAsync()).Level);
+            Assert.Equal(PastRelease.Level, (await cluster.All[0].TopologyAsync()).Level);
             await RaiseAsync(cluster);
             cluster.All[^1].Levels = OlderLevels;
-            await AssertShutOutAsync(cluster.All[^1], $"supports feature levels 1 to 1.*{LevelRefusal}");
+            await AssertShutOutAsync(cluster.All[^1], $"supports feature levels 10 to 10.*{LevelRefusal}");
             await load.MoreAsync(50);
             await load.StopAsync();
             output.WriteLine($"{load.Acknowledged} acknowledged, {load.Refusals} refused and repeated, {load.Unknown} unknown, "

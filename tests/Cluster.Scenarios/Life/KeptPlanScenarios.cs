@@ -94,11 +94,45 @@ public class KeptPlanScenarios(ITestOutputHelper output)
     public Task An_upgraded_cluster_retires_a_machine_and_its_keys_with_no_outcome_unknown() => LiveAsync("""
         found 16 on-last-release
         upgrade
+        raise
         restore recent
         retire oldest
         rotate secret
         rotate authority
         dismiss
+        """);
+
+    [Fact, Trait("Needs", "releases")]
+    public Task The_last_release_goes_on_with_the_nodes_shards_and_users_that_this_build_made_before_the_raise() => LiveAsync("""
+        found 20 on-last-release
+        upgrade
+        join
+        reshard 2
+        edit-user follower
+        go-back
+        restore recent
+        upgrade
+        raise
+        """);
+
+    [Fact]
+    public Task A_cluster_from_files_grows_rotates_and_restores_and_no_stale_file_undoes_anything() => LiveAsync("""
+        found 19 from-files with-lease
+        join
+        repeat-first-start
+        edit-user leader
+        rotate secret
+        rotate authority
+        repeat-first-start
+        restart
+        restore named
+        """);
+
+    [Fact]
+    public Task A_first_node_that_has_lost_its_disk_founds_no_second_cluster() => LiveAsync("""
+        found 17
+        edit-user follower
+        repeat-first-start
         """);
 
     private Task<Tally> LiveAsync(string plan) => output.LiveAsync(Plan.Parse(plan));

@@ -30,8 +30,8 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         using var site = new Site(fakesClocks: plan.Steps.Any(step => step.Kind.Uses == "clocks"));
         using var administrator = new Administrator(site);
         var outages = new Outages();
-        string program = plan.Founding.IsOnLastRelease ? PastRelease.Program : site.Build.Program;
-        var fleet = new Fleet(site, administrator, outages, plan.Founding, program);
+        if (plan.Founding.IsOnLastRelease) site.Build.SwitchTo(PastRelease.Program);
+        var fleet = new Fleet(site, administrator, outages, plan.Founding, site.Build.Program);
         using var shops = new Shops(site, fleet);
         using var mirrors = new Mirrors(site, fleet);
         var world = new World(site, administrator, fleet, outages, shops, mirrors, report)

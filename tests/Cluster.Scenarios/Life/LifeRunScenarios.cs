@@ -9,7 +9,7 @@ namespace Cluster.Scenarios.Life;
 public class LifeRunScenarios(ITestOutputHelper output)
 {
     /// <summary>A change of the steps changes each seed's plan. <see cref="PlanTests"/> then names seeds to choose from.</summary>
-    internal const int UsualSeed = 32_670;
+    internal const int UsualSeed = 795_740;
 
     private const int UsualMinutes = 2;
 

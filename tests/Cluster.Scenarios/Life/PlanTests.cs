@@ -8,6 +8,8 @@ namespace Cluster.Scenarios.Life;
 
 public class PlanTests
 {
+    private const string WithWayBack = "upgrade go-back upgrade raise";
+
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(5);
 
     /// <summary>They read a cluster, an archive or files.</summary>
@@ -27,8 +29,8 @@ public class PlanTests
         "sqlite stop", "sqlite register", "sqlite unregister", "sqlite list", "sqlite info",
     ];
 
-    /// <summary>They start or change a cluster without the defaults of <c>cluster start</c>.</summary>
-    private static readonly string[] OlderVerbs = ["node", "local", "config adopt"];
+    /// <summary>They run before a cluster is founded from files.</summary>
+    private static readonly string[] FoundingVerbs = ["secrets"];
 
     /// <summary>They run throughout every life.</summary>
     private static readonly string[] LastingVerbs = ["export", "changes"];
@@ -39,7 +41,7 @@ public class PlanTests
         var verbs = Regex.Matches(Repository.Text("docs", "reference", "verbs.md"), "^#+ cluster (.+)$", RegexOptions.Multiline)
             .Select(heading => heading.Groups[1].Value);
         string[] accounted =
-            [.. StepKinds.All.SelectMany(kind => kind.Verbs), .. LastingVerbs, .. ReadingVerbs, .. FileVerbs, .. OlderVerbs];
+            [.. StepKinds.All.SelectMany(kind => kind.Verbs), .. LastingVerbs, .. ReadingVerbs, .. FileVerbs, .. FoundingVerbs];
         Assert.Equal(verbs.Order(), accounted.Order());
     }
 
@@ -60,23 +62,34 @@ public class PlanTests
         Plan[] plans = [.. Enumerable.Range(0, 100).Select(seed => Planner.Of(seed, Length))];
         Assert.Empty(StepKinds.All.Except(plans.SelectMany(plan => plan.Steps).Select(step => step.Kind)));
         Assert.Equal(50, plans.Count(plan => plan.Founding.IsOnLastRelease));
-        Assert.All(plans, plan => Assert.Equal(plan.Founding.IsOnLastRelease, plan.Steps.Any(step => step.Kind.Name == "upgrade")));
+        Assert.All(plans, plan => Assert.Equal(plan.Founding.IsOnLastRelease, UpgradeOf(plan) is "upgrade raise" or WithWayBack));
+        Assert.Equal(25, plans.Count(plan => UpgradeOf(plan) == WithWayBack));
     }
 
     [Fact]
-    public void The_seed_of_every_CI_run_upgrades_first_and_then_takes_the_leader_by_partition_disk_and_kill()
+    public void Half_of_the_new_clusters_are_founded_from_files_and_some_of_each_kind_read_under_a_lease()
+    {
+        Founding[] foundings = [.. Enumerable.Range(0, 100).Select(seed => Planner.Of(seed, Length).Founding)];
+        Assert.Equal([25, 25], foundings.Where(one => !one.IsOnLastRelease).CountBy(one => one.IsFromFiles).Select(kind => kind.Value));
+        Assert.Equal(6, foundings.DistinctBy(one => (one.IsOnLastRelease, one.IsFromFiles, one.HasLease)).Count());
+    }
+
+    [Fact]
+    public void The_seed_of_every_CI_run_upgrades_with_the_way_back_and_takes_the_leader_by_partition_disk_and_kill()
     {
         if (SuitsCi(LifeRunScenarios.UsualSeed)) return;
-        var suitable = Enumerable.Range(0, 2_000_000).Select(tens => tens * 10).Where(SuitsCi).Take(5);
+        var suitable = Enumerable.Range(0, 2_000_000).Select(twenties => twenties * 20).Where(SuitsCi).Take(5);
         Assert.Fail("Choose another seed:\n" + string.Join("\n\n", suitable.Select(LifeRunScenarios.UsualPlanOf)));
 
         static bool SuitsCi(int seed)
         {
             var plan = LifeRunScenarios.UsualPlanOf(seed);
             var lasting = plan.Steps.Where(step => step.Arguments is ["leader", ..] && step.Hold >= TimeSpan.FromSeconds(2));
-            return plan.Founding is { IsOnLastRelease: true, HasRegions: true, HasSmallFiles: true }
-                && plan.Steps.First().Kind.Name == "upgrade"
+            return plan.Founding is { HasRegions: true, HasSmallFiles: true }
+                && UpgradeOf(plan) == WithWayBack
+                && Planner.UsualDurationOf(plan) <= TimeSpan.FromSeconds(135)
                 && lasting.Select(step => step.Kind.Name).ToHashSet().IsSupersetOf(["isolate", "hang-disk", "kill"])
+                && plan.Rounds[^1].Steps.Intersect(lasting).Any()
                 && plan.Steps.Any(step => step.Kind.Uses == "clocks");
         }
     }
@@ -84,6 +97,7 @@ public class PlanTests
     [Theory]
     [InlineData("join", "a plan begins with 'found SEED")]
     [InlineData("found 1 quickly", "a plan begins with 'found SEED")]
+    [InlineData("found 1 on-last-release from-files", "a cluster from files begins on this build")]
     [InlineData("found 1\nexplode", "there is no step 'explode'")]
     [InlineData("found 1\njoin + kill leader", "'kill leader' needs arguments such as: leader 0.3s")]
     public void A_mistake_in_a_plan_is_named(string text, string cause) =>
@@ -104,4 +118,7 @@ public class PlanTests
         Assert.Equal("found 1\njoin\nreshard 3", (await Shortener.ShortenAsync(plan, runs: 40, FailsAsync)).ToString());
         Assert.Same(plan, await Shortener.ShortenAsync(plan, runs: 0, FailsAsync));
     }
+
+    private static string UpgradeOf(Plan plan) =>
+        string.Join(' ', plan.Steps.Select(step => step.Kind.Name).Where(name => name is "upgrade" or "go-back" or "raise"));
 }

@@ -25,7 +25,7 @@ internal sealed class Report(Action<string> print)
         }
     }
 
-    /// <summary>No node runs this build yet. No change can mend a release, and lost data is found again after the upgrade.</summary>
+    /// <summary>No node has run this build yet. No change can mend a release, and lost data is found again after the upgrade.</summary>
     public bool IsOnLastRelease { get; set; }
 
     /// <summary>Read it after the run.</summary>

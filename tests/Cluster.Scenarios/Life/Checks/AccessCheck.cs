@@ -9,25 +9,31 @@ namespace Cluster.Scenarios.Life.Checks;
 /// <summary>Each node refuses those who are no users or no members any more, and keeps a limited user within its rights.</summary>
 internal static class AccessCheck
 {
-    private static readonly string[] OwnPaths = ["/api/sqlite/shop", "/api/buckets/shop"];
-    private static readonly string[] OthersPaths =
-        ["/api/status", "/api/sqlite/other", "/api/buckets/other", "/api/feeds/orders?until=now"];
+    private static readonly string[] OwnRequests = ["GET /api/sqlite/shop", "GET /api/buckets/shop"];
+
+    private static readonly string[] OthersRequests =
+    [
+        "GET /api/status", "GET /metrics", "GET /api/sqlite/other", "GET /api/buckets/other", "GET /api/feeds/orders?until=now",
+        "DELETE /api/buckets/other", "DELETE /api/sqlite/other", "POST /api/slots/other?kind=edits", "POST /api/archive/snapshot",
+    ];
 
     public static async Task RunAsync(World world)
     {
         var administrator = world.Administrator;
         foreach (var node in world.Fleet.Members)
         {
-            foreach (string path in OwnPaths.Concat(OthersPaths)) await ExpectAsync(world, node, path, null, HttpStatusCode.Unauthorized);
-            foreach (string path in OwnPaths) await ExpectAsync(world, node, path, "shop:guessed", HttpStatusCode.Unauthorized);
-            foreach (string path in OthersPaths)
-                await ExpectAsync(world, node, path, $"shop:{Fleet.ShopPassword}", HttpStatusCode.Forbidden);
+            foreach (string request in OwnRequests.Concat(OthersRequests))
+                await ExpectAsync(world, node, request, null, HttpStatusCode.Unauthorized);
+            foreach (string request in OwnRequests) await ExpectAsync(world, node, request, "shop:guessed", HttpStatusCode.Unauthorized);
+            foreach (string request in OthersRequests)
+                await ExpectAsync(world, node, request, $"shop:{Fleet.ShopPassword}", HttpStatusCode.Forbidden);
             using var client = await administrator.DialAsync(node);
             Expect(world, "a stranger", "NOAUTH", (await client.CallAsync("GET", "probe")).Text);
             await client.SignInAsync("shop", Fleet.ShopPassword);
             Expect(world, "the limited user", "NOPERM", (await client.CallAsync("ACL", "LIST")).ToString());
         }
 
+        await ExpectFileUserAsync(world);
         while (world.Fleet.RetiredSecrets.TryDequeue(out var retired))
         {
             using var client = await administrator.DialAsync(world.Fleet.Any());
@@ -46,13 +52,31 @@ internal static class AccessCheck
         }
     }
 
+    /// <summary>A change may take a moment to reach all nodes.</summary>
+    public static async Task ExpectFileUserAsync(World world)
+    {
+        var user = world.Fleet.FileUser;
+        foreach (var node in world.Fleet.Members)
+        {
+            string? wrong = await Limited.WaitAsync(Limited.Pause, async () =>
+            {
+                using var client = await world.Administrator.DialAsync(node);
+                foreach (string former in user.FormerPasswords)
+                    if ((await client.CallAsync("AUTH", FileUser.Name, former)).IsOk) return $"the former password {former} signs in";
+                return await client.CallAsync("AUTH", FileUser.Name, user.Password) is { IsOk: false } reply ? $"it gets {reply}" : null;
+            });
+            if (wrong is not null)
+                world.Report.Found("access", $"{FileUser.Name} has the password {user.Password}, but at {node.Name} {wrong}");
+        }
+    }
+
     private static async Task ExpectNoAccessAsync(World world, OldKeys old)
     {
         foreach (var node in world.Fleet.Members)
         {
             using var client = await world.Administrator.DialAsync(node);
             Expect(world, "the old secret", "WRONGPASS", (await client.CallAsync("AUTH", "(secret)", old.Secret)).ToString());
-            await ExpectAsync(world, node, OwnPaths[0], $":{old.Secret}", HttpStatusCode.Unauthorized);
+            await ExpectAsync(world, node, OwnRequests[0], $":{old.Secret}", HttpStatusCode.Unauthorized);
         }
     }
 
@@ -79,11 +103,11 @@ internal static class AccessCheck
             Expect(world, $"the file of {node.Name}", secretKey, File.ReadAllText(Path.Combine(node.Data, "start", "credentials.json")));
     }
 
-    private static async Task ExpectAsync(World world, NodeMachine node, string path, string? credentials, HttpStatusCode refusal)
+    private static async Task ExpectAsync(World world, NodeMachine node, string request, string? credentials, HttpStatusCode refusal)
     {
-        using var reply = await world.Administrator.GetAsync(node, path, credentials);
+        using var reply = await world.Administrator.SendAsync(node, request, credentials);
         if (reply.StatusCode != refusal)
-            world.Report.Found("access", $"{credentials ?? "a stranger"} must get {refusal} for {path}, and gets {reply.StatusCode}");
+            world.Report.Found("access", $"{credentials ?? "a stranger"} must get {refusal} for {request}, and gets {reply.StatusCode}");
     }
 
     private static void Expect(World world, string who, string error, string reply)

@@ -12,9 +12,6 @@ internal sealed class ClientCheck(World world)
 
     private long _checkedUntil = Stopwatch.GetTimestamp();
 
-    /// <summary>The last release spreads keys without a warning, and they stay spread after the upgrade.</summary>
-    private bool _hasLastReleaseSpreadKeys;
-
     public async Task RunAsync()
     {
         long settled = Stopwatch.GetTimestamp();
@@ -72,10 +69,8 @@ internal sealed class ClientCheck(World world)
     {
         foreach (var wrong in entries.Where(entry => entry.Outcome == Outcome.Wrong).DistinctBy(KindOfError))
         {
-            bool isOfSpreadKeys = wrong.Message.Contains("CROSSSLOT", StringComparison.Ordinal);
-            if (WasAnnounced(wrong.Message) || (isOfSpreadKeys && _hasLastReleaseSpreadKeys)) continue;
+            if (WasAnnounced(wrong.Message)) continue;
             world.Report.Found("errors", $"{shop.Name} got an error that nothing had announced: {wrong.Message}");
-            _hasLastReleaseSpreadKeys |= isOfSpreadKeys && world.Report.IsOnLastRelease;
         }
     }
 

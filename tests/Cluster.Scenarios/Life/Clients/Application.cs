@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Machines;
+using Cluster.Scenarios.Releases;
 
 namespace Cluster.Scenarios.Life.Clients;
 
@@ -9,10 +10,11 @@ namespace Cluster.Scenarios.Life.Clients;
 /// <param name="lanes">How many calls it has under way at once. With 0 it only reads.</param>
 internal sealed class Application(string name, string kind, int lanes, Ledger ledger, Machine machine) : IDisposable
 {
+    private const string Project = "Cluster.LifeApplications";
+
     private static readonly DirectoryInfo Tests = new(AppContext.BaseDirectory);
 
-    private static readonly string Program =
-        Path.Combine(Tests.Parent!.Parent!.FullName, "Cluster.LifeApplications", Tests.Name, "Cluster.LifeApplications");
+    private static readonly string ThisBuild = Path.Combine(Tests.Parent!.Parent!.FullName, Project, Tests.Name, Project);
 
     private readonly ConcurrentDictionary<string, (string Verdict, string Text)> _answers = [];
     private int _starts, _requests, _underWay;
@@ -24,6 +26,9 @@ internal sealed class Application(string name, string kind, int lanes, Ledger le
     public string Kind => kind;
 
     public Ledger Ledger => ledger;
+
+    /// <summary>From its next start on, it is the program that the last release has built, with that release's libraries.</summary>
+    public bool IsOfLastRelease { get; set; }
 
     public string[] Hosts { get; private set; } = [];
 
@@ -44,8 +49,9 @@ internal sealed class Application(string name, string kind, int lanes, Ledger le
         _underWay = 0;
         var log = new NodeLog(name);
         log.Added += Read;
+        string program = IsOfLastRelease ? PastRelease.ProgramOf(Project) : ThisBuild;
         Process = machine.Start(
-            [Program, kind, Instance, $"{lanes}", string.Join(',', hosts), authority], [("SHOP_PASSWORD", Fleet.ShopPassword)], log);
+            [program, kind, Instance, $"{lanes}", string.Join(',', hosts), authority], [("SHOP_PASSWORD", Fleet.ShopPassword)], log);
     }
 
     public void Restart() => Start(Hosts, _authority);

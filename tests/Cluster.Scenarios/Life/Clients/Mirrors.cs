@@ -14,7 +14,7 @@ internal sealed class Mirrors(Site site, Fleet fleet) : IDisposable
 {
     public const string Orders = "shop:orders";
 
-    private const int TargetPort = 6379, EditsLevel = 10;
+    private const int TargetPort = 6379;
     private const string Slot = "orders";
 
     private readonly ConcurrentDictionary<string, bool> _consumed = [];
@@ -49,7 +49,7 @@ internal sealed class Mirrors(Site site, Fleet fleet) : IDisposable
         _valkey = site.Laptop.Start(["valkey-server", "--bind", site.Laptop.Address, "--protected-mode", "no", "--save", ""]);
         var listed = JsonElement.Parse((await fleet.RunAsync("slot", "list", "--json")).Output);
         foreach (string old in SlotsOfElements(listed).Distinct()) await fleet.RunAsync("slot", "drop", old);
-        await fleet.RunAsync("slot", "create", Slot, "--kind", (await fleet.TopologyAsync()).Level >= EditsLevel ? "edits" : "elements");
+        await fleet.RunAsync("slot", "create", Slot, "--kind", "edits");
         await Poll.UntilAsync("Valkey answers", async () => (await ReadTargetAsync()) is [] ? null : "it is not empty");
         Restart();
     }

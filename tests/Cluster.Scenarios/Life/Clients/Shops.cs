@@ -14,6 +14,7 @@ internal sealed class Shops : IDisposable
     private readonly Site _site;
     private readonly Fleet _fleet;
     private NodeProcess? _balancer;
+    private bool _usesThisBuild;
 
     public Shops(Site site, Fleet fleet)
     {
@@ -26,6 +27,7 @@ internal sealed class Shops : IDisposable
         ];
         var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());
         All = [.. all.Select(one => new Application(one.Name, one.Kind, one.Lanes, ledgers[one.Kind], site.Applications))];
+        foreach (var application in All) application.IsOfLastRelease = fleet.RunsLastRelease;
     }
 
     public Application[] All { get; }
@@ -49,11 +51,17 @@ internal sealed class Shops : IDisposable
         await Task.WhenAll(All.Select(application => application.WorksAsync()));
     }
 
-    /// <summary>Gives all addresses to each application that names a node which is gone. The others keep running.</summary>
+    /// <summary>At the next deployment. The balanced ones and one instance of EF Core keep the libraries that they have.</summary>
+    public void UseThisBuild() => _usesThisBuild = true;
+
+    /// <summary>Starts each application again that names a node which is gone, or that gets this build. The others keep running.</summary>
     public async Task DeployAsync()
     {
         string[] members = [.. _fleet.Members.Select(member => member.Name)];
-        Application[] outdated = [.. All.Where(one => !IsBalanced(one) && (one.Hosts is [] || one.Hosts.Except(members).Any()))];
+        Application[] updated = [.. All.Where(one => _usesThisBuild && one.IsOfLastRelease && !IsBalanced(one) && one.Name != "sql-2")];
+        foreach (var application in updated) application.IsOfLastRelease = false;
+        var misdirected = All.Where(one => !IsBalanced(one) && (one.Hosts is [] || one.Hosts.Except(members).Any()));
+        Application[] outdated = [.. misdirected.Union(updated)];
         foreach (var application in outdated) application.Start(members, _site.Authority);
         await Task.WhenAll(outdated.Select(application => application.WorksAsync()));
     }

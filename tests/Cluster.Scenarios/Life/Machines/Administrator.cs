@@ -46,12 +46,14 @@ internal sealed class Administrator : IDisposable
         return await client.CallAsync(command);
     }
 
-    public Task<HttpResponseMessage> GetAsync(NodeMachine node, string path) => GetAsync(node, path, $"admin:{Password}");
+    public Task<HttpResponseMessage> GetAsync(NodeMachine node, string path) => SendAsync(node, $"GET {path}", $"admin:{Password}");
 
+    /// <param name="line">A method and a path.</param>
     /// <param name="credentials">USER:PASSWORD, or null.</param>
-    public async Task<HttpResponseMessage> GetAsync(NodeMachine node, string path, string? credentials)
+    public async Task<HttpResponseMessage> SendAsync(NodeMachine node, string line, string? credentials)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"https://{node.Name}:{HttpPort}{path}");
+        string[] words = line.Split(' ');
+        using var request = new HttpRequestMessage(new HttpMethod(words[0]), $"https://{node.Name}:{HttpPort}{words[1]}");
         if (credentials is not null)
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
         return await _http.Value.SendAsync(request);

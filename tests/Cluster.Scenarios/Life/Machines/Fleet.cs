@@ -10,13 +10,23 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
 {
     public const string ShopPassword = "change-me", FeedPassword = "change-me-too";
 
+    private const int FirstMembers = 3;
+
     private readonly Queue<NodeMachine> _free = new(site.Servers);
     private readonly ConcurrentQueue<string> _printed = [];
     private ImmutableList<NodeMachine> _members = [];
     private int _turn;
 
-    /// <summary>What new nodes and the operator's laptop run.</summary>
-    public string Program { get; set; } = program;
+    /// <summary>What the nodes and the operator's laptop run.</summary>
+    public string Program => program;
+
+    /// <summary>Before the upgrade, and after the way back.</summary>
+    public bool RunsLastRelease { get; set; } = founding.IsOnLastRelease;
+
+    /// <summary>The secrets in the files of the founding may no longer admit a node.</summary>
+    public bool HasRotatedKeys { get; set; }
+
+    public FileUser FileUser { get; } = new();
 
     /// <summary>The oldest first.</summary>
     public ImmutableList<NodeMachine> Members => _members;
@@ -27,30 +37,20 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>The keys that rotations have ended since the last check.</summary>
     public ConcurrentQueue<OldKeys> RotatedKeys { get; } = [];
 
-    public bool WasFoundedOnLastRelease => founding.IsOnLastRelease;
-
     /// <summary>False while the operator lacks the archive's key. The test has a copy, so that it can check every restore.</summary>
     public bool HasTakenKeys { get; private set; }
 
     public string ArchiveKey => Path.Combine(site.Keep, "archive.key");
 
-    /// <summary>Follows docs/operations/production.md.</summary>
+    /// <summary>Ends with three members and the applications' users.</summary>
     public async Task FoundAsync()
     {
-        var first = _free.Dequeue();
-        first.Install(Program, ["--archive", site.Archive, .. OptionsOf(first)]);
-        await first.StartAsync();
-        _members = [first];
-        Directory.CreateDirectory(site.Keep);
-        foreach (string file in Directory.GetFiles(Path.Combine(first.Data, "keep")))
-            File.Copy(file, Path.Combine(site.Keep, Path.GetFileName(file)));
-        if (!founding.LeavesKeys) TakeKeys(first);
-
+        await (founding.IsFromFiles ? FoundFromFilesAsync() : FoundByListenAsync());
         string[] limited = ["~*", "&*", "+@all", "-@admin"];
         await OrderAsync(["ACL", "SETUSER", "shop", "on", $">{ShopPassword}", .. limited, "sqlite:shop", "bucket:shop"]);
         await OrderAsync(["ACL", "SETUSER", "feed", "on", $">{FeedPassword}", .. limited, "feed:*"]);
         await OrderAsync("CONFIG", "SET", "notify-keyspace-events", "E$");
-        await Task.WhenAll(JoinAsync(), JoinAsync());
+        await Task.WhenAll(Enumerable.Range(0, FirstMembers - _members.Count).Select(_ => JoinAsync()));
     }
 
     /// <summary>Moves the folder `keep` off that node.</summary>
@@ -66,13 +66,15 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         lock (_free) server ??= _free.Dequeue();
         await Poll.UntilAsync($"{server.Name} joins", async () =>
         {
-            string token = (await RunAsync("token")).Output.Trim();
-            server.Install(Program, ["--join", token, .. OptionsOf(server)]);
+            server.Install(Program, [.. await JoinOptionsAsync(server), .. OptionsOf(server)]);
             return await server.TryStartAsync();
         }, Poll.ByProcess);
-        ImmutableInterlocked.Update(ref _members, members => members.Add(server));
+        Add(server);
         return server;
     }
+
+    /// <summary>Its node has joined.</summary>
+    public void Add(NodeMachine server) => ImmutableInterlocked.Update(ref _members, members => members.Add(server));
 
     /// <summary>Its node has ended for good. The caller holds its claim.</summary>
     public void Remove(NodeMachine server)
@@ -144,6 +146,46 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         return printed!;
     }
 
+    /// <summary>Follows docs/operations/production.md.</summary>
+    private async Task FoundByListenAsync()
+    {
+        var first = _free.Dequeue();
+        first.Install(Program, ["--listen", first.Name, "--archive", site.Archive, .. OptionsOf(first)]);
+        await first.StartAsync();
+        _members = [first];
+        Directory.CreateDirectory(site.Keep);
+        foreach (string file in Directory.GetFiles(Path.Combine(first.Data, "keep")))
+            File.Copy(file, Path.Combine(site.Keep, Path.GetFileName(file)));
+        if (!founding.LeavesKeys) TakeKeys(first);
+    }
+
+    /// <summary>The seed chooses the order of the starts, and the time between them.</summary>
+    private async Task FoundFromFilesAsync()
+    {
+        await SeedFiles.MakeSecretsAsync(site, Program);
+        HasTakenKeys = true;
+        NodeMachine[] founders = [.. Enumerable.Range(0, FirstMembers).Select(_ => _free.Dequeue())];
+        var random = new Random(founding.Seed);
+        List<Task> starts = [];
+        foreach (var founder in founders.OrderBy(_ => random.Next()))
+        {
+            founder.Install(Program, [.. SeedFiles.Install(site, founder, seeds: founders), .. OptionsOf(founder)]);
+            starts.Add(founder.StartAsync());
+            await Hold.ForAsync(TimeSpan.FromSeconds(3 * random.NextDouble()));
+        }
+
+        await Task.WhenAll(starts);
+        _members = [.. founders];
+    }
+
+    /// <summary>Every other machine joins a cluster from files without a token, for as long as the first secrets count.</summary>
+    private async Task<string[]> JoinOptionsAsync(NodeMachine server)
+    {
+        string[] options = founding.IsFromFiles ? SeedFiles.Install(site, server, seeds: _members) : ["--listen", server.Name];
+        if (founding.IsFromFiles && !HasRotatedKeys && server.Place % 2 == 1) return options;
+        return [.. options, "--join", (await RunAsync("token")).Output.Trim()];
+    }
+
     private Printed Read(Printed printed)
     {
         _printed.Enqueue(printed.Text);
@@ -163,7 +205,8 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
 
     private IEnumerable<string> OptionsOf(NodeMachine server)
     {
-        List<string> settings = [$"sentinel.port={Administrator.SentinelPort}"];
+        List<string> settings = [$"sentinel.port={Administrator.SentinelPort}", $"resp.acl-file={FileUser.Install(server)}"];
+        if (founding.HasLease) settings.Add("reads=lease");
         if (founding.HasRegions) settings.Add($"region=r{server.Place % 3}");
         if (founding.HasSmallFiles)
             settings.AddRange("segment-bytes=1MiB", "merge.min-bytes=1MiB", "free-bytes-low=0", "free-bytes-high=0");

@@ -20,7 +20,7 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
 
     public int Place => machine.Place;
 
-    public string Program { get; set; } = "";
+    public string Program { get; private set; } = "";
 
     public NodeProcess? Node { get; private set; }
 
@@ -29,6 +29,8 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
     public WallClock Clock => _clock ?? throw new InvalidOperationException($"the clock of {Name} is the machine's");
 
     public string Data => Path.Combine(Disk.Folder, "data");
+
+    public bool HasShards => Directory.Exists(Data) && Directory.EnumerateDirectories(Data, "shard-*").Any();
 
     public bool Runs => Node is { Runs: true, IsStopped: false, WasEnded: false };
 
@@ -55,7 +57,7 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
         if (fakesClock) _clock ??= new WallClock(_variables, machine.Log, Path.Combine(machine.Home, "clock"));
         machine.WorkingFolder = "disk";
         Program = program;
-        _line = ["start", "--listen", Name, .. options, "--with-parent"];
+        _line = ["start", .. options, "--with-parent"];
     }
 
     /// <summary>Starts the process, and does not wait until it is ready.</summary>
@@ -93,7 +95,10 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
 
     public Task<Printed> TypeAsync(params IEnumerable<string> verb) => machine.RunAsync([Program, .. verb]);
 
-    public void LoseData() => Directory.Delete(Data, recursive: true);
+    public void LoseData()
+    {
+        if (Directory.Exists(Data)) Directory.Delete(Data, recursive: true);
+    }
 
     public void Dispose(bool keepsData)
     {

@@ -5,26 +5,33 @@ namespace Cluster.Scenarios.Life.Plans;
 
 /// <summary>How the cluster is founded.</summary>
 /// <param name="Seed">Decides what the steps leave open, such as which follower is killed.</param>
-/// <param name="IsOnLastRelease">The nodes begin with the program of the newest release.</param>
+/// <param name="IsOnLastRelease">The nodes and the applications begin with the last release.</param>
+/// <param name="IsFromFiles">Three nodes found it together from seed nodes and HOCON files, and not one with --listen.</param>
 /// <param name="HasRegions">Each node names a region.</param>
 /// <param name="LeavesKeys">The operator puts off taking the archive's key from the first node, until the cluster advises it.</param>
 /// <param name="HasSmallFiles">Files are sealed and merged within minutes, and no reserve keeps writes from meeting a full disk.</param>
-internal sealed record Founding(int Seed, bool IsOnLastRelease, bool HasRegions, bool LeavesKeys, bool HasSmallFiles)
+/// <param name="HasLease">Leaders read under a lease, and ask no majority.</param>
+internal sealed record Founding(
+    int Seed, bool IsOnLastRelease, bool IsFromFiles, bool HasRegions, bool LeavesKeys, bool HasSmallFiles, bool HasLease)
 {
     /// <summary>In the order of the parameters.</summary>
-    private static readonly string[] Words = ["on-last-release", "with-regions", "leaving-keys", "with-small-files"];
+    private static readonly string[] Words =
+        ["on-last-release", "from-files", "with-regions", "leaving-keys", "with-small-files", "with-lease"];
 
     public static Founding Parse(string line)
     {
         if (line.Split(' ') is not ["found", var seed, .. var words] || words.Except(Words).Any())
             throw new FormatException($"a plan begins with 'found SEED' and any of {string.Join(", ", Words)}, not '{line}'");
         bool[] has = [.. Words.Select(word => words.Contains(word))];
-        return new Founding(int.Parse(seed, CultureInfo.InvariantCulture), has[0], has[1], has[2], has[3]);
+        var founding = new Founding(int.Parse(seed, CultureInfo.InvariantCulture), has[0], has[1], has[2], has[3], has[4], has[5]);
+        if (founding.IsFromFiles && (founding.IsOnLastRelease || founding.LeavesKeys))
+            throw new FormatException("a cluster from files begins on this build, and no node has its keys");
+        return founding;
     }
 
     public override string ToString()
     {
-        bool[] has = [IsOnLastRelease, HasRegions, LeavesKeys, HasSmallFiles];
+        bool[] has = [IsOnLastRelease, IsFromFiles, HasRegions, LeavesKeys, HasSmallFiles, HasLease];
         return string.Join(' ', Words.Where((_, at) => has[at]).Prepend($"found {Seed}"));
     }
 }

@@ -8,24 +8,37 @@ internal static class Planner
     /// <summary>The usual durations of the founding with the last checks, and of the checks after a round.</summary>
     private const int FixedSeconds = 40, CheckSeconds = 4;
 
-    /// <summary>Even seeds begin on the last release, and are upgraded in their first half.</summary>
+    /// <summary>
+    /// Even seeds begin on the last release, and every other one of them goes back to it once. Every other odd seed founds from files.
+    /// </summary>
     public static Plan Of(int seed, TimeSpan length)
     {
         var random = new Random(seed);
+        bool isFromFiles = seed % 4 == 3;
         var founding = new Founding(
-            seed, IsOnLastRelease: seed % 2 == 0, HasRegions: random.Next(2) == 0, LeavesKeys: random.Next(4) == 0,
-            HasSmallFiles: seed % 5 == 0);
-        var upgrade = founding.IsOnLastRelease ? WithFaults(Draw(StepKinds.Named("upgrade"), random), random) : null;
+            seed, IsOnLastRelease: seed % 2 == 0, isFromFiles, HasRegions: random.Next(2) == 0,
+            LeavesKeys: random.Next(4) == 0 && !isFromFiles, HasSmallFiles: seed % 5 == 0, HasLease: seed % 3 == 0);
+        string[] upgradeSteps = (seed % 4) switch
+        {
+            0 => ["upgrade", "go-back", "upgrade", "raise"],
+            2 => ["upgrade", "raise"],
+            _ => [],
+        };
+        Round[] upgrade = [.. upgradeSteps.Select(name => WithFaults(Step.Parse(name), random))];
         List<Round> rounds = [];
-        for (double left = length.TotalSeconds - FixedSeconds - (upgrade is null ? 0 : SecondsOf(upgrade)); left > 0;)
+        for (double left = length.TotalSeconds - FixedSeconds - upgrade.Sum(SecondsOf); left > 0 || rounds is [];)
         {
             rounds.Add(WithFaults(Draw(random.Next(4) == 0 ? Faults() : Operations(), random), random));
             left -= SecondsOf(rounds[^1]);
         }
 
-        if (upgrade is not null) rounds.Insert(random.Next((rounds.Count / 2) + 1), upgrade);
+        // The last third of the other rounds comes after the raise.
+        int[] places = [.. upgrade.Select(_ => random.Next((2 * rounds.Count / 3) + 1)).Order()];
+        foreach (var (inserted, round) in upgrade.Index()) rounds.Insert(places[inserted] + inserted, round);
         return new Plan(founding, [.. rounds]);
     }
+
+    public static TimeSpan UsualDurationOf(Plan plan) => TimeSpan.FromSeconds(FixedSeconds + plan.Rounds.Sum(SecondsOf));
 
     private static IEnumerable<StepKind> Operations() => StepKinds.All.Where(kind => !kind.IsFault);
 

@@ -32,7 +32,6 @@ internal static class ArchiveSteps
     /// <summary>A tail that an earlier process has left is cut short. The check after an order of snapshots must delete it.</summary>
     public static async Task DamageTailAsync(World world, Step step)
     {
-        if (world.Report.IsOnLastRelease) return; // It would keep the tail, and restore nothing.
         string tails = Directory.GetDirectories(world.Site.Archive, "tails", SearchOption.AllDirectories).MaxBy(Directory.GetCreationTime)!;
         long sequence = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         string tail = Path.Combine(Directory.GetDirectories(tails)[0], $"{sequence:x16}.tail.lz4.age.side");

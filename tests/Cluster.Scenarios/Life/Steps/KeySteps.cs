@@ -7,18 +7,12 @@ namespace Cluster.Scenarios.Life.Steps;
 /// <summary>The rotations of docs/operations/security.md. The first argument is the kind of key.</summary>
 internal static class KeySteps
 {
-    public const int Level = 10;
-
-    public static async Task RotateAsync(World world, Step step)
-    {
-        if (await BeginAsync(world, step) is not { } old) return;
-        await CompleteAsync(world, old);
-    }
+    public static async Task RotateAsync(World world, Step step) => await CompleteAsync(world, await BeginAsync(world, step));
 
     /// <summary>The leader is killed as it takes each stage, and so is the verb. The rotation must wait for that node each time.</summary>
     public static async Task RotateCrashingAsync(World world, Step step)
     {
-        if (await BeginAsync(world, step) is not { } old) return;
+        var old = await BeginAsync(world, step);
         await ProcessFaults.OnAsync(world, await world.ChooseAsync("leader"), async victim =>
         {
             string[] first = VerbOf(world, old.Kind), second = old.Kind == "authority" ? [.. first, "--finish"] : first;
@@ -44,7 +38,7 @@ internal static class KeySteps
     public static async Task RotateWithoutAsync(World world, Step step)
     {
         var absent = await world.ChooseAsync("follower");
-        if (await BeginAsync(world, step, absent) is not { } old) return;
+        var old = await BeginAsync(world, step, absent);
         using var outage = world.Outages.Impair(absent);
         await absent.KillAsync();
         world.Fleet.Remove(absent);
@@ -59,15 +53,13 @@ internal static class KeySteps
     /// <summary>The operator vouches for the disks that have left.</summary>
     public static async Task DismissAsync(World world, Step step)
     {
-        if ((await world.Fleet.TopologyAsync()).Level < Level) return;
         string left = (await world.Fleet.RunAsync("dismiss", "secret", "authority", "credentials")).Output;
         if (left.Contains("forgotten", StringComparison.Ordinal)) world.Report.Found("access", $"the dismissed advice stays: {left}");
     }
 
-    /// <summary>Null while the cluster has not been upgraded.</summary>
-    private static async Task<OldKeys?> BeginAsync(World world, Step step, NodeMachine? holder = null)
+    private static async Task<OldKeys> BeginAsync(World world, Step step, NodeMachine? holder = null)
     {
-        if ((await world.Fleet.TopologyAsync()).Level < Level) return null;
+        world.Fleet.HasRotatedKeys = true;
         world.Restorable.BeforeRotation = (DateTime.UtcNow, Stopwatch.GetTimestamp());
         return OldKeys.Copy(step.Arguments[0], holder ?? world.Fleet.Any(), (await world.Fleet.RunAsync("token")).Output.Trim());
     }

@@ -39,18 +39,41 @@ internal static class MemberSteps
     {
         var node = await world.ChooseAsync(step.Arguments[0]);
         using var outage = world.Outages.Impair(node);
-        using (await node.ClaimAsync())
-        {
-            await node.KillAsync();
-            world.Fleet.Remove(node);
-        }
-
-        world.Report.Say($"{node.Name} is lost");
+        await LoseAsync(world, node);
         bool isInPlace = step.Arguments[1] == "in-place";
         if (isInPlace || world.Fleet.Members.Count < Fewest) await world.Fleet.JoinAsync(isInPlace ? node : null);
         if (step.Arguments[1] == "by-order") await ReplaceByOrderAsync(world, node);
         else await FollowAlarmAsync(world, isInPlace ? $"{node.Name}~" : $"{node.Name}:");
         if (!isInPlace) world.Fleet.Free(node);
+    }
+
+    /// <summary>
+    /// The oldest node, which is a founder while one is left, loses its disk. Its supervisor starts it with the line of its first start.
+    /// It may join again, refuse, or wait with secrets that no longer count, but it must found no second cluster.
+    /// </summary>
+    public static async Task RepeatFirstStartAsync(World world, Step step)
+    {
+        var node = await world.ChooseAsync("oldest");
+        using var outage = world.Outages.Impair(node);
+        await LoseAsync(world, node);
+        node.Launch();
+        await Limited.WaitAsync(Limited.Pause, async () => !node.Runs || await IsAdmittedAgainAsync(world, node) ? null : "it waits");
+        world.Report.Count("tried.first-starts");
+        if (await IsAdmittedAgainAsync(world, node))
+        {
+            await node.Node!.LinesAsync($"{node.Name} is ready", lines => lines.Any(NodeMachine.IsReadyLine));
+            world.Fleet.Add(node);
+        }
+        else
+        {
+            world.Report.Say($"{node.Name} {(node.Runs ? "waits" : "has ended")}: {node.Node!.Errors.LastOrDefault()}");
+            if (node.Runs) await node.KillAsync();
+            if (node.HasShards) world.Report.Found("founding", $"{node.Name} has founded a second cluster after the loss of its disk");
+            node.LoseData();
+            await world.Fleet.JoinAsync(node);
+        }
+
+        await FollowAlarmAsync(world, $"{node.Name}~");
     }
 
     /// <summary>A voter becomes a reader, and then a voter again.</summary>
@@ -89,6 +112,18 @@ internal static class MemberSteps
             world.Report.Say($"no transfer to {node.Name}: {failure.Message}");
         }
     }
+
+    private static async Task LoseAsync(World world, NodeMachine node)
+    {
+        using var claim = await node.ClaimAsync();
+        await node.KillAsync();
+        world.Fleet.Remove(node);
+        world.Report.Say($"{node.Name} is lost");
+    }
+
+    /// <summary>When a cluster admits a node, it renames the lost one that had the same name.</summary>
+    private static async Task<bool> IsAdmittedAgainAsync(World world, NodeMachine node) =>
+        (await world.Fleet.StatusAsync()).Nodes.Any(row => row.Name.StartsWith($"{node.Name}~", StringComparison.Ordinal));
 
     private static async Task MakeRoomAsync(World world)
     {

@@ -4,31 +4,18 @@ using Cluster.Scenarios.Life.Machines;
 
 namespace Cluster.Scenarios.Life.Steps;
 
-/// <summary>Rolling restarts, as docs/operations/upgrading.md and configuration.md ask for them.</summary>
+/// <summary>Rolling restarts, as docs/operations/nodes.md and configuration.md ask for them.</summary>
 internal static class RestartSteps
 {
     /// <summary>By hand.</summary>
     public static Task RestartAsync(World world, Step step) => RollAsync(world);
 
-    /// <summary>The last release cannot restart itself, so this is by hand too.</summary>
-    public static async Task UpgradeAsync(World world, Step step)
-    {
-        world.Fleet.Program = world.Site.Build.Program;
-        world.Report.IsOnLastRelease = false;
-        await RollAsync(world);
-        await world.Fleet.RunAsync("level", "raise");
-    }
+    /// <summary>The operator switches the link to a copy of the running build.</summary>
+    public static Task RedeployAsync(World world, Step step) => RestartIntoAsync(world, world.Site.Build.SwitchToCopy());
 
-    /// <summary>The operator switches the link to another build, and types `cluster restart`.</summary>
-    public static async Task RedeployAsync(World world, Step step)
+    /// <summary>Types `cluster restart`. The link has been switched to that program.</summary>
+    public static async Task RestartIntoAsync(World world, string program)
     {
-        if (world.Report.IsOnLastRelease)
-        {
-            await RollAsync(world);
-            return;
-        }
-
-        string program = world.Site.Build.SwitchToCopy();
         await RollByVerb.RunAsync(world, ["restart"]);
         foreach (var node in world.Fleet.Members)
         {
@@ -60,7 +47,7 @@ internal static class RestartSteps
     private static async Task SetAsync(World world, string key, string value)
     {
         string[] verb = ["config", "set", key, value];
-        if (world.Report.IsOnLastRelease || (await RollByVerb.RunAsync(world, [.. verb, "--restart"], "stops all writes")).Code != 0)
+        if ((await RollByVerb.RunAsync(world, [.. verb, "--restart"], "stops all writes")).Code != 0)
         {
             var printed = await world.Fleet.RunAsync(verb);
             if (printed.Text.Contains("next start", StringComparison.Ordinal)) await RollAsync(world);
@@ -87,7 +74,6 @@ internal static class RestartSteps
             using var outage = world.Outages.Impair(node);
             await node.StopAsync();
             if (mayStop) await TryWithoutAsync(world, node);
-            node.Program = world.Fleet.Program;
             await node.StartAsync();
         }
     }

@@ -52,8 +52,8 @@ internal static class RestoreStep
         }
 
         string name = world.Site.Servers[0].Name;
-        string[] kept = await KeptAuthorityAsync(world);
-        using var node = spare.Start([world.Fleet.Program, "start", "--listen", name, .. kept, "--with-parent"]);
+        if (step.Arguments[0] == "named") await ReplaceLostAuthorityKeyAsync(world);
+        using var node = spare.Start([world.Fleet.Program, "start", "--listen", name, "--authority", world.Site.Keep, "--with-parent"]);
         await node.LinesAsync("the restored node is ready", lines => lines.Any(NodeMachine.IsReadyLine));
         string authority = await TrustedAsync(world, name) ? world.Site.Authority : Path.Combine(data, "start", "authority.pem");
         await Task.WhenAll(world.Shops.All.DistinctBy(shop => shop.Kind).Select(async shop =>
@@ -67,13 +67,11 @@ internal static class RestoreStep
 
     public static string TextOf(DateTime moment) => moment.ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture);
 
-    /// <summary>The folder keep of the last release lacks the key, so the operator completes it after the upgrade.</summary>
-    private static async Task<string[]> KeptAuthorityAsync(World world)
+    /// <summary>The restored cluster needs that key, and each running node has it.</summary>
+    private static async Task ReplaceLostAuthorityKeyAsync(World world)
     {
-        if (world.Report.IsOnLastRelease) return [];
-        if (world.Fleet.WasFoundedOnLastRelease && !File.Exists(Path.Combine(world.Site.Keep, "authority.key")))
-            await world.Fleet.RunAsync("keep", "--keep", world.Site.Keep);
-        return ["--authority", world.Site.Keep];
+        File.Delete(Path.Combine(world.Site.Keep, "authority.key"));
+        await world.Fleet.RunAsync("keep", "--keep", world.Site.Keep);
     }
 
     /// <summary>An operator who has put off taking the key does so if status advises it.</summary>
@@ -85,8 +83,7 @@ internal static class RestoreStep
         bool isAdvised = status.Warnings.Contains("the archive's private key", StringComparison.Ordinal);
         if (holder is not null) world.Fleet.TakeKeys(holder);
         else if (status.IsHealthy && status.Backup?.RestorableTo is not null && !isAdvised)
-            world.Report.Found("restore", "status says nothing of the archive's key, which nobody has"
-                + (world.Fleet.WasFoundedOnLastRelease ? ", in a cluster that the last release has founded" : ""));
+            world.Report.Found("restore", "status says nothing of the archive's key, which nobody has");
     }
 
     private static long Ticks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);

@@ -33,6 +33,7 @@ internal static class StepKinds
             Choices = [["oldest", "leader", "follower"], ["by-remedy", "by-order", "in-place"]], Seconds = 24, Weight = 3,
             Verbs = ["replace"],
         },
+        new("repeat-first-start", MemberSteps.RepeatFirstStartAsync) { Seconds = 28, Weight = 2, Uses = "archive" },
         new("demote", MemberSteps.DemoteAsync) { Seconds = 14, IsPlanned = true, Verbs = ["role"] },
         new("transfer", MemberSteps.TransferAsync)
         {
@@ -46,7 +47,10 @@ internal static class StepKinds
         new("restart", RestartSteps.RestartAsync) { Seconds = 14, IsPlanned = true },
         new("redeploy", RestartSteps.RedeployAsync) { Seconds = 16, Weight = 2, IsPlanned = true, Verbs = ["restart"] },
         new("set", RestartSteps.SetAsync) { Choices = [Settings], Seconds = 22, Weight = 4, Verbs = ["config set"] },
-        new("upgrade", RestartSteps.UpgradeAsync) { Seconds = 16, Weight = 0, IsPlanned = true, Verbs = ["level raise"] },
+        new("upgrade", UpgradeSteps.UpgradeAsync) { Seconds = 14, Weight = 0, IsPlanned = true },
+        new("go-back", UpgradeSteps.GoBackAsync) { Seconds = 14, Weight = 0, IsPlanned = true },
+        new("raise", UpgradeSteps.RaiseAsync) { Seconds = 1, Weight = 0, IsPlanned = true, Verbs = ["level raise"] },
+        new("edit-user", UserStep.RunAsync) { Choices = [Targets], Seconds = 10, Weight = 2, IsAlone = true },
         new("restore", RestoreStep.RunAsync)
         {
             Choices = [["named", "recent", "standby", "before-rotation"]], Seconds = 14, Weight = 2, Uses = "archive",

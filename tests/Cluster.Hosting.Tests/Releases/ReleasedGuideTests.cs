@@ -35,10 +35,10 @@ public class ReleasedGuideTests(ITestOutputHelper log)
             from section in ReleasedGuides.TextOf("docs/reference/verbs.md").Split("\n#")
             let verb = Regex.Match(section, @"\A#* cluster (.+)").Groups[1].Value
             where verb != "" && (ReleasedGuides.Show($"cluster {verb}") || (verb.Contains(' ') && ReleasedGuides.Show(verb)))
-            from flag in Find(section, @"(?m)^- `(-[\w-]+)").Where(ReleasedGuides.Show).Prepend("")
+            from flag in Find(section, @"(?m)^- `(-[\w-]+)").Where(IsShownFlag).Prepend("")
             select (Verb: verb, Flag: flag);
         Assert.Contains(("archive restore", "--only-missing"), shown);
-        Assert.Contains(("sqlite replicate", "-once"), shown);
+        Assert.Contains(("sqlite replicate", "--once"), shown);
 
         var lostVerbs = shown.Select(use => use.Verb).Distinct().Where(verb => VerbOf(verb) is null);
         var lostFlags = shown.Where(use => use.Flag != "" && VerbOf(use.Verb) is { } verb && !Takes(verb, use.Flag));
@@ -82,6 +82,9 @@ public class ReleasedGuideTests(ITestOutputHelper log)
     }
 
     private static string[] Find(string text, string pattern) => [.. Regex.Matches(text, pattern).Select(match => match.Groups[1].Value)];
+
+    /// <summary>The verbs of `sqlite` also take their flags with one dash.</summary>
+    private static bool IsShownFlag(string flag) => ReleasedGuides.Show(flag) || ReleasedGuides.Show(flag.Replace("--", "-"));
 
     private static Command? VerbOf(string words)
     {

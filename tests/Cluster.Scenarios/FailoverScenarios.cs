@@ -92,11 +92,10 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
         Assert.Equal("OK", (await client.AnswerAsync("SET", "after", "3")).Text);
     });
 
-    /// <summary>Without the set of defaults, a node keeps its clients.</summary>
     [Fact, Trait("Tier", "2")]
     public async Task Without_a_majority_each_error_says_what_is_known_and_service_returns_by_itself()
     {
-        using var own = new OlderCluster();
+        using var own = new ThreeShards();
         await own.RunAsync(output, AnswersWithoutMajorityAsync);
     }
 
@@ -210,22 +209,23 @@ public class FailoverScenarios(SharedCluster shared, ITestOutputHelper output)
             $"answered after {clock.Elapsed.TotalMilliseconds:F0} ms: {string.Join("; ", writes.Select(reply => reply.Text).Distinct())}");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, 3 * ThreeNodes.WriteTimeout);
         foreach (var each in clients) each.Dispose();
-        Assert.Equal("PONG", (await client.CallAsync("PING")).Text);
+        await survivor.SendsClientsAwayAsync();
 
         await dead[0].StartAsync();
         await cluster.IsLedByTheLivingAsync();
+        using var later = survivor.Connect();
         for (int i = 0; i < shards; i++)
         {
-            Assert.Equal("1", (await client.AnswerAsync("GET", $"{tags[i]}:before")).Text);
-            var during = await client.AnswerAsync("GET", $"{tags[i]}:during");
+            Assert.Equal("1", (await later.AnswerAsync("GET", $"{tags[i]}:before")).Text);
+            var during = await later.AnswerAsync("GET", $"{tags[i]}:during");
             Assert.False(during.Kind == ReplyKind.Error, during.ToString());
             if (writes[i].IsDefiniteRefusal) Assert.True(during.Kind == ReplyKind.Nil, $"shard {i} has what it refused with {writes[i]}");
-            Assert.Equal("OK", (await client.AnswerAsync("SET", $"{tags[i]}:after", "3")).Text);
+            Assert.Equal("OK", (await later.AnswerAsync("SET", $"{tags[i]}:after", "3")).Text);
         }
     }
 
-    private sealed class OlderCluster : SharedCluster
+    private sealed class ThreeShards : SharedCluster
     {
-        private protected override ThreeNodes NewNodes() => new(Member.OlderDefaults);
+        private protected override ThreeNodes NewNodes() => new("cluster.shards=3");
     }
 }

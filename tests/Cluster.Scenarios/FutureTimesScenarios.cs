@@ -26,7 +26,7 @@ public sealed class FutureTimesScenarios
         int offset = (int)(WrittenAt + secondsLater - DateTimeOffset.UtcNow.ToUnixTimeSeconds());
 
         using var node = new Member(
-            "node-1", data, 0, Member.OlderDefaults, $"cluster.archive.url={archive}", "cluster.archive.rpo-target=200ms");
+            "node-1", data, 0, $"cluster.archive.url={archive}", "cluster.archive.rpo-target=200ms");
         new WallClock(node, folder.Path).Set(offset);
         await node.StartAsync();
         await Poll.UntilAsync("all shards have healed", () => node.Log.Find(0, "the log held times from the future").Length == 3);
@@ -38,7 +38,7 @@ public sealed class FutureTimesScenarios
         string now = DateTime.UtcNow.AddSeconds(offset).ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'");
         string copy = Path.Combine(folder.Path, "restored");
         await ArchiveCommand.SucceedsAsync($"a restore to {now}", node.Log, "restore", "--from", archive, "--to", copy, "--time", now);
-        using var restored = new Member("restored", copy, 0, Member.OlderDefaults);
+        using var restored = new Member("restored", copy, 0);
         new WallClock(restored, folder.Path).Set(offset);
         await restored.StartAsync();
         await CheckAsync(restored, secondsLater);

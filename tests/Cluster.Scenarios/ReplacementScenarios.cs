@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Health;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -46,31 +47,21 @@ public class ReplacementScenarios(ITestOutputHelper output)
     [Trait("Guarantee", "G8")]
     public async Task Data_shards_fail_over_and_serve_without_a_quorum_of_the_meta_shard()
     {
-        // With the set of defaults, the two nodes that restart would wait for the meta shard to confirm their users.
-        using var cluster = new ThreeNodes(Member.OlderDefaults);
+        using var cluster = new GrowingCluster(5);
         try
         {
-            await cluster.StartAsync();
-            await cluster.IsWholeAsync();
-            foreach (var node in cluster.All[1..])
-            {
-                node.Process!.Send(Signal.Terminate);
-                await node.Process.ExitCodeAsync();
-                Directory.Delete(Path.Combine(node.Folder, "shard-meta"), recursive: true);
-            }
+            var nodes = await cluster.StartHealthyAsync();
+            await Poll.UntilAsync("all five vote in the meta shard", async () =>
+                (await nodes[0].TopologyAsync()).Shards.Single(row => row.Shard == -1).Voters.Count() == 5 ? null : "not yet", Poll.Seldom);
+            Assert.Equal("OK", await nodes[0].SendAsync("SET", "before", "1"));
 
-            // Two of three replicas have lost their durable state, so no leader can be elected.
-            await Task.WhenAll(cluster.All[1..].Select(node => node.StartAsync()));
-            await cluster.IsWholeAsync();
-            await using var load = new RetryingLoad(cluster.All.Select(node => node.RespPort), "alone");
-            await load.MoreAsync(Scale.Writes);
-            var leader = await cluster.LeaderOfMostAsync();
-            await leader.KillAsync();
-            output.WriteLine($"every shard has another leader after {(await cluster.IsLedByTheLivingAsync()).TotalSeconds:F1} s");
-            await load.MoreAsync(Scale.Writes);
-            await load.StopAsync();
-            using var client = cluster.Living.First().Connect();
-            await load.VerifyAsync(client);
+            // Only the two followers of the data shard are left. They are its majority, and a minority of the meta shard.
+            var shard = (await nodes[0].TopologyAsync()).Shards.Single(row => row.Shard == 0);
+            Member[] followers = [.. nodes.Where(node => node.Name != shard.Leader && shard.Voters.Contains(node.Name))];
+            await Task.WhenAll(nodes.Except(followers).Select(node => node.KillAsync()));
+            Assert.Equal("OK", await followers[0].SendAsync("SET", "alone", "2"));
+            Assert.Equal(("1", "2"), (await followers[1].SendAsync("GET", "before"), await followers[1].SendAsync("GET", "alone")));
+            using var client = followers[0].Connect();
             var order = await client.CallAsync("CLUSTER", "DRAIN", cluster.Living.First().Name);
             Assert.Matches("^(TRYAGAIN |UNKNOWN .*\\()the meta shard has no leader: a majority of ", order.Text);
         }

@@ -93,7 +93,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         _clock = new MonotonicClock(node.Time);
         _led = new LedShards(node.Contact.Self.Id, node.Members.VersionOf(node.Contact.Self.Id));
         _penalties = new LeaderPenalties(node.Contact.Self.Id, node.Members);
-        _freshness = new TopologyFreshness(node.Contact.Self.Id, node.Members, _clock.Now);
+        _freshness = new TopologyFreshness(node.Contact.Self.Id, node.Members);
         _sweep = new PlacementSweep(node.Membership);
         _retired = new RetiredShards(node.Membership.KeepRetired);
         _content = content;

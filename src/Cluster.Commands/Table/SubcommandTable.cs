@@ -98,7 +98,7 @@ public static class SubcommandTable
             new("resetstat", 2, Admin | Lengthy | ChangesNode, "", "Resets the statistics of INFO."),
             new("rewrite", 2, Admin, "", "Is refused, unless the cluster keeps the settings."),
             new("set", -4, Admin | Lengthy | ChangesNode, "parameter value [parameter value ...]",
-                "Changes settings: of this node until it stops, or of all with cluster.shared-config.")),
+                "Changes settings of all nodes. The cluster stores them.")),
         Of("function", CommandGroup.Scripting,
             new("delete", 3, Write, "library", "Deletes a library."),
             new("dump", 2, None, "", "Returns all libraries for FUNCTION RESTORE."),

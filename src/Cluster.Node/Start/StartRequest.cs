@@ -57,7 +57,6 @@ internal sealed record StartRequest(
                 + "node, or give each node -D cluster.tls.certificate=FILE");
         var written = SettingsLoader.LayersOf([folder.NodeFile, .. first], [], dataDir: null);
         var loaded = SettingsLoader.Load([.. SettingsLoader.LayersOf([], Definitions, folder.Data), .. files, .. written]);
-        if (loaded.Settings.Defaults.Length == 0) throw new NodeRefusedException($"without {DefaultSets.Key}, use `cluster node`");
         if (isNew && folder.JoinedPin is not null && loaded.Settings.BootstrapExpect != 0)
             throw new NodeRefusedException("remove cluster.bootstrap-expect: a node that joins must never create a cluster");
         if (isNew && !folder.IsMember && loaded.Settings.SeedNodes.IsEmpty)

@@ -44,8 +44,8 @@ async function content(signal) {
   const standsOut = row => row.value !== row.default || row.differing.length > 0;
   return h('div', 'stack',
     isStored
-      ? notice('good', prose(`The cluster has the defaults ${defaults}, and stores these settings. \`cluster config set\` changes them.`))
-      : notice('warn', prose('Each node follows its own files. These are the values of this node. See `cluster config adopt --help`.')),
+      ? notice('good', prose('The cluster stores these settings. `cluster config set` changes them.'))
+      : notice('warn', prose('Each node follows its own files, except for what `cluster config set` has stored. These are this node\'s.')),
     connectionCard(connections),
     userCard(users),
     settingCard('Chosen', settings.filter(standsOut), isStored),

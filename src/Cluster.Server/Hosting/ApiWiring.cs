@@ -44,8 +44,8 @@ internal static class ApiWiring
             },
             Metrics = metrics,
             Alarms = alarms,
-            SharedConfig = new SharedConfigEndpoint(self, RefreshSharedConfig),
-            Config = new ConfigEndpoint(self, resp.Access, change => resp.Commit!(change), health.Settings),
+            SharedConfig = new SharedConfigEndpoint(self, () => sharedConfig?.Refresh()),
+            Config = new ConfigEndpoint(self, resp.Access, health.Settings),
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, health, alarms, peers),
             Keys = new KeysEndpoint(self, keys),
@@ -56,11 +56,5 @@ internal static class ApiWiring
             Ports = resp.Ports,
             ReadsAnyAge = resp.MaxStaleness <= TimeSpan.Zero,
         };
-
-        bool RefreshSharedConfig()
-        {
-            sharedConfig?.Refresh();
-            return resp.Share is not null;
-        }
     }
 }

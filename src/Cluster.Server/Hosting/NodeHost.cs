@@ -201,11 +201,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             DefaultPolicy = _settings.CommitPolicy,
             MaxStaleness = _settings.MaxStaleness,
             HasReadOnlySetting = _settings.Get(RespSection.ReadOnly),
-            IsReadOnlyForReaders = _settings.ReadDatabases is not null || _settings.Defaults.Length > 0,
-            Access = new AccessControl(_settings.RespPassword.Hashes)
-            {
-                Secret = _settings.Get(RespSection.AcceptSecret) ? _settings.Secret : null,
-            },
+            Access = new AccessControl(_settings.RespPassword.Hashes) { Secret = _settings.Secret },
             Settings = _configuration,
             Audit = new AuditLog(_logs.CreateLogger("audit")),
             Failures = _failures,
@@ -219,8 +215,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             WriteTimeout = _settings.WriteTimeout,
             TraceOneIn = _settings.Telemetry.TraceOneIn,
         };
-        if (_settings.Get(RespSection.SteerClients))
-            (_resp.Withdrawal, _resp.Roles) = (new(_resp, () => _health.Shards is { IsCutOff: true }), new(_resp));
+        (_resp.Withdrawal, _resp.Roles) = (new(_resp, () => _health.Shards is { IsCutOff: true }), new(_resp));
         var probeInterval = _settings.Get(ReplicationSection.DiskCheckInterval);
         if (probeInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(_storage.Folder, probeInterval);
         _health.DiskProblem = () => _topology.Current.Primary is { } leader && leader.Id != _resp.NodeId ? _diskProbe?.Problem : null;
@@ -241,8 +236,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.Rebuilding = () =>
             _sqlite.Rebuilding ?? (hasBuckets && _buckets is not { IsValueCreated: true, Value.HasCaughtUp: true } ? "its buckets" : null);
         _bucketExpiry = new ExpirySchedule(_pageLogs, _buckets, _settings.Buckets.ExpiryInterval, _logs.CreateLogger("buckets"));
-        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, _settings.SharedConfig, _logs.CreateLogger("users"))
+        var usersLog = _logs.CreateLogger("users");
+        var userLines = new ChangedUserLines(
+            _storage.Folder, FirstUsers.Parse(_settings.Get(RespSection.FirstUsers)), _resp.Access, _failures, usersLog);
+        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, userLines, usersLog)
         {
+            Refuse = line => _refused.TrySetResult(line),
             MayGoOn = HasNewestSettings,
             Amendment = () => BringsArchive ? _configuration.WithOwnArchive() : null,
         };
@@ -253,7 +252,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Verdict = () => _health.Verdict,
         };
         _secretFile = KeyWiring.WatchSecret(_resp, _log);
-        var storedKeys = new StoredKeys(_configuration, _resp.Access, () => _node?.Topology?.Content, _resp.Commit!)
+        var storedKeys = new StoredKeys(_configuration, _resp.Access, () => _node?.Topology?.Content, _resp.Share)
         {
             FindArchiveKey = FindArchiveKey,
         };
@@ -263,10 +262,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
         if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
-        if (stored is null && _settings.Defaults.Length > 0)
+        if (stored is null)
             _founding = SharedDocument.Founding(
                 StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.Get(RespSection.FirstUsers), _resp.Access));
-        HttpExposure.Watch(_settings, _resp.Access, _log);
+        HttpExposure.WarnOfPlainHttp(_settings, _log);
         _resp.Admission = _admission.Task;
         _actors = new ActorSystemRunner(_settings, _configuration.InForce.AkkaConfig, _certificate, _logs, Populate);
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfFiles(

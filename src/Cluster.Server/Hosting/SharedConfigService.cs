@@ -2,7 +2,6 @@ using Cluster.Actors;
 using Cluster.Actors.Slots;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
-using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
 using Cluster.Shards.Topology;
@@ -20,6 +19,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
 
     private readonly RespServices _resp;
     private readonly PeerClient _peers;
+    private readonly ChangedUserLines _lines;
     private readonly ILogger _log;
     private readonly SharedCopy _copy;
     private readonly CancellationTokenSource _stop = new();
@@ -30,16 +30,14 @@ internal sealed class SharedConfigService : IAsyncDisposable
     private NodeContext? _node;
     private Task _following = Task.CompletedTask;
     private long _stamp;
-    private bool _hasDocument;
     private bool _isOutdated;
 
     /// <param name="stored">What the data folder has.</param>
-    /// <param name="isWanted">The setting. A node without it also follows a cluster that keeps users.</param>
-    public SharedConfigService(RespServices resp, PeerClient peers, SharedConfig? stored, bool isWanted, ILogger log)
+    public SharedConfigService(RespServices resp, PeerClient peers, SharedConfig? stored, ChangedUserLines lines, ILogger log)
     {
-        (_resp, _peers, _log, _copy) = (resp, peers, log, new SharedCopy(resp, log));
-        resp.Commit = CommitAsync;
-        if (isWanted) (resp.Share, resp.Access.IsBehind) = (CommitAsync, true);
+        (_resp, _peers, _lines, _log, _copy) = (resp, peers, lines, log, new SharedCopy(resp, log));
+        (resp.Share, resp.ShareChangedLines) = (CommitAsync, StoreChangedLinesAsync);
+        resp.Access.IsBehind = true;
         Adopt(stored);
     }
 
@@ -49,14 +47,15 @@ internal sealed class SharedConfigService : IAsyncDisposable
     /// <summary>Gives settings that the node stores before it serves anybody, or null.</summary>
     public Func<StoredSettings?> Amendment { private get; init; } = static () => null;
 
+    /// <summary>Ends the start with that line.</summary>
+    public required Action<string> Refuse { private get; init; }
+
     /// <summary>Called before the node serves data.</summary>
     public void Attach(NodeContext node, TopologyContent first)
     {
         lock (_copy) Adopt(first.SharedConfig);
         _node = node;
         Refresh();
-        // A raise needs every node, so the cluster cannot have come to keep users while this one was away (M9).
-        if (!first.Features.Expects(Feature.SharedConfig)) _resp.Access.IsBehind = false;
     }
 
     /// <summary>Called once the node has its backend, which some settings need.</summary>
@@ -77,22 +76,8 @@ internal sealed class SharedConfigService : IAsyncDisposable
     private void Adopt(SharedConfig? stored)
     {
         if (stored is null) return;
-        _resp.Share = CommitAsync;
-        if (_resp.Backend is null) _resp.Access.IsBehind = true;
         _copy.AdoptUsers(stored);
-        if (!_hasDocument) EndEarlierAccess();
-        _hasDocument = true;
         if (!_resp.Access.IsBehind) _copy.AdoptSettings();
-    }
-
-    /// <summary>A node without the setting was as open as its own configuration until now. Nothing of that may last.</summary>
-    private void EndEarlierAccess()
-    {
-        if (_resp.Backend is null) _resp.Access.DropChanges();
-        _resp.Access.RecheckSignIns();
-        // These receive data without sending another command.
-        var listeners = _resp.Clients.All.Where(session => session is { IsMonitor: true } or { Connection.IsSubscribed: true });
-        foreach (var session in listeners.Where(session => !session.User.Rules.Admits(session.PasswordHash))) session.Connection?.Close();
     }
 
     private async Task FollowAsync(NodeContext node)
@@ -100,17 +85,16 @@ internal sealed class SharedConfigService : IAsyncDisposable
         var (access, newer) = (_resp.Access, Task.CompletedTask);
         string? offered = null;
         string[] overridden = [];
-        bool isBounded = false;
         while (!_stop.IsCancellationRequested && !_isOutdated)
         {
             if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
             Refresh();
-            isBounded = isBounded || TryPublishBound(node);
-            if (_resp.Share is not null && _resp.Topology.Features.Allows(Feature.SharedConfig))
+            // Founders that store all settings store that user too.
+            bool isStored = _copy.Document.Config is { AreKept: true };
+            string? own = access.OwnDefault is { IsUnprotected: false } rules && !isStored ? $"{rules}" : null;
+            if ((access.IsBehind || own != offered) && await TryCatchUpAsync(own).ConfigureAwait(false)) offered = own;
+            if (!access.IsBehind && await StoreChangedLinesAsync().ConfigureAwait(false) is null)
             {
-                // A cluster with a set of defaults keeps that user itself.
-                string? own = access.OwnDefault is { IsUnprotected: false } rules && _copy.Document.Config is null ? $"{rules}" : null;
-                if ((access.IsBehind || own != offered) && await TryCatchUpAsync(own).ConfigureAwait(false)) offered = own;
                 (var reported, overridden) = (overridden, access.Overridden);
                 foreach (string name in overridden.Except(reported))
                     _log.LogWarning("the cluster keeps the user {User}, so this node's ACL file and password do not apply to it", name);
@@ -120,19 +104,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
         }
     }
 
-    /// <summary>A higher bound than the file's may have been stored while this node was away (M16).</summary>
-    private bool TryPublishBound(NodeContext node)
-    {
-        if (_resp.RestartedAt is not null && node.Topology?.Content.Nodes.Length != 1 && !node.IsTopologyCurrent) return false;
-        lock (_copy)
-        {
-            Refresh();
-            if (!_resp.Access.IsBehind) EvictionSettings.Publish(_resp);
-        }
+    private Task<string?> StoreChangedLinesAsync() => _lines.StoreAsync(() => _copy.Document.Users, CommitAsync);
 
-        return true;
-    }
-
+    /// <summary>Until it has succeeded, the node serves nobody and evicts nothing (M14, M16, M80).</summary>
     private async Task<bool> TryCatchUpAsync(string? ownDefault)
     {
         var change = new SharedChange { Fallback = ownDefault, Config = _resp.Access.IsBehind ? Amendment() : null };
@@ -140,6 +114,12 @@ internal sealed class SharedConfigService : IAsyncDisposable
         if (!_resp.Access.IsBehind) return true;
         _isOutdated = !MayGoOn();
         if (_isOutdated) return true;
+        if (await StoreChangedLinesAsync().ConfigureAwait(false) is { } error)
+        {
+            if (error.StartsWith("ERR ", StringComparison.Ordinal)) Refuse($"a changed user line cannot be stored: {error[4..]}");
+            return false;
+        }
+
         lock (_copy)
         {
             _copy.AdoptSettings();

@@ -50,7 +50,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>Set for the connections of the Sentinel port.</summary>
     internal Sentinel? Sentinel { get; init; }
 
-    /// <summary>Null without cluster.resp.steer-clients, like <see cref="Roles"/>.</summary>
+    /// <summary>Null for a port that has no node behind it, like <see cref="Roles"/>.</summary>
     internal Withdrawal? Withdrawal { get; set; }
 
     internal ClientRoles? Roles { get; set; }
@@ -67,11 +67,11 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
 
     internal LastingFailures Failures { get; init; } = new();
 
-    /// <summary>Null while users and settings belong to this node.</summary>
-    internal SharedCommit? Share { get; set; }
+    /// <summary>Has the cluster store a change of its users or settings.</summary>
+    internal SharedCommit Share { get; set; } = static _ => Task.FromResult<(string?, int)>(("ERR this port belongs to no cluster", 0));
 
-    /// <summary>The same, also before the cluster keeps anything. The first change makes it keep all later ones.</summary>
-    internal SharedCommit? Commit { get; set; }
+    /// <summary>The same for the user lines that have changed in the node's files. Returns a RESP error, or null.</summary>
+    internal Func<Task<string?>> ShareChangedLines { get; set; } = static () => Task.FromResult<string?>(null);
 
     /// <summary>Null for a port that has no node behind it.</summary>
     internal NodeSettings? Settings { get; init; }
@@ -85,10 +85,7 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>cluster.resp.readonly</summary>
     internal bool HasReadOnlySetting { get; init; }
 
-    /// <summary>That setting was meant for a reader, so it ends when the node is a voter.</summary>
-    internal bool IsReadOnlyForReaders { get; init; }
-
-    internal bool BeginsReadOnly => HasReadOnlySetting && !(IsReadOnlyForReaders && Topology.Current.Find(NodeId) is { IsReader: false });
+    internal bool BeginsReadOnly => HasReadOnlySetting && Topology.Current.Find(NodeId) is not { IsReader: false };
 
     /// <summary>The key scope of new connections.</summary>
     public KeyScope KeyScope { get; set; }

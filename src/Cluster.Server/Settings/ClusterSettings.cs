@@ -22,9 +22,6 @@ public sealed record Endpoint(string Host, int Port);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterSettings
 {
-    /// <summary>The name of a set, or empty.</summary>
-    internal string Defaults => Get(NodeSection.Defaults);
-
     /// <summary>Empty unless a loader has made these settings.</summary>
     internal IReadOnlyDictionary<Setting, object?> Values { get; init; } = ImmutableDictionary<Setting, object?>.Empty;
 
@@ -163,13 +160,10 @@ public sealed record ClusterSettings
 
     public bool HttpRequireCredentials { get; init; }
 
-    /// <summary>require-credentials = auto</summary>
-    internal bool HttpFollowsClients { get; init; }
+    /// <summary>require-credentials = off</summary>
+    internal bool HttpNeedsRules { get; init; }
 
     public bool HttpRequireTls { get; init; }
-
-    /// <summary>The cluster keeps the changes of ACL and CONFIG SET.</summary>
-    public bool SharedConfig { get; init; }
 
     public required SqliteClusterSettings Sqlite { get; init; }
 

@@ -28,7 +28,6 @@ public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig,
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SettingsLoader
 {
-    private const string RetiredKey = "cluster.loop-affinity";
     private const string TrustedRootsKey = "akka.remote.dot-netty.tcp.ssl.trusted-roots-path";
 
     /// <summary>Cannot be overridden: stored data is unreadable without these bindings.</summary>
@@ -56,22 +55,20 @@ public static class SettingsLoader
         return layers;
     }
 
-    /// <summary>Reads single values before the settings are complete. It knows no set of defaults.</summary>
+    /// <summary>Reads single values before the settings are complete.</summary>
     internal static SettingsReader Peek(IReadOnlyList<ConfigLayer> layers) => new(Merge(layers).SafeWithFallback(Reference), layers);
 
-    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> own) => Load(own, out _);
+    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> layers) => Load(layers, out _);
 
-    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> own, out IReadOnlySet<string> keysRead)
+    internal static LoadedSettings Load(IReadOnlyList<ConfigLayer> layers, out IReadOnlySet<string> keysRead)
     {
-        var warnings = own.SelectMany(layer => layer.Warnings).ToList();
-        foreach (var layer in own) CheckKeys(layer, warnings);
+        var warnings = layers.SelectMany(layer => layer.Warnings).ToList();
+        foreach (var layer in layers) CheckKeys(layer, warnings);
 
-        bool namesSet = own.Any(layer => layer.Config.HasPath(DefaultSets.Key));
-        var layers = namesSet && DefaultSets.ChosenBy(Peek(own)) is { } set ? [.. own, set] : own;
         var given = Merge(layers);
         var reader = new SettingsReader(given.SafeWithFallback(Reference), layers) { Warnings = warnings };
         PathRules.Check(reader);
-        var settings = SettingsResolver.Resolve(reader, mayNameShards: own.Any(layer => layer.Config.HasPath(NodeSection.Shards.Key)));
+        var settings = SettingsResolver.Resolve(reader);
         var merged = AkkaOverrides.Apply(given, layers, reader, settings.EnableSsl);
         PersistenceRules.Check(reader, settings.DataDir);
         keysRead = reader.KeysRead;
@@ -86,7 +83,7 @@ public static class SettingsLoader
             """).WithFallback(PersistenceFolders(merged, settings.DataDir)).WithFallback(merged);
         if (settings.Authority is { } authority) akka = akka.WithFallback(Definition.OfText(TrustedRootsKey, authority.Certificates));
         // Flatten to one tree: Akka would re-merge a chain of fallbacks for every section it reads.
-        return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]) { Layers = own, Values = reader.Values };
+        return new LoadedSettings(settings, akka.Root.ToConfig(), [.. warnings]) { Layers = layers, Values = reader.Values };
     }
 
     private static Config Merge(IEnumerable<ConfigLayer> layers) =>
@@ -119,8 +116,15 @@ public static class SettingsLoader
                 continue;
             }
 
-            if (path == RetiredKey) warnings.Add(Located($"{path} no longer has an effect"));
-            if (path == RetiredKey || Known.Contains(path)) continue;
+            if (Known.Contains(path)) continue;
+            if (RetiredKeys.Contain(path))
+            {
+                var given = layer.Config.GetValue(path);
+                if (!given.IsString() || !RetiredKeys.Holds(path, given.GetString()))
+                    warnings.Add(Located($"{path} no longer has an effect"));
+                continue;
+            }
+
             if (Known.FirstOrDefault(known => known.StartsWith(path + ".", StringComparison.Ordinal)) is { } child)
                 throw new SettingsException(Located($"{path} is a group of keys, such as {child}, and cannot have a value"));
             string meant = Known.Contains("cluster." + path) ? "cluster." + path : EditDistance.Nearest(path, Known);

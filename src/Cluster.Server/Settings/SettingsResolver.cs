@@ -17,8 +17,7 @@ internal static class SettingsResolver
     public const string SeedNodesKey = "akka.cluster.seed-nodes";
     public const string EnableSslKey = "akka.remote.dot-netty.tcp.enable-ssl";
 
-    /// <param name="mayNameShards">The user has given the key, and not only a set of defaults.</param>
-    public static ClusterSettings Resolve(SettingsReader reader, bool mayNameShards)
+    public static ClusterSettings Resolve(SettingsReader reader)
     {
         var seeds = reader.TextList(SeedNodesKey, "a list of addresses, [\"akka.tcp://NAME@HOST:PORT\", …]");
         int expect = reader.Get(NodeSection.BootstrapExpect) ?? (seeds.Count == 0 ? 1 : 0);
@@ -32,7 +31,7 @@ internal static class SettingsResolver
             DataDir = Folder(reader),
             Region = reader.Get(NodeSection.Region),
             Shards = reader.Get(NodeSection.Shards) ?? AutoShards(founders: expect),
-            NamesShards = mayNameShards && reader.Text(NodeSection.Shards.Key) != "auto",
+            NamesShards = reader.IsGiven(NodeSection.Shards.Key) && reader.Text(NodeSection.Shards.Key) != "auto",
             Replicas = reader.Get(NodeSection.Replicas),
             ReadDatabases = readDatabases,
             BootstrapExpect = readDatabases is null ? expect : 0,
@@ -83,7 +82,6 @@ internal static class SettingsResolver
             Authority = authority,
             EnableSsl = reader.Switch(EnableSslKey) | tls.AreGiven,
             AllowInsecure = reader.Get(SecuritySection.AllowInsecure),
-            SharedConfig = reader.Get(SecuritySection.SharedConfig),
             Resp = new Endpoint(reader.Get(RespSection.Host), reader.Get(RespSection.Port)),
             RespAnnounced = new Endpoint(reader.Get(RespSection.AnnounceHost), reader.Get(RespSection.AnnouncePort)),
             RespPassword = reader.Get(RespSection.Password),
@@ -94,7 +92,7 @@ internal static class SettingsResolver
             Http = new Endpoint(reader.Get(HttpSection.Host), reader.Get(HttpSection.Port)),
             HttpAllowedHosts = reader.Get(HttpSection.AllowedHosts),
             HttpRequireCredentials = reader.Get(HttpSection.RequireCredentials) == true,
-            HttpFollowsClients = reader.Get(HttpSection.RequireCredentials) is null,
+            HttpNeedsRules = reader.Get(HttpSection.RequireCredentials) == false,
             HttpRequireTls = reader.Get(HttpSection.RequireTls) ?? reader.Get(RespSection.Tls),
             Remoting = new Endpoint(reader.Text("akka.remote.dot-netty.tcp.hostname"), reader.Port("akka.remote.dot-netty.tcp.port")),
             SeedNodes = [.. seeds.Select(WithCanonicalHost)],

@@ -40,10 +40,6 @@ internal static partial class SettingsRules
         string masterName = settings.Get(RespSection.SentinelMasterName);
         Require(NodeNamePattern().IsMatch(masterName),
             $"cluster.sentinel.master-name: expected letters, digits, '.', '_' and '-', got '{masterName}'");
-        Require(settings.Defaults.Length == 0 || settings.SharedConfig,
-            "cluster.shared-config = off does not go with cluster.defaults, under which the cluster keeps its users and settings");
-        Require(settings.Defaults.Length > 0 || settings.Get(RespSection.FirstUsers).Length == 0,
-            $"{ClientSettings.FirstUsersKey} needs cluster.defaults");
         foreach (string seed in settings.SeedNodes) CheckSeed(seed, settings.Name, settings.EnableSsl);
         CheckEndpoint("cluster.resp.host", settings.Resp.Host);
         CheckEndpoint("cluster.http.host", settings.Http.Host);
@@ -103,11 +99,6 @@ internal static partial class SettingsRules
             warnings.Add("cluster.allow-insecure is on: remoting and HTTP accept unauthenticated callers");
         Require(!settings.RespTls || settings.Tls.AreGiven, "cluster.resp.tls = on needs cluster.tls.certificate");
         Require(!settings.HttpRequireTls || settings.EnableSsl, "cluster.http.require-tls = on needs cluster.tls.certificate");
-        // With a set of defaults the cluster has the users, and its verdict says if they are open.
-        if (settings.Defaults.Length > 0) return;
-        if (!IsLoopback(settings.Resp.Host) && !settings.RespPassword.AreNeeded && settings.AclFile.Length == 0)
-            warnings.Add($"cluster.resp.host = {settings.Resp.Host}: any client on that network may read and write; "
-                + "set cluster.resp.password to require a password");
     }
 
     public static bool IsLoopback(string host) =>

@@ -4,21 +4,40 @@ using Cluster.Node.Configuration;
 
 namespace Cluster.Server.Settings;
 
-/// <summary>The settings that a cluster with a set of defaults keeps for all its nodes (docs/formats/shared-config.md).</summary>
+/// <summary>The settings that a cluster stores for all its nodes (docs/formats/shared-config.md).</summary>
 /// <param name="Revision">Rises with each change, so that none is applied to values that it was not checked with.</param>
 /// <param name="Values">By key, as <see cref="SettingsReader.Values"/> has them.</param>
 internal sealed record StoredSettings(long Revision, IReadOnlyDictionary<string, string> Values)
 {
     private const string Origin = "the cluster's settings";
 
-    /// <summary>Those of a cluster without a set. Each of its nodes follows its own files.</summary>
+    /// <summary>It says that the founders have stored every setting. Release 0.6.0 needs it with this value.</summary>
+    public const string CompleteKey = "cluster.defaults", CompleteValue = "0.5";
+
+    /// <summary>Those of a cluster whose founders stored none. Each of its nodes follows its own files.</summary>
     public static readonly StoredSettings None = new(0, new Dictionary<string, string>());
 
+    /// <summary>
+    /// The defaults of such a cluster, where today's would do harm. Its clients expect a Redis Cluster. Its object store may delete by
+    /// age, which destroys the shared parts of layered snapshots. And no user may gain a right on HTTP.
+    /// </summary>
+    private static readonly ConfigLayer Unstored = LayerOf(new Dictionary<string, string>
+    {
+        ["cluster.identity"] = "cluster",
+        ["cluster.archive.layered-snapshots"] = "off",
+        ["cluster.http.require-credentials"] = "off",
+    });
+
+    /// <summary>The cluster stores every setting, so a node needs no file of its own.</summary>
     [JsonIgnore]
-    public bool AreKept => Revision > 0;
+    public bool AreKept => Values.ContainsKey(CompleteKey);
 
     /// <summary>What a cluster stores that takes its settings from this node.</summary>
-    public static StoredSettings Of(LoadedSettings loaded) => None.With(SettingScopes.Stored.ToDictionary(key => key, loaded.ValueOf));
+    public static StoredSettings Of(LoadedSettings loaded) =>
+        None.With(new Dictionary<string, string>(SettingScopes.Stored.ToDictionary(key => key, loaded.ValueOf))
+        {
+            [CompleteKey] = CompleteValue,
+        });
 
     /// <summary>The node's own settings, with some replaced.</summary>
     /// <exception cref="SettingsException">A value is invalid, or does not fit the others.</exception>
@@ -45,16 +64,13 @@ internal sealed record StoredSettings(long Revision, IReadOnlyDictionary<string,
         return With(changes);
     }
 
-    /// <summary>What a node of this cluster runs with. Its own files decide only the node's settings (M46).</summary>
+    /// <summary>What a node of this cluster runs with: a stored value, or else that of its files, or else the default (M46).</summary>
     /// <exception cref="SettingsException">The cluster's settings do not fit those of the node.</exception>
     public LoadedSettings ApplyTo(LoadedSettings own)
     {
-        if (!AreKept && own.Settings.Defaults.Length == 0) return own;
-        HashSet<string> ignored = AreKept
-            ? [.. SettingScopes.Stored, "cluster.shards"]
-            : [DefaultSets.Key, ClientSettings.FirstUsersKey];
         var known = Values.Where(setting => SettingScopes.Stored.Contains(setting.Key)).ToDictionary();
-        return SettingsLoader.Load([LayerOf(known), .. own.Layers.Select(layer => layer.Without(ignored))]);
+        HashSet<string> overridden = AreKept ? [.. known.Keys, "cluster.shards"] : [.. known.Keys];
+        return SettingsLoader.Load([LayerOf(known), .. own.Layers.Select(layer => layer.Without(overridden)), Unstored]);
     }
 
     private static ConfigLayer LayerOf(IReadOnlyDictionary<string, string> values) => new(

@@ -145,9 +145,6 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         var entry = (await catalog.ReadAsync(local: false, _timeout).ConfigureAwait(false)).Databases.GetValueOrDefault(_name);
         if (entry is null && head.Position == 0)
             throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
-        // Release 0.2.0 let such a caller delete only the remains of a database that is no longer configured.
-        if (entry is not null && Caller.Of(context).LacksPassword)
-            throw new BadHttpRequestException(AnonymousRoutes.Advice, Status403Forbidden);
         bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != self.NodeId && context.Query("force") != "true";
         if (isHeld || databases.IsConfigured(_name)) throw InUse();
         if (entry is null && !self.Topology.Features.Allows(Feature.SqlCatalog))

@@ -337,7 +337,7 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
                 Path.Combine(folder, $"node-{node}"), $"cluster.node-name=node-{node}", $"cluster.resp.port={_first + 3 * node}",
                 $"cluster.http.port={_first + 3 * node + 1}", $"akka.remote.dot-netty.tcp.port={_first + 3 * node + 2}",
                 $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]", "cluster.bootstrap-expect=3", "cluster.shards=1",
-                "cluster.shared-config=on", "cluster.write-timeout=30s", "cluster.election-timeout=3s", Contents.KeepsDates);
+                "cluster.write-timeout=30s", "cluster.election-timeout=3s", Contents.KeepsDates);
         }
     }
 }

@@ -10,7 +10,7 @@ using static Cluster.Node.Tests.Start.StartedNode;
 
 namespace Cluster.Node.Tests.Start;
 
-/// <summary>Nodes whose files disagree, with a set of defaults and without.</summary>
+/// <summary>Nodes whose files disagree with each other, or with what their cluster stores.</summary>
 [Trait("Tier", "2"), Trait("Platform", "Linux")]
 public sealed class ClusterSettingsTests
 {
@@ -20,11 +20,11 @@ public sealed class ClusterSettingsTests
     private static readonly string[] Usual = ["cluster.replicas=2", "cluster.election-timeout=3s", "cluster.write-timeout=30s"];
 
     [Fact]
-    public async Task Under_the_set_a_node_with_another_value_for_every_setting_acts_on_none_and_names_each()
+    public async Task A_node_with_another_value_for_every_setting_acts_on_none_and_names_each()
     {
-        var others = OtherValues.For(SettingsLoader.Load([], ["cluster.defaults=0.5", .. Usual], dataDir: null));
+        var others = OtherValues.For(SettingsLoader.Load([], Usual, dataDir: null));
         using var first = new StartedNode("first", ["start", .. Defining([Password, .. Usual])]) { Password = "p" };
-        using var odd = new StartedNode("odd", ["node", .. Defining([first.Seed, .. Definitions(others)])]) { Password = "p" };
+        using var odd = new StartedNode("odd", ["start", .. Defining([first.Seed, .. Definitions(others)])]) { Password = "p" };
         await first.StartAsync();
         await first.CallAsync("SET", "k", "v");
         await odd.StartAsync();
@@ -42,46 +42,58 @@ public sealed class ClusterSettingsTests
     }
 
     [Fact]
-    public async Task Without_the_set_every_differing_setting_is_an_alarm_or_advice()
+    public async Task A_changed_password_ends_the_old_one_before_any_client_is_served_and_an_unchanged_one_undoes_no_command()
     {
-        var others = OtherValues.For(SettingsLoader.Load([], Usual, dataDir: null));
-        using var archive = new Folder();
-        others["cluster.archive.url"] = archive.Path;
-        // The cluster spreads the one by itself, and the other does not go with the standalone identity.
-        others.Remove("cluster.shared-config");
-        others.Remove("cluster.routing");
-        using var first = new StartedNode("first", ["node", .. Defining(Usual)]);
-        using var odd = new StartedNode("odd", ["node", .. Defining([first.Seed, Password, .. Definitions(others)])]);
-        await first.StartAsync();
-        await odd.StartAsync();
+        using var node = new StartedNode("one", "start") { More = Defining(Password), Password = "p" };
+        await node.StartAsync();
+        await node.CallAsync("SET", "k", "v");
+        Assert.Equal(HttpStatusCode.Unauthorized, await HttpAsync(node, "/api/buckets/people/documents/1"));
+        await node.StopAsync();
 
-        string said = await UntilAsync(first, status => status.Alarms.Where(IsLack).DistinctBy(alarm => alarm.Split(':')[0]).Count() == 2);
-        Assert.All(others.Keys, key => Assert.Matches($"{key} differs|it lacks the {key} of", said));
-        Assert.Contains("first: it lacks the cluster.resp.password of odd", said);
-        Assert.Contains("odd: it lacks the cluster.fsync of first", said);
-        Assert.Equal(HttpStatusCode.OK, await HttpAsync(first, "/health/ready"));
-        Assert.Contains("lacks the", (await first.TryVerbAsync("config", "adopt", "0.5")).Output);
+        node.More = Defining("cluster.resp.password=second");
+        await node.StartAsync();
+        Assert.StartsWith("-NOAUTH", await node.CallAsync("GET", "k"));
+        node.Password = "second";
+        Assert.Equal("OK", await node.CallAsync("CONFIG", "SET", "requirepass", "third"));
+        await node.StopAsync();
+
+        await node.StartAsync();
+        Assert.StartsWith("-NOAUTH", await node.CallAsync("GET", "k"));
+        node.Password = "third";
+        Assert.Equal("v", await node.CallAsync("GET", "k"));
     }
 
     [Fact]
-    public async Task An_existing_cluster_adopts_the_set_keeps_its_shards_and_then_changes_settings_once_for_all_nodes()
+    public async Task A_change_of_the_ACL_file_reaches_the_users_that_the_founder_has_stored()
     {
-        using var first = new StartedNode("first", ["node", .. Defining([Password, "cluster.down-after=9s", .. Usual])]) { Password = "p" };
-        using var second = new StartedNode("second", ["node", .. Defining([Password, first.Seed, .. Usual])]) { Password = "p" };
+        using var folder = new Folder();
+        string file = Path.Combine(folder.Path, "users.acl");
+        await File.WriteAllLinesAsync(file, ["user stays on >old ~* +get", "user goes on >p ~* +get"]);
+        using var first = new StartedNode("first", ["start", .. Defining([$"cluster.resp.acl-file={file}", .. Usual])]);
+        using var second = new StartedNode("second", ["start", .. Defining([first.Seed])]);
         await first.StartAsync();
         await second.StartAsync();
-        await UntilAsync(first, status => status.Alarms is [] && status.Shards.All(shard => shard.InService == 2));
-        await first.CallAsync("SET", "k", "v");
-        Assert.Contains("stores no settings", await first.CallAsync("CONFIG", "SET", "cluster.down-after", "7s"));
+        Assert.Equal("OK", await second.CallAsync("AUTH", "goes", "p"));
 
-        string preview = await first.VerbAsync("config", "adopt", "0.5", "--dry-run");
-        Assert.Matches(@"down-after +5s +9s +second", preview);
-        Assert.Matches(@"http.require-credentials +off +auto +first, second", preview);
-        Assert.Equal("", (await ConfigAsync(second)).Defaults);
-        await first.VerbAsync("config", "adopt", "0.5");
+        await File.WriteAllLinesAsync(file, ["user stays on >new ~* +get"]);
+        Assert.Equal("OK", await first.CallAsync("ACL", "LOAD"));
+        Assert.StartsWith("-WRONGPASS", await second.CallAsync("AUTH", "goes", "p"));
+        Assert.StartsWith("-WRONGPASS", await second.CallAsync("AUTH", "stays", "old"));
+        Assert.Equal("OK", await second.CallAsync("AUTH", "stays", "new"));
+    }
 
-        Assert.Contains("expected more than", (await second.TryVerbAsync("config", "set", "write-timeout", "1s")).Output);
-        Assert.Contains("belongs to each node", (await second.TryVerbAsync("config", "set", "memory-limit", "1GiB")).Output);
+    [Fact]
+    public async Task A_setting_is_checked_and_changed_once_for_all_nodes()
+    {
+        using var first = new StartedNode("first", ["start", .. Defining(["cluster.down-after=9s", .. Usual])]);
+        using var second = new StartedNode("second", ["start", .. Defining([first.Seed])]);
+        await first.StartAsync();
+        await second.StartAsync();
+        await UntilAsync(first, status => status is { Alarms: [], Shards: [{ InService: 2 }] });
+
+        await second.VerbRefusesAsync("expected more than", "config", "set", "write-timeout", "1s");
+        await second.VerbRefusesAsync("belongs to each node", "config", "set", "memory-limit", "1GiB");
+        await second.VerbRefusesAsync("no longer a setting", "config", "set", "shared-config", "off");
         Assert.Contains("first, second", await second.VerbAsync("config", "set", "down-after=7000ms", "cluster.maxmemory", "1g"));
         Assert.Equal($"[maxmemory, {1 << 30}]", await first.CallAsync("CONFIG", "GET", "maxmemory"));
         Assert.Equal("[cluster.down-after, 7s]", await first.CallAsync("CONFIG", "GET", "cluster.down-*"));
@@ -91,11 +103,9 @@ public sealed class ClusterSettingsTests
             await node.StartAsync();
         }
 
-        string said = await UntilAsync(second, status => status.Alarms is [] && status.Shards.Length == 3);
+        string said = await UntilAsync(second, status => status is { Alarms: [], Advice: not null });
         Assert.StartsWith("first: its configuration has cluster.down-after = 9s, which has no effect", said);
         Assert.All((await ConfigAsync(second)).Settings, row => Assert.Empty(row.Differing));
-        Assert.Equal(("cluster", "v"), (await second.VerbAsync("config", "get", "identity"), await second.CallAsync("GET", "k")));
-        Assert.Equal(HttpStatusCode.Unauthorized, await HttpAsync(second, "/api/status"));
         Assert.Contains("--lose-copies", (await first.TryVerbAsync("drain", "second")).Output);
         Assert.Contains("second is empty", await first.VerbAsync("drain", "second", "--lose-copies"));
     }
@@ -104,8 +114,8 @@ public sealed class ClusterSettingsTests
     public async Task A_node_that_has_missed_a_change_of_settings_serves_only_with_the_new_ones()
     {
         using var first = new StartedNode("first", ["start", .. Defining(Usual[1..])]);
-        using var second = new StartedNode("second", ["node", .. Defining([first.Seed])]);
-        using var away = new StartedNode("away", ["node", .. Defining([first.Seed])]);
+        using var second = new StartedNode("second", ["start", .. Defining([first.Seed])]);
+        using var away = new StartedNode("away", ["start", .. Defining([first.Seed])]);
         foreach (var node in (StartedNode[])[first, second, away]) await node.StartAsync();
         await UntilAsync(first, status => status is { Alarms: [], Shards: [{ InService: 3 }] });
         await away.StopAsync();
@@ -120,9 +130,9 @@ public sealed class ClusterSettingsTests
     [Fact]
     public async Task A_promotion_ends_the_stale_reads_of_a_reader_also_on_its_open_connections()
     {
-        using var first = new StartedNode("first", ["node", "--standalone", .. Defining(Usual)]);
+        using var first = new StartedNode("first", ["start", "--standalone", .. Defining(Usual)]);
         string[] ofReader = [first.Seed, "cluster.role=reader", "cluster.resp.readonly=on", "cluster.balance-leaders-after=0s", .. Usual];
-        using var reader = new StartedNode("reader", ["node", "--standalone", .. Defining(ofReader)]);
+        using var reader = new StartedNode("reader", ["start", "--standalone", .. Defining(ofReader)]);
         await first.StartAsync();
         await reader.StartAsync();
         using var open = RespClient.Connect(reader.Port);
@@ -135,8 +145,6 @@ public sealed class ClusterSettingsTests
         for (int i = 0; i < 200; i++)
             Assert.Equal((await writer.AnswerAsync("INCR", "count")).Text, (await open.AnswerAsync("GET", "count")).Text);
     }
-
-    private static bool IsLack(string alarm) => alarm.Contains(": it lacks the ", StringComparison.Ordinal);
 
     private static IEnumerable<string> Definitions(Dictionary<string, string> values) => values.Select(one => $"{one.Key}={one.Value}");
 

@@ -1,15 +1,15 @@
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>
-/// A cluster member across restarts: its fixed name, ports and folder, and its current process. It has the defaults of
-/// <c>cluster start</c>, unless its definitions include <see cref="OlderDefaults"/>.
+/// A cluster member across restarts: its fixed name, ports and folder, and its current process.
 /// </summary>
 internal sealed class Member : IDisposable
 {
-    /// <summary>No set of defaults. It is not passed on, because releases before 0.5.0 refuse the key.</summary>
+    /// <summary>With it, the last release founds a cluster that stores no settings. It is not passed on.</summary>
     public const string OlderDefaults = "cluster.defaults=\"\"";
 
-    public const string RecommendedDefaults = "cluster.defaults=0.5";
+    /// <summary>It makes the last release found a cluster as this build does.</summary>
+    private const string RecommendedDefaults = "cluster.defaults=0.5";
 
     private readonly string[] _arguments;
 
@@ -63,7 +63,7 @@ internal sealed class Member : IDisposable
     /// <summary>Overrides the build's feature levels at the next start, for example 1-1; null keeps them.</summary>
     public string? Levels { get; set; }
 
-    /// <summary>For this node alone, from its next start on. With the set of defaults, what the cluster stores overrides them.</summary>
+    /// <summary>For this node alone, from its next start on. What the cluster stores overrides them.</summary>
     public List<string> OwnDefinitions { get; } = [];
 
     /// <summary>Added to the environment of its next process.</summary>

@@ -3,6 +3,7 @@ using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.State;
@@ -321,10 +322,11 @@ public sealed class AlarmScenarios : IDisposable
         await node.IsHealthyAsync();
     }
 
-    [Fact, Trait("Tier", "3"), Trait(Alarms, "settings")]
+    [Fact, Trait("Tier", "3"), Trait(Alarms, "settings"), Trait("Needs", "releases")]
     public async Task A_node_that_lacks_a_protection_of_the_others_is_given_it_and_restarted()
     {
         using var cluster = new ThreeNodes(Member.OlderDefaults, "cluster.shards=1");
+        await cluster.FoundByLastReleaseAsync();
         cluster.All[2].OwnDefinitions.Add("cluster.fsync=os");
         await cluster.StartAsync();
         await cluster.All[0].AlarmAsync("settings", "Give node-3 cluster.fsync = always");

@@ -37,12 +37,10 @@ public sealed class LostDiskScenarios
     }
 
     /// <summary>A node that could not record that it was given up starts as one that never heard of it.</summary>
-    [Theory, Trait("Tier", "3")]
-    [InlineData(Member.RecommendedDefaults, "LOADING")]
-    [InlineData(Member.OlderDefaults, "TRYAGAIN|CLUSTERDOWN|STALE")]
-    public async Task A_node_without_a_record_that_it_was_given_up_serves_no_read_until_it_has_asked(string defaults, string refusal)
+    [Fact, Trait("Tier", "3")]
+    public async Task A_node_without_a_record_that_it_was_given_up_serves_no_read_until_it_has_asked()
     {
-        using var cluster = new ThreeNodes(defaults, "cluster.shards=1", "cluster.max-staleness=1h");
+        using var cluster = new ThreeNodes("cluster.shards=1", "cluster.max-staleness=1h");
         var nodes = await cluster.StartHealthyAsync();
         await nodes[0].SendAsync("SET", "greeting", "old");
         await cluster.IsWholeAsync();
@@ -53,7 +51,7 @@ public sealed class LostDiskScenarios
         using (var client = nodes[2].Connect())
         {
             await client.CallAsync("READONLY");
-            Assert.Matches($"^({refusal})", (await client.CallAsync("GET", "greeting")).Text);
+            Assert.StartsWith("LOADING", (await client.CallAsync("GET", "greeting")).Text);
         }
 
         await nodes[0].StartAsync();

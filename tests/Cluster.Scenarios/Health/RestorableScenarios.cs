@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Cluster.Storage.Archive.Age;
 using Xunit;
 using Xunit.Abstractions;
@@ -70,7 +71,7 @@ public sealed class RestorableScenarios(ITestOutputHelper output) : IAsyncLifeti
         Assert.True(await JudgeAsync("healed"));
     }
 
-    [Fact]
+    [Fact, Trait("Needs", "releases")]
     public async Task A_leader_without_the_archive_or_with_a_folder_of_its_own_is_an_alarm()
     {
         await StartAsync(Member.OlderDefaults, "cluster.archive.layered-snapshots=on");
@@ -152,6 +153,7 @@ public sealed class RestorableScenarios(ITestOutputHelper output) : IAsyncLifeti
         ]);
         _recipients = NewKey();
         foreach (var node in _cluster.All) Configure(node, Url);
+        if (definitions.Contains(Member.OlderDefaults)) await _cluster.FoundByLastReleaseAsync();
         await _cluster.StartHealthyAsync();
         _writing = Task.Run(WriteAsync);
         await Poll.UntilAsync("every key is written", () => _writes.Count > Keys);

@@ -65,20 +65,19 @@ public sealed class VerdictScenarios(ITestOutputHelper output)
         await AgreeAsync("drained with a spare", cluster, "healthy 1 node-1 node-2 node-3 node-4");
     }
 
-    /// <summary>With the set, a node that starts needs the meta shard to confirm its users.</summary>
     [Fact, Trait("Tier", "3")]
-    public async Task Without_the_set_of_defaults_restarted_nodes_serve_data_without_the_meta_shard()
+    public async Task Restarted_nodes_serve_no_data_while_the_meta_shard_cannot_confirm_their_users()
     {
-        using var cluster = new ThreeNodes(Member.OlderDefaults);
+        using var cluster = new ThreeNodes();
         var nodes = await cluster.StartHealthyAsync();
 
         foreach (var node in nodes[1..]) await node.KillAsync();
         foreach (var node in nodes[1..]) Directory.Delete(Directory.GetDirectories(node.Folder, "*meta*").Single(), recursive: true);
         await nodes[0].KillAsync();
-        await cluster.StartAsync();
-        await AgreeAsync("meta shard fenced", cluster, "degraded 0");
-        Assert.Equal("shard meta: no leader", (await nodes[0].AlarmAsync("no-leader", "Follow the alarm")).Text);
-        foreach (string key in "a b c".Split(' ')) Assert.Equal("OK", await nodes[0].SendAsync("SET", key, "1"));
+        await Task.WhenAll(nodes.Select(node => node.StartAsync()));
+        Assert.Contains("meta", (await nodes[0].AlarmAsync("no-leader", "")).Text);
+        using var client = nodes[0].Connect();
+        Assert.StartsWith("LOADING this node waits for the meta shard", (await client.CallAsync("GET", "a")).Text);
     }
 
     /// <summary>These keys are in three shards. The meta shard commits the two orders.</summary>

@@ -41,7 +41,7 @@ internal sealed class BankInstance(string name, Host host, string folder) : IDis
             "--Logging:LogLevel:Microsoft=None", "--Logging:Console:FormatterName=simple",
             "--Logging:Console:FormatterOptions:SingleLine=true",
             $"--Node:NodeName={name}", $"--Node:DataDirectory={folder}", $"--Node:BootstrapExpect={seeds.Length}",
-            $"--Node:Settings:{Member.RecommendedDefaults}", $"--Node:RemotingPort={_port + 2}", $"--Node:Port={_port + 3}",
+            $"--Node:RemotingPort={_port + 2}", $"--Node:Port={_port + 3}",
             $"--Node:HttpPort={_port + 4}",
             $"--Node:Settings:akka.remote.dot-netty.tcp.hostname={host.Address}", "--Node:Settings:cluster.allow-insecure=on",
             .. seeds.Select((seed, i) => $"--Seeds:{i}=akka.tcp://bank@{seed.Address(1)}"),

@@ -12,12 +12,10 @@ public sealed class ReaderScenarios
 {
     private const int Keys = 100;
 
-    [Theory, Trait("Tier", "2"), Trait("Guarantee", "G46")]
-    [InlineData(Member.RecommendedDefaults)]
-    [InlineData(Member.OlderDefaults)]
-    public async Task Readers_serve_without_the_voters_and_become_the_cluster_by_an_unsafe_recovery(string defaults)
+    [Fact, Trait("Tier", "2"), Trait("Guarantee", "G46")]
+    public async Task Readers_serve_without_the_voters_and_become_the_cluster_by_an_unsafe_recovery()
     {
-        using var cluster = new ThreeNodes(defaults, SqliteApi.Setting);
+        using var cluster = new ThreeNodes(SqliteApi.Setting);
         using Member first = cluster.Reader("reader-1"), second = cluster.Reader("reader-2", "cluster.resp.readonly=on");
         Member[] readers = [first, second];
         await cluster.StartAsync();
@@ -45,14 +43,7 @@ public sealed class ReaderScenarios
         await Task.WhenAll(cluster.All.Select(voter => voter.KillAsync()));
 
         Assert.Equal("forwarded", await second.SendAsync("GET", "key:7"));
-        if (defaults == Member.OlderDefaults)
-        {
-            // With the set, a node that starts serves nothing until the voters have confirmed its users.
-            await first.StopAsync();
-            await first.StartAsync();
-        }
-        else await first.SendsClientsAwayAsync();
-
+        await first.SendsClientsAwayAsync();
         await first.ProbeAsync("readable");
         await AssertLocalAsync(first, "forwarded");
         Assert.Contains("Ada", (await BucketApi.LinesAsync(first, "GET /people/documents?local=true")).Single().ToString());

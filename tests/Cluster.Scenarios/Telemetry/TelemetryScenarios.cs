@@ -119,7 +119,7 @@ public sealed class TelemetryScenarios : IDisposable
     {
         const string Secret = "0123456789abcdef0123";
         using var node = new Member(
-            "one", $"{_folder.Path}/data", 0, Member.OlderDefaults, Archive, SqliteApi.Setting, $"cluster.secret={Secret}");
+            "one", $"{_folder.Path}/data", 0, Archive, SqliteApi.Setting, $"cluster.secret={Secret}");
         await node.StartAsync();
         await SqliteApi.WriteAsync([node], "CREATE TABLE IF NOT EXISTS t(a)");
         using var validator = Python("openapi.py", $"{node.HttpPort}", Secret);

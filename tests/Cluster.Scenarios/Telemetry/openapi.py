@@ -104,8 +104,6 @@ call("forgetNode", node="one", status=400)
 wish = {"goal": "whole", "subject": 1, "rate": "1MiB"}
 call("reshard", move=call("previewReshard", **wish)["move"], force="true", **wish)
 call("cancelReshard", move=1, status=400)
-assert call("previewAdoption", defaults="0.5")["changes"]
-call("adoptDefaults", defaults="0.4", status=400)
 call("createToken", seconds=60, status=404)
 call("getAuthority", status=404)
 call("rotate", {"kind": "secret"}, status=400)

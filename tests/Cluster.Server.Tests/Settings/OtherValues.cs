@@ -11,7 +11,6 @@ internal static class OtherValues
 
     private static readonly Dictionary<string, string[]> Choices = new()
     {
-        ["defaults"] = ["", DefaultSets.Newest],
         ["identity"] = ["cluster", "standalone"],
         ["routing"] = ["forward", "redirect"],
         ["key-scope"] = ["auto", "node"],
@@ -36,13 +35,9 @@ internal static class OtherValues
         ["http.require-tls"] = ["off", "auto"],
     };
 
-    /// <summary>All of them fit together. So the set stays, and the one setting that it needs.</summary>
-    public static Dictionary<string, string> For(LoadedSettings usual)
-    {
-        bool hasSet = usual.Settings.Defaults.Length > 0;
-        return SettingScopes.Stored.Where(key => key != DefaultSets.Key && !(hasSet && key == "cluster.shared-config"))
-            .ToDictionary(key => key, key => Of(key, usual.ValueOf(key)));
-    }
+    /// <summary>All of them fit together.</summary>
+    public static Dictionary<string, string> For(LoadedSettings usual) =>
+        SettingScopes.Stored.ToDictionary(key => key, key => Of(key, usual.ValueOf(key)));
 
     private static string Of(string key, string usual)
     {

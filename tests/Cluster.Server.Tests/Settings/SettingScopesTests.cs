@@ -24,11 +24,4 @@ public class SettingScopesTests
     [Fact]
     public void No_stored_setting_takes_a_credential() =>
         Assert.All(SettingScopes.Stored, key => Assert.Null(Definition.Parse($"{key}=text").Credential));
-
-    [Fact]
-    public void The_set_changes_only_settings_of_the_cluster()
-    {
-        var set = DefaultSets.ChosenBy(SettingsLoader.Peek([Definition.Parse($"{DefaultSets.Key}={DefaultSets.Newest}")]))!;
-        Assert.All(KeyPaths.Of(set.Config), key => Assert.True(SettingScopes.Stored.Contains(key) || SettingScopes.Founding.Contains(key)));
-    }
 }

@@ -1,40 +1,52 @@
+using Cluster.Actors.Shards.Core;
 using Cluster.Node.Configuration;
 using Cluster.Node.Resp;
 using Cluster.Server.Settings;
-using Cluster.Server.Settings.Table;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;
 
 public class StoredSettingsTests
 {
-    private const string Set = "cluster.defaults=0.5";
+    [Fact]
+    public void A_new_cluster_is_one_Redis_whose_reads_depend_on_no_clock()
+    {
+        var settings = Load().Settings;
+        Assert.Equal((1, Identity.Standalone, ReadMode.Quorum), (settings.Shards, settings.Identity, settings.Reads));
+        Assert.Equal("cluster", Load("cluster.routing=redirect").ValueOf("cluster.identity"));
+    }
 
     [Fact]
-    public void The_set_lies_between_the_reference_and_the_users_settings()
+    public void A_stored_auto_asks_a_majority_and_retired_keys_are_written_back()
     {
-        var settings = Load(Set, "cluster.drain-keeps-copies=off").Settings;
-        Assert.Equal((1, Identity.Standalone, true), (settings.Shards, settings.Identity, settings.SharedConfig));
-        Assert.False(settings.Get(ReplicationSection.DrainKeepsCopies));
-        Assert.Equal((3, Identity.Cluster, false), (Load().Settings.Shards, Load().Settings.Identity, Load().Settings.SharedConfig));
+        var stored = StoredSettings.Of(Load()).With(Values(("cluster.reads", "auto"), ("cluster.shared-config", "on")));
+        var inForce = stored.ApplyTo(Load());
+        Assert.Equal(ReadMode.Quorum, inForce.Settings.Reads);
+        Assert.Empty(inForce.Warnings);
+        var next = stored.With(Values(("cluster.fsync", "os"))).Values;
+        Assert.Equal(("0.5", "on"), (next["cluster.defaults"], next["cluster.shared-config"]));
     }
 
     [Theory]
-    [InlineData("cluster.defaults=0.6", "expected \"0.5\"")]
-    [InlineData("cluster.resp.first-users=[\"user a on\"]", "needs cluster.defaults")]
+    [InlineData("cluster.defaults=0.5", false)]
+    [InlineData("cluster.shared-config=on", false)]
+    [InlineData("cluster.shared-config=off", true)]
+    [InlineData("cluster.http.anonymous-writes=on", true)]
+    public void A_retired_key_gets_a_warning_if_it_asks_for_what_no_longer_holds(string definition, bool warns) =>
+        Assert.Equal(warns, Load(definition).Warnings.Any(warning => warning.EndsWith("no longer has an effect")));
+
+    [Theory]
     [InlineData("cluster.tls.authority-key=a.key", "needs cluster.tls.authority")]
     [InlineData("cluster.tls.hosts=[db]", "needs cluster.tls.authority-key")]
     public void A_setting_without_effect_is_refused(string definition, string cause) =>
         Assert.Contains(cause, Assert.Throws<SettingsException>(() => Load(definition)).Message);
 
-    [Theory]
-    [InlineData(Set)]
-    [InlineData("cluster.defaults=\"\"")]
-    public void No_value_of_a_nodes_files_overrides_the_clusters(string ownSet)
+    [Fact]
+    public void No_value_of_a_nodes_files_overrides_the_clusters()
     {
-        var founder = Load(Set);
+        var founder = Load();
         var others = OtherValues.For(founder);
-        var own = Load([ownSet, "cluster.node-name=odd", .. others.Select(setting => $"{setting.Key}={setting.Value}")]);
+        var own = Load(["cluster.node-name=odd", .. others.Select(setting => $"{setting.Key}={setting.Value}")]);
         Assert.All(others.Keys, key => Assert.NotEqual(founder.ValueOf(key), own.ValueOf(key)));
 
         var inForce = StoredSettings.Of(founder).ApplyTo(own);
@@ -46,7 +58,7 @@ public class StoredSettingsTests
     [Fact]
     public void Every_value_reads_back_as_it_was_stored()
     {
-        var founder = Load([Set, .. OtherValues.For(Load(Set)).Select(setting => $"{setting.Key}={setting.Value}")]);
+        var founder = Load([.. OtherValues.For(Load()).Select(setting => $"{setting.Key}={setting.Value}")]);
         var inForce = StoredSettings.Of(founder).ApplyTo(Load());
         Assert.All(SettingScopes.Stored, key => Assert.Equal(founder.ValueOf(key), inForce.ValueOf(key)));
     }
@@ -67,17 +79,27 @@ public class StoredSettingsTests
     }
 
     [Fact]
-    public void A_cluster_that_has_formed_without_the_set_does_not_get_it_from_a_node()
+    public void A_cluster_that_stores_nothing_follows_its_files_and_keeps_three_earlier_defaults()
     {
-        var inForce = StoredSettings.None.ApplyTo(Load(Set, "cluster.fsync=os", "cluster.resp.first-users=[\"user a on\"]"));
-        Assert.Equal(("", Identity.Cluster), (inForce.Settings.Defaults, inForce.Settings.Identity));
-        Assert.Equal("os", inForce.ValueOf("cluster.fsync"));
+        string[] keys = ["cluster.identity", "cluster.archive.layered-snapshots", "cluster.http.require-credentials", "cluster.fsync"];
+        Assert.Equal(["cluster", "off", "off", "os"], keys.Select(StoredSettings.None.ApplyTo(Load("cluster.fsync=os")).ValueOf));
+        var own = Load("cluster.identity=standalone", "cluster.archive.layered-snapshots=on", "cluster.http.require-credentials=on");
+        Assert.Equal(["standalone", "on", "on", "always"], keys.Select(StoredSettings.None.ApplyTo(own).ValueOf));
+    }
+
+    [Fact]
+    public void A_single_stored_value_wins_and_the_files_decide_the_rest()
+    {
+        var stored = StoredSettings.None.With(Values(("cluster.down-after", "7s")));
+        var inForce = stored.ApplyTo(Load("cluster.down-after=9s", "cluster.fsync=os"));
+        Assert.Equal(("7s", "os"), (inForce.ValueOf("cluster.down-after"), inForce.ValueOf("cluster.fsync")));
+        Assert.False(stored.AreKept);
     }
 
     [Fact]
     public void A_restored_cluster_keeps_the_key_and_does_not_use_the_old_archive()
     {
-        var original = StoredSettings.Of(Load([Set, .. OtherValues.For(Load(Set)).Select(setting => $"{setting.Key}={setting.Value}")]));
+        var original = StoredSettings.Of(Load([.. OtherValues.For(Load()).Select(setting => $"{setting.Key}={setting.Value}")]));
         var restored = original.ForRestoredCluster().ApplyTo(Load());
         Assert.Null(restored.Settings.Archive);
         Assert.Contains(OtherValues.Recipient, restored.ValueOf("cluster.archive.recipients"));
@@ -86,9 +108,11 @@ public class StoredSettingsTests
     [Fact]
     public void A_restored_cluster_that_required_TLS_for_HTTP_starts_without_a_certificate()
     {
-        var original = StoredSettings.Of(Load(Set)).With(new Dictionary<string, string> { ["cluster.http.require-tls"] = "on" });
+        var original = StoredSettings.Of(Load()).With(new Dictionary<string, string> { ["cluster.http.require-tls"] = "on" });
         Assert.Equal("auto", original.ForRestoredCluster().ApplyTo(Load()).ValueOf("cluster.http.require-tls"));
     }
+
+    private static Dictionary<string, string> Values(params (string Key, string Value)[] pairs) => pairs.ToDictionary();
 
     private static LoadedSettings Load(params string[] definitions) => SettingsLoader.Load([], definitions, dataDir: null);
 }

@@ -59,6 +59,7 @@ internal sealed class RespClient : IAsyncDisposable
     public RespClient(RespServices services, WorkLoop? loop = null)
     {
         Services = services;
+        LoneCluster.Serve(services);
         var session = Services.NewSession(null, null);
         Services.Clients.Add(session);
         var connection = new RespConnection(Services, session, new Duplex(_toServer.Reader, _toClient.Writer), loop);

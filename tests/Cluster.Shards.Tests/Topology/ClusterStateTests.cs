@@ -58,7 +58,7 @@ public sealed class ClusterStateTests
     [Fact]
     public void A_topology_is_current_once_the_meta_leader_has_no_newer_one()
     {
-        var (content, freshness) = (ClusterOf(3), new TopologyFreshness(IdOf(1), _members, startedAt: 0));
+        var (content, freshness) = (ClusterOf(3), new TopologyFreshness(IdOf(1), _members));
         Assert.False(freshness.IsCurrent(content, 1));
         var report = new NodeReport(IdOf(2), 1, Epoch: 5, 0, 1, [new LedShard(ShardId.Meta, 1, true, content.MetaVoters, [])]);
         _members.Admit(report, content, 2);
@@ -68,8 +68,8 @@ public sealed class ClusterStateTests
     }
 
     [Fact]
-    public void Without_a_meta_leader_the_limits_hold_after_a_wait() =>
-        Assert.True(new TopologyFreshness(IdOf(1), _members, startedAt: 0).IsCurrent(ClusterOf(3), TopologyFreshness.PatienceMicros));
+    public void Without_a_meta_leader_a_topology_is_never_current() =>
+        Assert.False(new TopologyFreshness(IdOf(1), _members).IsCurrent(ClusterOf(3), now: long.MaxValue / 2));
 
     private static Guid IdOf(int number) => new(number, 0, 0, new byte[8]);
 

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.Verbs.Administration;
 
-/// <summary>`config`, `config get`, `config set` and `config adopt`: the settings that belong to the cluster.</summary>
+/// <summary>`config`, `config get` and `config set`: the settings that belong to the cluster.</summary>
 internal static class ConfigVerb
 {
     private const string Restart = "`cluster restart` takes them one at a time.";
@@ -17,7 +17,7 @@ internal static class ConfigVerb
     {
         var (http, json) = (SharedOptions.Http(), SharedOptions.Json());
         var command = new Command("config", "Shows and changes the settings that belong to the cluster.")
-            { http, json, CreateGet(), CreateSet(), CreateAdopt() };
+            { http, json, CreateGet(), CreateSet() };
         command.SetAction(async (parsed, cancellation) =>
         {
             var config = await ReadAsync(parsed.GetValue(http)!, cancellation).ConfigureAwait(false);
@@ -56,8 +56,7 @@ internal static class ConfigVerb
         };
         var restart = new Option<bool>("--restart") { Description = "Then restarts the nodes that need it, as `cluster restart` does." };
         var timeout = RestartVerb.Timeout();
-        var command = new Command("set", "Changes settings for all nodes. The cluster needs a set of defaults.")
-            { pairs, at, restart, timeout };
+        var command = new Command("set", "Changes settings for all nodes.") { pairs, at, restart, timeout };
         command.SetAction(async (parsed, cancellation) =>
         {
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
@@ -99,38 +98,6 @@ internal static class ConfigVerb
         if (changes.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
             && Protection.AdviceOnEncryption(config.Settings.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
             yield return advice;
-    }
-
-    private static Command CreateAdopt()
-    {
-        var (http, set) = (SharedOptions.Http(), new Argument<string>("SET") { Description = $"{DefaultSets.Newest}" });
-        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would change, and changes nothing." };
-        var command = new Command("adopt", "Gives an existing cluster a set of defaults, for good. It then stores its users and settings, "
-            + "starting from those of the node that --at names. Its shards and its identity stay.") { set, dryRun, http };
-        command.SetAction(async (parsed, cancellation) =>
-        {
-            bool isDry = parsed.GetValue(dryRun);
-            var adoption = await AdminClient.AskAsync<AdoptionDocument>(
-                AdminClient.RootOf(parsed.GetValue(http)!), isDry ? HttpMethod.Get : HttpMethod.Post,
-                $"{ConfigEndpoint.AdoptionPath}?defaults={Uri.EscapeDataString(parsed.GetValue(set)!)}", Patience, cancellation,
-                "runs a release without sets of defaults").ConfigureAwait(false);
-            var output = parsed.InvocationConfiguration.Output;
-            TextTable.Write(output,
-            [
-                ["setting", "from", "to", "on"],
-                .. adoption.Changes.Select(change => new[]
-                {
-                    NameOf(change.Key), SettingFindings.Shown(change.From), SettingFindings.Shown(change.To),
-                    string.Join(", ", change.Nodes),
-                }),
-            ]);
-            output.WriteLine($"users that the cluster stores, and no file changes any more: {string.Join(", ", adoption.Users)}");
-            output.WriteLine(isDry ? "nothing was changed" : $"The cluster has the defaults {adoption.Defaults}. "
-                + $"Nodes take the settings at their next start. {Restart}");
-            if (!isDry) output.WriteLine("Start and add nodes as before, by their files and seed nodes: an adoption gives no join tokens.");
-            return ExitCode.Ok;
-        });
-        return command;
     }
 
     private static List<KeyValuePair<string, string>> PairsOf(string[] words)
@@ -177,7 +144,7 @@ internal static class ConfigVerb
         foreach (var row in config.Settings.Where(row => row.Differing is not []))
             output.WriteLine($"{NameOf(row.Key)}: {difference} {string.Join(", ", row.Differing)}");
         output.WriteLine(isStored
-            ? $"The cluster has the defaults {config.Defaults}, and stores these settings. `cluster config set` changes them."
-            : $"Each node follows its own files. `cluster config adopt {DefaultSets.Newest} --dry-run` shows the alternative.");
+            ? "The cluster stores these settings. `cluster config set` changes them."
+            : "Each node follows its own files, except for what `cluster config set` has stored.");
     }
 }

@@ -18,7 +18,7 @@ internal static class DrainVerb
         var at = SharedOptions.At();
         var cancel = new Option<bool>("--cancel") { Description = "Cancels the drain. Rebalancing then moves replicas back to the node." };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what the drain would cost, and changes nothing." };
-        var keep = new Option<bool>("--keep-copies") { Description = "Refuses the drain if a shard would be left with fewer copies." };
+        var keep = new Option<bool>("--keep-copies") { Description = "The default: refuses if a shard would be left with fewer copies." };
         var lose = new Option<bool>("--lose-copies") { Description = "Drains the node also if a shard is left with fewer copies." };
         var command = new Command("drain",
             "Moves all leaders, then all replicas, off a node without interrupting clients.") { node, at, cancel, dryRun, keep, lose };
@@ -30,25 +30,17 @@ internal static class DrainVerb
             if (cancels && (isDry || keeps)) throw new NodeRefusedException("--cancel goes with neither --dry-run nor --keep-copies");
             bool loses = parsed.GetValue(lose);
             if (loses && (cancels || keeps)) throw new NodeRefusedException("--lose-copies goes with neither --cancel nor --keep-copies");
-            if (isDry || keeps)
+            if (isDry)
             {
-                // Asked first, because an older node would ignore the parameter of the order.
-                var cost = await AskAsync<DrainCost>(HttpMethod.Get, address, name, cancellation).ConfigureAwait(false);
-                Write(cost, output);
-                if (keeps && cost.LowersCopies) throw new NodeRefusedException($"{name} is not drained, because shards would lose a copy");
-                if (isDry) return ExitCode.Ok;
+                Write(await CostAsync(address, name, cancellation).ConfigureAwait(false), output);
+                return ExitCode.Ok;
             }
 
             using var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false);
-            if (keeps) await AskAsync<object>(HttpMethod.Post, address, name, cancellation).ConfigureAwait(false);
-            else
-            {
-                string[] warnings = cancels ? [] : await WarningsAsync(address, name, cancellation).ConfigureAwait(false);
-                string[] manner = cancels ? ["CANCEL"] : loses ? ["FORCE"] : [];
-                output.WriteLine(client.Call(["CLUSTER", "DRAIN", name, .. manner]));
-                foreach (string warning in warnings) errors.WriteLine($"warning: {warning}");
-            }
-
+            string[] warnings = cancels ? [] : await WarningsAsync(address, name, cancellation).ConfigureAwait(false);
+            string[] manner = cancels ? ["CANCEL"] : loses ? ["FORCE"] : [];
+            output.WriteLine(client.Call(["CLUSTER", "DRAIN", name, .. manner]));
+            foreach (string warning in warnings) errors.WriteLine($"warning: {warning}");
             return cancels ? ExitCode.Ok : await WatchAsync(client, name, output, cancellation).ConfigureAwait(false);
         });
         return command;
@@ -65,25 +57,26 @@ internal static class DrainVerb
         foreach (string warning in cost.Warnings) output.WriteLine($"warning: {warning}");
     }
 
-    /// <summary>A plain drain needs only the client port, and works with older nodes.</summary>
+    /// <summary>A drain needs only the client port.</summary>
     private static async Task<string[]> WarningsAsync(string address, string name, CancellationToken cancellation)
     {
         try
         {
-            return (await AskAsync<DrainCost>(HttpMethod.Get, address, name, cancellation).ConfigureAwait(false)).Warnings;
+            return (await CostAsync(address, name, cancellation).ConfigureAwait(false)).Warnings;
         }
         catch (NodeRefusedException e)
         {
-            return [$"Shards lose a copy if no other node can take it. That could not be checked: {e.Message}"];
+            return [$"The cost of the drain could not be checked: {e.Message}"];
         }
     }
 
-    private static async Task<T> AskAsync<T>(HttpMethod method, string address, string name, CancellationToken cancellation)
+    private static async Task<DrainCost> CostAsync(string address, string name, CancellationToken cancellation)
     {
-        string target = $"{DrainEndpoint.Path}?node={Uri.EscapeDataString(name)}{(method == HttpMethod.Post ? "&keep-copies=true" : "")}";
+        string target = $"{DrainEndpoint.Path}?node={Uri.EscapeDataString(name)}";
         try
         {
-            return await AdminClient.AskAsync<T>(AdminClient.UrlOf(address), method, target, Patience, cancellation).ConfigureAwait(false);
+            return await AdminClient.AskAsync<DrainCost>(AdminClient.UrlOf(address), HttpMethod.Get, target, Patience, cancellation)
+                .ConfigureAwait(false);
         }
         catch (ApiErrorException e)
         {

@@ -177,11 +177,7 @@ internal static class ArchiveRestoreVerb
         var topology = StoredTopology.In(folder);
         var document = SharedDocument.Read(topology?.SharedConfig);
         var stored = document.Config ?? StoredSettings.None;
-        List<string> lines =
-        [
-            $"start it with `cluster {(stored.AreKept ? "start" : "node")} --data {ShellWord.Of(folder)}`; "
-                + "nodes that join will replicate from it",
-        ];
+        List<string> lines = [$"start it with `cluster start --data {ShellWord.Of(folder)}`; nodes that join will replicate from it"];
         if (!stored.AreKept) return lines[0];
         if (!document.NeedsNoPassword)
             lines.Add("that is on loopback and without TLS. To serve the old clients, add `--listen HOST --authority keep`, "

@@ -44,7 +44,7 @@ internal static class RestoredPast
         }
 
         var (old, last) = (restored.Config ?? StoredSettings.None, newest.Config ?? StoredSettings.None);
-        if (old.AreKept != last.AreKept) yield return "the cluster has no set of defaults: it adopted one later";
+        if (old.AreKept != last.AreKept) yield return "the cluster takes its settings from its files: it stored them later";
         var settings = old.AreKept == last.AreKept ? Differing(old.Values, last.Values) : [];
         foreach (var (key, then, later) in settings.Concat(Differing(restored.Settings, newest.Settings)))
         {

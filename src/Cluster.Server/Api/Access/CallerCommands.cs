@@ -19,7 +19,7 @@ internal static class CallerCommands
     {
         var command = new ArgumentList();
         foreach (byte[] word in words) command.Add(word);
-        return caller.User is { } user && CommandTable.Find(words[0]) is { } spec
-            && user.Restrictions?.Check(spec, command.Arguments, [], database) is null;
+        return CommandTable.Find(words[0]) is { } spec
+            && caller.User.Restrictions?.Check(spec, command.Arguments, [], database) is null;
     }
 }

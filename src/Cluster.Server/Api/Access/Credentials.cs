@@ -53,8 +53,8 @@ internal sealed class Credentials(
         if (OfSecret(() => secrets.Contain(password)) is { } holder) return holder;
         var named = name is [] ? "default"u8 : name;
         var (user, hash) = (access.Find(named), UserRules.HashOf(password));
-        var caller = new Caller(user, () => user?.Rules is { NeedsNoPassword: false } rules && rules.Admits(hash));
-        if (caller.IsValid()) return caller with { NeedsGrants = usersNeedGrants };
+        bool IsValid() => user?.Rules is { NeedsNoPassword: false } rules && rules.Admits(hash);
+        if (IsValid()) return new Caller(user!, IsValid) { NeedsGrants = usersNeedGrants };
         access.Log.Add("auth", "http", "AUTH"u8, named, clientAt(AddressOf(context)));
         return null;
     }

@@ -6,7 +6,6 @@ using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
-using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -55,7 +54,7 @@ internal sealed class HttpGuard
             return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
         bool isBehind = _access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
-        if (right != Right.Public && (caller is null || (caller.User is null && ShowsKeys(context, right))))
+        if (right != Right.Public && caller is null)
         {
             // Clients give up at a 401, and the cluster may well know this user.
             return isBehind && Credentials.ShowsFinalPassword(context) && HttpRoute.Of(context) is { } route
@@ -77,14 +76,7 @@ internal sealed class HttpGuard
     {
         if (_credentials.Check(context) is { } caller) return caller;
         bool hadSession = Credentials.Shown(context, "Bearer")?.StartsWith(HttpSessions.TokenPrefix, StringComparison.Ordinal) == true;
-        if (NeedsCredentials || hadSession) return null;
-        var user = _access.Default;
-        return Caller.Anonymous(user.Rules.IsOpen && !HttpExposure.ReachesFarther(_settings) ? user : null) with
-        {
-            IsValid = () => !NeedsCredentials,
-            LacksPassword = _access.NeedsPassword && !_settings.Get(HttpSection.AnonymousWrites),
-            IsOnAnonymousRoute = AnonymousRoutes.Contain(HttpRoute.Of(context)),
-        };
+        return NeedsCredentials || hadSession ? null : Caller.Anonymous(_access.Default, () => !NeedsCredentials);
     }
 
     private async Task RunAsync(HttpContext context, RequestDelegate next, Caller caller, Right right)
@@ -125,27 +117,23 @@ internal sealed class HttpGuard
             foreach (var (context, _) in _running.Where(request => !request.Value()).ToList()) context.Abort();
     }
 
-    /// <summary>A feed of elements shows all stored keys, unlike the feed that release 0.2.0 gave to anonymous callers.</summary>
-    private static bool ShowsKeys(HttpContext context, Right right) => right == Right.Keys
-        || (right == Right.Feed && (!AnonymousRoutes.Contain(HttpRoute.Of(context)) || context.Query("kind") is "elements" or "edits"));
-
     private static Task DenyAsync(HttpContext context, Caller caller, Right right, string name)
     {
-        if (caller.IsAnonymous) return ChallengeAsync(context, AnonymousRoutes.Advice);
+        if (caller.IsAnonymous) return ChallengeAsync(context);
         var missing = new HttpGrant(right == Right.Keys ? Right.View : right, name);
         string advice = caller is { NeedsGrants: true, User.Rules.HasAllRights: true }
-            ? ". Add it, or set cluster.http.require-credentials = on, which gives users with ~* +@all every right on HTTP"
+            ? ". Add it, or set cluster.http.require-credentials = auto, which gives users with ~* +@all every right on HTTP"
             : "";
         // Only the statements in its body show whether a request of SQL writes.
         string toWrite = right == Right.ReadDatabase ? $" to read, or {new HttpGrant(Right.WriteDatabase, name)} to read and write" : "";
         return context.ReplyAsync(Status403Forbidden, $"the user {caller.Name} lacks the ACL rule {missing}{toWrite}{advice}\n");
     }
 
-    private static Task ChallengeAsync(HttpContext context, string cause = CredentialsRequired)
+    private static Task ChallengeAsync(HttpContext context)
     {
         // Basic makes a browser open its own dialog over the page's form.
         bool isFromScript = context.Request.Headers.XRequestedWith.Count > 0;
         context.Response.Headers.WWWAuthenticate = isFromScript ? ["Bearer"] : new[] { "Bearer", "Basic realm=\"cluster\"" };
-        return context.ReplyAsync(Status401Unauthorized, cause + "\n");
+        return context.ReplyAsync(Status401Unauthorized, CredentialsRequired + "\n");
     }
 }

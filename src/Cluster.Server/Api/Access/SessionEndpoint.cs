@@ -63,7 +63,7 @@ internal static class SessionEndpoint
     private static SessionDocument DocumentOf(Caller caller)
     {
         string[] rights = [.. Listed.Where(right => caller.Has(right)).Select(right => ApiJson.NameOf(right))];
-        bool readsAll = caller.User?.Restrictions is not { } rules || Enumerable.Range(0, DatabaseTable.Count).All(rules.AllowReadOfAll);
+        bool readsAll = caller.User.Restrictions is not { } rules || Enumerable.Range(0, DatabaseTable.Count).All(rules.AllowReadOfAll);
         return new(caller.IsAnonymous ? null : caller.Name, rights, ReadsOnlySomeKeys: readsAll ? null : true);
     }
 }

@@ -5,11 +5,11 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Server.Api.Access;
 
 /// <param name="Epoch">The users and settings of this topology, or of a later one, are in force on the node.</param>
-internal sealed record SharedConfigState(bool IsShared, long Epoch);
+internal sealed record SharedConfigState(long Epoch, bool IsShared = true);
 
 /// <summary>GET /api/shared-config?epoch=N waits until the node has that topology, for at most cluster.write-timeout.</summary>
-/// <param name="refresh">Puts the newest topology into force, and returns whether the cluster keeps users and settings.</param>
-internal sealed class SharedConfigEndpoint(NodeHandle self, Func<bool> refresh)
+/// <param name="refresh">Puts the newest topology into force.</param>
+internal sealed class SharedConfigEndpoint(NodeHandle self, Action refresh)
 {
     public const string Path = "/api/shared-config";
 
@@ -25,7 +25,7 @@ internal sealed class SharedConfigEndpoint(NodeHandle self, Func<bool> refresh)
         timeout.CancelAfter(self.WriteTimeout);
         await self.Topology.NewerThanAsync(wanted - 1, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         long epoch = self.Topology.Current.Epoch;
-        bool isShared = refresh();
-        await context.ReplyJsonAsync(new SharedConfigState(isShared, epoch)).ConfigureAwait(false);
+        refresh();
+        await context.ReplyJsonAsync(new SharedConfigState(epoch)).ConfigureAwait(false);
     }
 }

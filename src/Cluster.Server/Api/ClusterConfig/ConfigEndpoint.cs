@@ -5,8 +5,6 @@ using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Config;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
@@ -15,20 +13,15 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ClusterConfig;
 
-/// <summary>/api/config: the cluster's settings, and its adoption of a set of defaults.</summary>
+/// <summary>/api/config: the cluster's settings and users.</summary>
 /// <param name="watch">Null for a port that has no node behind it.</param>
-internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SharedCommit commit, SettingsWatch? watch)
+internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SettingsWatch? watch)
 {
-    public const string Path = "/api/config", AdoptionPath = "/api/config/adoption";
+    public const string Path = "/api/config";
 
     private NodeValues Own => watch?.Own ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
 
-    public HttpRoute[] Routes() =>
-    [
-        new(HttpRoute.Get, Path, Replying(GetAsync), Right.View),
-        new(HttpRoute.Get, AdoptionPath, Replying(async request => (await PlanAsync(request).ConfigureAwait(false)).Preview), Right.Admin),
-        new(HttpRoute.Post, AdoptionPath, Replying(AdoptAsync), Right.Admin),
-    ];
+    public HttpRoute[] Routes() => [new(HttpRoute.Get, Path, Replying(GetAsync), Right.View)];
 
     private static string Unicode(string latin1) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(latin1));
 
@@ -44,8 +37,8 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
         if (request.Caller == Caller.Node) return own;
         NodeValues[] nodes = [own, .. await watch!.AskOthersAsync().ConfigureAwait(false)];
         var values = watch.OfCluster();
-        string set = values[DefaultSets.Key];
-        var defaults = SettingsLoader.Load([], [$"{DefaultSets.Key}={set}"], dataDir: null);
+        string set = watch.Settings.Stored.Values.GetValueOrDefault(StoredSettings.CompleteKey, "");
+        var defaults = SettingsLoader.Load([]);
         var rows = values.OrderBy(setting => setting.Key, StringComparer.Ordinal).Select(setting => new ConfigDocument.SettingRow(
             setting.Key, setting.Value, defaults.ValueOf(setting.Key),
             [.. nodes.Where(node => node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value).Select(node => node.Name)],
@@ -94,67 +87,6 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Shar
         };
     }
 
-    private async Task<AdoptionDocument> AdoptAsync(ConsoleRequest request)
-    {
-        var (preview, change) = await PlanAsync(request).ConfigureAwait(false);
-        return await commit(change).ConfigureAwait(false) is ({ } error, _)
-            ? throw new RequestRefusedException(
-                error.StartsWith("ERR ", StringComparison.Ordinal) ? Status400BadRequest : Status503ServiceUnavailable, error)
-            : preview;
-    }
-
-    /// <summary>
-    /// The cluster takes this node's values, and the set's where its files have none. So no other node may have a protection that this
-    /// one lacks. Clients go on seeing the same server, and no shard changes.
-    /// </summary>
-    private async Task<(AdoptionDocument Preview, SharedChange Change)> PlanAsync(ConsoleRequest request)
-    {
-        request.RequireAllRights();
-        var (own, settings, set) = (Own, watch!.Settings, request.Text("defaults"));
-        if (settings.Stored.AreKept) throw Invalid($"the cluster has the defaults {settings.Stored.Values[DefaultSets.Key]} already");
-        if (set != DefaultSets.Newest) throw Invalid($"there is no set of defaults '{set}': expected {DefaultSets.Newest}");
-        if (!self.Topology.Features.Allows(Feature.StoredSettings))
-            throw Invalid($"this needs {Features.Lacking(Feature.StoredSettings)}");
-        NodeValues[] nodes = [own, .. await watch!.AskOthersAsync().ConfigureAwait(false)];
-        RefuseWeakening(own, nodes);
-        var stored = StoredSettings.Of(Adopted(settings.Own, own, set));
-        var changes =
-            from setting in stored.Values
-            from node in nodes
-            where node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value
-            group node.Name by (setting.Key, From: node.Values[setting.Key], To: setting.Value) into same
-            select new AdoptionDocument.ChangeRow(same.Key.Key, same.Key.From, same.Key.To, [.. same.Order(StringComparer.Ordinal)]);
-        var users = SharedDocument.LinesOf(access.All);
-        return (
-            new AdoptionDocument(set, [.. changes], [.. users.Keys.Select(Unicode)]),
-            new SharedChange { Config = stored, NewUsers = users, Settings = SettingValues.ForRedis(stored.Values) });
-    }
-
-    private static LoadedSettings Adopted(LoadedSettings files, NodeValues own, string set)
-    {
-        var kept = own.Values.Where(setting => setting.Key == "cluster.identity" || SettingValues.HoldsAtOnce(setting.Key)).ToDictionary();
-        (kept[DefaultSets.Key], kept["cluster.shared-config"]) = (set, "on");
-        try
-        {
-            return StoredSettings.Override(files, kept);
-        }
-        catch (SettingsException e)
-        {
-            throw Invalid(e.Message);
-        }
-    }
-
     private string[] SilentBesides(NodeValues[] nodes) =>
         [.. self.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
-
-    private void RefuseWeakening(NodeValues own, NodeValues[] nodes)
-    {
-        if (own.IsReader) throw Invalid($"the cluster would take the settings of the reader {own.Name}: name a voter with --at");
-        if (SilentBesides(nodes) is [_, ..] silent)
-            throw Invalid($"the settings of {string.Join(", ", silent)} are unknown: start all nodes, or forget the lost");
-        var findings = new SettingFindings(own);
-        findings.CompareWithNodes(nodes[1..], own.Values.Keys);
-        if (findings.Alarms is [var alarm, ..])
-            throw Invalid($"the cluster would take the settings of {own.Name}, but {alarm.Text}. Name another node with --at");
-    }
 }

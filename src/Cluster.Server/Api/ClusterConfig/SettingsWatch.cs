@@ -61,14 +61,9 @@ internal sealed class SettingsWatch(
         if (Own is not { } own) return null;
         if (TimeProvider.System.GetElapsedTime(Volatile.Read(ref _askedAt)) > AgeMax) _ = AskOthersAsync();
         var findings = new SettingFindings(own);
-        findings.CompareWithNodes(_others, Settings.Stored.AreKept ? NodeValues.OwnKeys : own.Values.Keys);
-        if (Settings.Stored.AreKept) JudgeAsMember(findings, own);
-        else if (Settings.Own.Settings.Defaults is [_, ..] set)
-            findings.Advice.Add($"{own.Name}: {DefaultSets.Key} has no effect, because the cluster has formed without it. "
-                + $"`cluster config adopt {set} --dry-run` shows what it would change.");
-        if (live.BeginsReadOnly && !own.IsReader)
-            findings.Advice.Add($"{own.Name} is a voter with cluster.resp.readonly = on, so its clients' reads may be stale. "
-                + "Remove that setting unless this is meant.");
+        var stored = Settings.Stored;
+        findings.CompareWithNodes(_others, stored.AreKept ? NodeValues.OwnKeys : own.Values.Keys.Except(stored.Values.Keys));
+        JudgeAsMember(findings, own);
         return findings;
     }
 
@@ -135,7 +130,8 @@ internal sealed class SettingsWatch(
     {
         // No advice may ask for the restart that would stop all writes.
         string? harm = HarmOfNextStart();
-        findings.CompareWithCluster(live.OfCluster().Where(setting => harm is null || setting.Key != PolicyKey).ToDictionary());
+        var ofCluster = live.OfCluster();
+        findings.CompareWithCluster(ofCluster.Where(setting => harm is null || setting.Key != PolicyKey).ToDictionary());
         foreach (var (key, value) in OfCluster())
             if (IgnoredValueOf(key) is { } inFile && inFile != value) findings.AddIgnored(key, inFile, value);
         JudgeUsers(findings, own);
@@ -144,10 +140,10 @@ internal sealed class SettingsWatch(
                 $"Correct that on {own.Name}, or with `cluster config set`, before it stops."));
         if (harm is not null) findings.Advice.Add(harm);
         if (!SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
-            && Settings.Stored.Values.GetValueOrDefault(Protection.ArchiveKey) == "")
+            && ofCluster[Protection.ArchiveKey].Length == 0)
             findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "
                 + "`cluster config set archive.url URL` gives it one.");
-        if (Protection.AdviceOnEncryption(Settings.Stored.Values) is { } advice) findings.Advice.Add(advice);
+        if (Protection.AdviceOnEncryption(ofCluster) is { } advice) findings.Advice.Add(advice);
     }
 
     /// <summary>A value that the node started with is no contradiction: the cluster has changed since.</summary>
@@ -168,7 +164,7 @@ internal sealed class SettingsWatch(
                 $"Send `CONFIG SET requirepass PASSWORD` to any node, or remove the password from {own.Name} and restart it."));
         else if (overridden is not [])
             findings.Advice.Add($"{own.Name}: its password or ACL file has no effect on {string.Join(", ", overridden)}, "
-                + "because the cluster keeps those users. `ACL SETUSER` changes them.");
+                + "because the cluster stores other rules for them. `ACL SETUSER` changes those, and so does a change of their lines.");
         if (access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host))
             findings.Advice.Add("clients on the network need no password. `CONFIG SET requirepass PASSWORD` sets one.");
     }

@@ -32,7 +32,7 @@ internal sealed class CommandEndpoint(LocalPort port)
         byte[][][] commands = [.. body.Commands.Select(Split)];
         RefuseUnfinished([.. commands.Select(words => CommandTable.Find(words[0])?.Name)]);
         return new(await LocalClient.RunAsync(
-            port, request, request.Caller.User!,
+            port, request, request.Caller.User,
             client => body.Watch is null ? client.PipelineAsync(commands) : RunCheckedAsync(client, body, commands), ReplyBytesMax)
             .ConfigureAwait(false));
     }
@@ -41,7 +41,7 @@ internal sealed class CommandEndpoint(LocalPort port)
     public Task<CommandReply> AdministerAsync(ConsoleRequest request, params object[] command) =>
         request.Caller.IsAnonymous && !request.Caller.MayRun(0, ConsoleRequest.Words(command))
             ? throw new RequestRefusedException(StatusCodes.Status401Unauthorized, "sign in as a user with the ACL rule http:admin")
-            : LocalClient.RunAsync(port, request, Caller.Node.User!, client => client.CallAsync(command), ReplyReader.Unbounded);
+            : LocalClient.RunAsync(port, request, Caller.Node.User, client => client.CallAsync(command), ReplyReader.Unbounded);
 
     /// <summary>A change of the key that leaves the checks true, such as one of another field, only costs an attempt.</summary>
     private static async Task<CommandReply[]> RunCheckedAsync(LocalClient client, CommandsRequest body, byte[][][] commands)

@@ -39,7 +39,7 @@ internal sealed class ConsoleRequest(HttpContext context)
     };
 
     /// <summary>`http:admin` alone gives no right on keys, so it must not lead to the secret or change who may use them.</summary>
-    public bool HasAllRights => Caller.User?.Rules.HasAllRights == true;
+    public bool HasAllRights => Caller.User.Rules.HasAllRights;
 
     public static RequestRefusedException Invalid(string cause) => new(Status400BadRequest, cause);
 

@@ -71,5 +71,5 @@ internal sealed class KeyBrowser(LocalPort port)
     }
 
     private Task<T> AsCallerAsync<T>(ConsoleRequest request, Func<LocalClient, Task<T>> use) =>
-        LocalClient.RunAsync(port, request, request.Caller.User!, use);
+        LocalClient.RunAsync(port, request, request.Caller.User, use);
 }

@@ -74,7 +74,7 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
         var (key, record, replaces) = (request.Key, RecordOf(request), request.Context.Query("replace") == "true");
         int? shard = ShardOf(request);
         request.Require("RESTORE", key, 0, "");
-        return LocalClient.RunAsync(port, request, Caller.Node.User!, async client =>
+        return LocalClient.RunAsync(port, request, Caller.Node.User, async client =>
         {
             var writer = new KeyWriter(nodeName, onlyMissing: !replaces, request.Database, _ => client.Blocking());
             try

@@ -42,7 +42,7 @@ internal sealed class LoadGatherer(NodeHandle self, ClientRegistry connected, Sl
     private static LoadDocument.NodeRow Filter(LoadDocument.NodeRow row, Caller caller)
     {
         // The slow log keeps shortened arguments, which cannot be matched with key patterns.
-        bool seesArguments = caller.User!.Restrictions?.Selectors
+        bool seesArguments = caller.User.Restrictions?.Selectors
             .Any(selector => selector.ReadsAllKeys && Enumerable.Range(0, Databases.Count).All(selector.Databases.Allow)) != false;
         return row with
         {

@@ -34,7 +34,7 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
 
         RequestDelegate Serving<T>(Func<JournalEndpoint, Task<T>> serve, Caller? runsAs = null)
             where T : class => Replying(request => LocalClient.RunAsync(
-                port, request, (runsAs ?? request.Caller).User!, client => serve(new(request, client)), ReplyReader.Unbounded));
+                port, request, (runsAs ?? request.Caller).User, client => serve(new(request, client)), ReplyReader.Unbounded));
     }
 
     private static string[] KeysOf(string journal) => [.. HashTags.Select(tag => $"journal:{journal}:{{{tag}}}")];

@@ -25,7 +25,6 @@ internal static class ApiOperations
 
     private static readonly ApiField OneShard = Number("shard", "Only this shard. The default is all.");
     private static readonly ApiField OneNode = Text("node", "Its name. The default is the one that answers.");
-    private static readonly ApiField Defaults = Text("defaults", "The name of the set, such as 0.5.").Required();
     private static readonly ApiField Generation = Number("generation", "A generation of the archive from before a recovery.");
     private static readonly ApiField MaxBytes = Number("maxBytes", "The bytes of log that a slot may retain.");
     private static readonly ApiField MaxRecords = Number("maxRecords", "The records that a slot may retain.");
@@ -82,8 +81,6 @@ internal static class ApiOperations
         "POST /api/restart" => new(
             "restartNode", "Restart a node if it gets its permit now", Of<RestartDocument>(), OneNode,
             Text("process", "From the GET. Any other restarts nothing.").Required()),
-        "GET /api/config/adoption" => new("previewAdoption", "What a set of defaults would change", Of<AdoptionDocument>(), Defaults),
-        "POST /api/config/adoption" => new("adoptDefaults", "Give the cluster a set of defaults", Of<AdoptionDocument>(), Defaults),
         "POST /api/join/token" => new(
             "createToken", "A token with which nodes join", Of<TokenDocument>(), Number("seconds", "Its lifetime, by default 3600.")),
         "GET /api/join/authority" => new("getAuthority", "The certificate authority of the nodes", Of<AuthorityDocument>()),

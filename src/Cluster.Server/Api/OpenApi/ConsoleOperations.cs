@@ -57,8 +57,7 @@ internal static class ConsoleOperations
         "GET /api/drain" => new("previewDrain", "What a drain of a node would cost", Of<DrainCost>(), NodeName),
         "POST /api/drain" => new(
             "drainNode", "Begin to empty a node", Of<CommandReply>(), NodeName,
-            Flag("keep-copies", "Refuse if a shard would lose a copy."),
-            Flag("lose-copies", "Drain even then, despite `cluster.drain-keeps-copies`.")),
+            Flag("lose-copies", "Drain even if a shard would lose a copy.")),
         "DELETE /api/drain" => new("endDrain", "Let a node serve again", Of<CommandReply>(), NodeName),
         "POST /api/transfer" => new(
             "transferShard", "Make a node the leader of a shard", Of<CommandReply>(), Number("shard", "The shard.").Required(), NodeName),

@@ -17,18 +17,14 @@ internal static class SettingFigures
     {
         [ReplicationSection.CommandTimeLimit] = "CommandTimeLimit",
         [ReplicationSection.KeepRetiredShards] = "KeepRetiredShards",
-        [ReplicationSection.DrainKeepsCopies] = "DrainKeepsCopies",
         [ReplicationSection.DiskCheckInterval] = "DiskCheckInterval",
         [StorageSection.RefusesLateSlots] = "RefusesLateSlots",
         [StorageSection.FeedsWholeStrings] = "FeedsWholeStrings",
         [StorageSection.AllDatabases] = "AllDatabases",
         [ResourceSection.CacheSize] = "CacheSize",
         [RoutingSection.ReportsHeap] = "ReportsHeap",
-        [RespSection.SteerClients] = "SteersClients",
-        [RespSection.AcceptSecret] = "RespAcceptsSecret",
         [RespSection.ReadOnly] = "RespReadOnly",
         [RespSection.SentinelPort] = "SentinelPort",
-        [HttpSection.AnonymousWrites] = "HttpAnonymousWrites",
     };
 
     public static Dictionary<string, string> Of(ClusterSettings settings)

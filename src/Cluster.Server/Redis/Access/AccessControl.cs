@@ -16,7 +16,7 @@ internal sealed class AccessControl
     private readonly Lock _changing = new();
     private readonly Dictionary<string, UserRules> _own = [];
     private Dictionary<string, UserRules> _shared = [];
-    private Dictionary<string, UserRules> _configured;
+    private volatile IReadOnlyDictionary<string, UserRules> _inFile = new Dictionary<string, UserRules>();
     private UserRules? _fallback;
     private int _generation;
 
@@ -25,8 +25,7 @@ internal sealed class AccessControl
     {
         var editor = new UserEditor(DefaultName, null, startsWithAllChannels: true);
         editor.Apply(["on", "nopass", "allkeys", "allcommands", .. passwordHashes.Select(hash => "#" + hash)]);
-        _users[DefaultName] = Default = new User(_own[DefaultName] = editor.Result);
-        _configured = new(_own);
+        _users[DefaultName] = Default = new User(_own[DefaultName] = OfPassword = editor.Result);
     }
 
     /// <summary>Raised after each change, on the thread that made it.</summary>
@@ -37,11 +36,13 @@ internal sealed class AccessControl
 
     public User Default { get; }
 
-    /// <summary>For everything, or for what `default` may not do and another user may.</summary>
-    public bool NeedsPassword => !Default.Rules.IsOpen
-        || (!Default.Rules.HasAllRights && _users.Any(user => user.Value.Rules is { IsOn: true, NeedsNoPassword: false }));
+    /// <summary>The user `default` as cluster.resp.password describes it.</summary>
+    public UserRules OfPassword { get; }
 
-    /// <summary>It signs in as <see cref="User.SecretHolder"/>. Null unless cluster.resp.accept-secret is on.</summary>
+    /// <summary>The users of the ACL file, by name. Each load gives a new instance.</summary>
+    public IReadOnlyDictionary<string, UserRules> InFile => _inFile;
+
+    /// <summary>It signs in as <see cref="User.SecretHolder"/>.</summary>
     public SharedSecrets? Secret { get; init; }
 
     public AclLog Log { get; } = new();
@@ -60,15 +61,6 @@ internal sealed class AccessControl
         get
         {
             lock (_changing) return _own[DefaultName];
-        }
-    }
-
-    /// <summary>What this node's configuration, and commands that held only here, have made of the users.</summary>
-    public UserRules[] Own
-    {
-        get
-        {
-            lock (_changing) return [.. _own.Values];
         }
     }
 
@@ -134,32 +126,6 @@ internal sealed class AccessControl
         return Ascii.Equals(name, User.SecretName) && Secret?.Contain(password) == true ? User.SecretHolder : null;
     }
 
-    /// <summary>Applies all rules or none.</summary>
-    public RuleError? Set(string name, IReadOnlyList<string> rules)
-    {
-        lock (_changing)
-        {
-            var current = _own.GetValueOrDefault(name);
-            if (current is null && _own.Count >= UsersMax) return new RuleError(null, $"a node has at most {UsersMax} users");
-            var editor = new UserEditor(name, current, StartsWithAllChannels);
-            if (editor.Apply(rules) is { } error) return error;
-            _own[name] = editor.Result;
-            Enforce([name]);
-            return null;
-        }
-    }
-
-    /// <summary>Its connections may do nothing from now on. The caller closes them.</summary>
-    public bool Delete(string name)
-    {
-        lock (_changing)
-        {
-            if (name == DefaultName || !_own.Remove(name)) return false;
-            Enforce([name]);
-            return true;
-        }
-    }
-
     /// <summary>The default user keeps its rules unless it is listed, so an incomplete list cannot remove its password.</summary>
     public void Replace(IReadOnlyDictionary<string, UserRules> users)
     {
@@ -167,15 +133,9 @@ internal sealed class AccessControl
         {
             foreach (string name in _own.Keys.Where(name => name != DefaultName)) _own.Remove(name);
             foreach (var (name, rules) in users) _own[name] = rules;
-            _configured = new(_own);
+            _inFile = users;
             Enforce(_users.Keys.Union(_own.Keys));
         }
-    }
-
-    /// <summary>Undoes what commands have changed since the start, or since the ACL file was loaded.</summary>
-    public void DropChanges()
-    {
-        lock (_changing) Replace(_configured);
     }
 
     /// <summary>Replaces the users that the cluster keeps.</summary>

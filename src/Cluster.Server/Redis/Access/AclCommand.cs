@@ -7,7 +7,7 @@ using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
 
-/// <summary>ACL and its subcommands. Each concerns only the node that receives it, unless the cluster keeps the users.</summary>
+/// <summary>ACL and its subcommands. The cluster stores each change of a user.</summary>
 internal static class AclCommand
 {
     private const int PasswordBitsMax = 4096;
@@ -18,6 +18,7 @@ internal static class AclCommand
     {
         if (arguments.Is(1, "SETUSER"u8)) Set(router, arguments);
         else if (arguments.Is(1, "DELUSER"u8)) Delete(router, Words(arguments, from: 2));
+        else if (arguments.Is(1, "LOAD"u8)) Load(router);
         else router.Answer(Answer, arguments);
     }
 
@@ -38,15 +39,8 @@ internal static class AclCommand
             case "GETUSER":
                 Describe(ref output, access.Find(arguments[2])?.Rules);
                 break;
-            case "LOAD":
-                output.OkUnless(access.File is null ? NoFile : Failure("the users are unchanged", access.File.Load()));
-                ClientKill.CloseRevoked(router.Services, router.Session);
-                break;
-            case "SAVE" when router.Services.Share is not null:
-                output.Ok(); // Every change is stored already.
-                break;
             case "SAVE":
-                output.OkUnless(access.File is null ? NoFile : Failure("the users were not saved", access.File.Save()));
+                output.Ok(); // Every change is stored already.
                 break;
             case "DRYRUN":
                 DryRun(ref output, access, router.Database, arguments);
@@ -66,7 +60,19 @@ internal static class AclCommand
         }
     }
 
-    private static string? Failure(string outcome, string? reason) => reason is null ? null : $"ERR {outcome}: {reason}";
+    private static void Load(CommandRouter router)
+    {
+        var services = router.Services;
+        if (services.Access.File is { } file) SharedCommands.Commit(router, () => Task.Run(() => LoadAsync(file)), repliesWithCount: false);
+        else router.Fail(NoFile);
+
+        async Task<(string? Error, int Deleted)> LoadAsync(AclFile changed)
+        {
+            if (changed.Load() is { } reason) return ($"ERR the users are unchanged: {reason}", 0);
+            ClientKill.CloseRevoked(services, caller: null);
+            return (await services.ShareChangedLines().ConfigureAwait(false), 0);
+        }
+    }
 
     private static void Set(CommandRouter router, CommandArguments arguments)
     {
@@ -78,19 +84,14 @@ internal static class AclCommand
             return;
         }
 
-        var (services, name, rules) = (router.Services, Encoding.Latin1.GetString(arguments[2]), Words(arguments, from: 3));
-        if (services.Share is not null) SharedCommands.Commit(router, new() { User = UserChange.Of(services.Access, name, rules) });
-        else if (services.Access.Set(name, rules) is { } error) router.Fail(error.Reply);
-        else router.Ok();
-        ClientKill.CloseRevoked(services, router.Session);
+        var change = UserChange.Of(router.Services.Access, Encoding.Latin1.GetString(arguments[2]), Words(arguments, from: 3));
+        SharedCommands.Commit(router, new() { User = change });
     }
 
     private static void Delete(CommandRouter router, string[] names)
     {
         if (names.Contains(AccessControl.DefaultName)) router.Fail("ERR The 'default' user cannot be removed"u8);
-        else if (router.Services.Share is not null) SharedCommands.DeleteUsers(router, names);
-        else router.Local(Encoding.ASCII.GetBytes($":{names.Count(router.Services.Access.Delete)}\r\n"));
-        ClientKill.CloseRevoked(router.Services, router.Session);
+        else SharedCommands.DeleteUsers(router, names);
     }
 
     public static string[] Words(CommandArguments arguments, int from)

@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Server.Users;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Server.Redis.Access;
 
@@ -8,17 +7,16 @@ namespace Cluster.Server.Redis.Access;
 internal sealed class AclFile(string path, AccessControl access)
 {
     private const int BytesMax = 16 << 20;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly Lock _using = new();
 
-    /// <summary>The content that was last loaded or saved.</summary>
+    /// <summary>The content that was last loaded.</summary>
     private string? _known;
 
     public string Path => path;
 
     /// <summary>Replaces the users. If anything is wrong, it changes nothing and returns the file, the line and the reason.</summary>
-    /// <param name="onlyIfChanged">Keeps the changes of ACL SETUSER if the content is still the same, as it is after ACL SAVE.</param>
+    /// <param name="onlyIfChanged">For a watch, which may see a file that is half written.</param>
     public string? Load(bool onlyIfChanged = false)
     {
         lock (_using)
@@ -45,39 +43,6 @@ internal sealed class AclFile(string path, AccessControl access)
             // An editor may empty the file before it writes the new content.
             if (onlyIfChanged && users.Count == 0) return $"{path}: there is no user in it";
             access.Replace(users);
-            _known = text;
-            return null;
-        }
-    }
-
-    /// <summary>Replaces the file in one step. Returns the reason if that fails.</summary>
-    public string? Save()
-    {
-        lock (_using)
-        {
-            string text = string.Concat(access.All.Select(rules => rules + "\n"));
-            // Several nodes may share the file.
-            string temporary = $"{path}.{Guid.NewGuid():N}.tmp";
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            try
-            {
-                if (!OperatingSystem.IsWindows())
-                    options.UnixCreateMode = File.Exists(path) ? File.GetUnixFileMode(path) : OwnerOnly;
-                using (var file = new FileStream(temporary, options))
-                {
-                    file.Write(Encoding.Latin1.GetBytes(text));
-                    file.Flush();
-                    CurrentPlatform.Sync(file.SafeFileHandle, temporary);
-                }
-
-                File.Move(temporary, path, overwrite: true);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                if (File.Exists(temporary)) File.Delete(temporary);
-                return $"{path}: {e.Message}";
-            }
-
             _known = text;
             return null;
         }

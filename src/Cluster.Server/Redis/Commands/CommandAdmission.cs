@@ -86,7 +86,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
 
     /// <summary>Users that may be outdated can only look at the node (M14).</summary>
     private bool RunsWhileLoading(CommandSpec spec, CommandSpec named) => spec.HasAny(CommandTraits.Loading)
-        && (Services.Share is null || !named.HasAny(CommandTraits.Admin) || named.Name is "cluster|placement" or "config|get");
+        && (!named.HasAny(CommandTraits.Admin) || named.Name is "cluster|placement" or "config|get");
 
     private bool NamesReservedKey(CommandSpec spec, CommandArguments arguments)
     {

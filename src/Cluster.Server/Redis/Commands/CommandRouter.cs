@@ -32,7 +32,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     private bool _collecting;
     private int _collectedShard;
     private string? _collectedRefusal;
-    private User _collectedUser = null!;
 
     private List<int> _keys = [];
     private NamedWrite _named;
@@ -59,7 +58,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     public int? CollectedShard => _collectedShard == None ? null : _collectedShard;
 
     /// <summary>The user that the current command runs as.</summary>
-    public User User => _collecting ? _collectedUser : session.User;
+    public User User => session.User;
 
     /// <summary>The list that <see cref="KeysOf"/> fills. All parts of the router share it, so that a command allocates none.</summary>
     public List<int> KeyIndexes => _keys;
@@ -150,7 +149,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         _round = commands;
         _collecting = true;
         _collectedShard = None;
-        (_collectedRefusal, _collectedUser) = (null, session.User);
+        _collectedRefusal = null;
         bool lacksDatabase = session.LacksDatabase, postpones = false;
         try
         {
@@ -159,13 +158,13 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
                 Database = QueuedDatabase(transaction, i);
-                if (!Admission.Permits(_collectedUser, spec, arguments, Database)) continue;
+                if (!Admission.Permits(session.User, spec, arguments, Database)) continue;
                 var named = spec.Resolve(arguments)!;
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
                 if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Databases;
                 if (Admission.IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) Admission.FailWithoutDatabase(spec);
                 else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones))
-                    PostponedCommands.Add(this, i, ref _collectedUser);
+                    PostponedCommands.Add(this, i);
                 else spec.Handler(this, arguments);
                 Observe(spec, arguments);
             }

@@ -1,7 +1,3 @@
-using System.Text;
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Users;
-
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
@@ -15,22 +11,15 @@ internal static class PostponedCommands
         spec.HasAny(CommandTraits.ShowsNode | CommandTraits.ChangesNode) && (hasBegun |= named.HasAny(CommandTraits.ChangesNode));
 
     /// <summary>Postpones the queued command with that index.</summary>
-    /// <param name="user">Whose rules hold for the later commands.</param>
-    public static void Add(CommandRouter router, int index, ref User user)
+    public static void Add(CommandRouter router, int index)
     {
         var (transaction, services) = (router.Transaction!, router.Services);
         var arguments = transaction.ArgumentsOf(index);
         string name = transaction.SpecOf(index).Resolve(arguments)!.Name;
-        if (name is "acl|setuser" or "acl|deluser" or "config|set" && services.Share is not null)
+        if (name is "acl|setuser" or "acl|deluser" or "acl|load" or "config|set")
         {
             router.FailWhole("ERR the cluster's users and settings cannot be changed inside a transaction: send that command before MULTI");
             return;
-        }
-
-        if (name == "acl|setuser" && Encoding.Latin1.GetString(arguments[2]) == user.Rules.Name)
-        {
-            var editor = new UserEditor(user.Rules.Name, user.Rules, services.Access.StartsWithAllChannels);
-            if (editor.Apply(AclCommand.Words(arguments, from: 3)) is null) user = new User(editor.Result);
         }
 
         bool missesKeys = arguments.Count > 2 && (arguments.Is(1, "TRACKING"u8) || arguments.Is(1, "CACHING"u8))

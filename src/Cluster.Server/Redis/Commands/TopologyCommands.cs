@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Server.Settings.Table;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Commands;
@@ -45,7 +44,7 @@ internal static class TopologyCommands
     {
         bool cancels = arguments.Count == 4 && arguments.Is(3, "CANCEL"u8);
         bool forces = arguments.Count == 4 && arguments.Is(3, "FORCE"u8);
-        bool keeps = arguments.Count == 3 && router.Services.Settings?.InForce.Settings.Get(ReplicationSection.DrainKeepsCopies) == true;
+        bool keeps = !cancels && !forces;
         if (arguments.Count != 3 && !cancels && !forces)
             router.Fail("ERR expected CLUSTER DRAIN node, or CLUSTER DRAIN node CANCEL, or CLUSTER DRAIN node FORCE"u8);
         else if (TryFind(router, arguments.Text(2), out var node))

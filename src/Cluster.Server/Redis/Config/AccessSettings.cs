@@ -17,8 +17,8 @@ internal static class AccessSettings
             services => services.Access.StartsWithAllChannels ? "allchannels" : "resetchannels",
             (services, value) => services.Access.StartsWithAllChannels = value == "allchannels"),
         // Only hashes are kept, so a password cannot be shown. A tool that restores settings would remove it if it read "".
-        new(Password, services => services.Access.Default.Rules.NeedsNoPassword ? "" : null,
-            (services, password) => ConfigChange.By(() => services.Access.Set(AccessControl.DefaultName, RulesOf(password)))),
+        // It is stored as a change of the user `default`, so there is nothing to apply as a setting.
+        new(Password, services => services.Access.Default.Rules.NeedsNoPassword ? "" : null, (_, _) => ConfigChange.By(() => { })),
     ];
 
     public static string[] RulesOf(string password) => password.Length == 0 ? ["nopass"] : ["resetpass", ">" + password];

@@ -11,10 +11,6 @@ internal static class ConfigCommand
     public const int ValueBytesMax = 16 * 1024;
 
     private const int PatternsMax = 1024;
-    private const string NeverRewritten = "ERR CONFIG REWRITE is not supported: a node never writes its configuration files";
-
-    /// <summary>A change reads a value and writes it back, so two at once could lose one.</summary>
-    private static readonly Lock Changing = new();
 
     public static void Config(CommandRouter router, CommandArguments arguments)
     {
@@ -32,8 +28,7 @@ internal static class ConfigCommand
             router.Services.ResetStatistics();
             output.Ok();
         }
-        else if (arguments.Is(1, "REWRITE"u8) && arguments.Count == 2)
-            output.OkUnless(router.Services.Share is null ? NeverRewritten : null);
+        else if (arguments.Is(1, "REWRITE"u8) && arguments.Count == 2) output.Ok(); // Every change is stored already.
         else Subcommands.HelpOrRefuse(ref output, "config", arguments);
         output.Flush();
         router.Round.Plan.EndLocal(from);
@@ -65,7 +60,7 @@ internal static class ConfigCommand
         foreach (var (name, value) in found) output.Pair(name, value);
     }
 
-    /// <summary>Applies all values or none. Returns an error, or null if it has replied.</summary>
+    /// <summary>Stores all values or none. Returns an error, or null if it has replied.</summary>
     private static string? Set(CommandRouter router, CommandArguments arguments)
     {
         var services = router.Services;
@@ -81,24 +76,15 @@ internal static class ConfigCommand
             settings.Add(setting);
         }
 
-        var (changes, values) = (new List<Action>(), new List<string>());
+        var values = new List<string>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
-            values.Add(Encoding.Latin1.GetString(arguments[i + 1]));
-            var change = settings[changes.Count].Check(services, values[^1]);
-            if (change.Apply is null) return Failure(arguments.Text(i), change.Refusal!);
-            changes.Add(change.Apply);
+            string value = Encoding.Latin1.GetString(arguments[i + 1]);
+            if (settings[values.Count].Check(services, value).Refusal is { } refusal) return Failure(arguments.Text(i), refusal);
+            values.Add(value);
         }
 
-        if (services.Share is not null)
-        {
-            SharedCommands.SetSettings(router, settings.Zip(values));
-            return null;
-        }
-
-        changes.Add(() => EvictionSettings.Publish(services));
-        lock (Changing) changes.ForEach(apply => apply());
-        PushSettings.Confirm(router, arguments);
+        SharedCommands.SetSettings(router, settings.Zip(values));
         return null;
     }
 

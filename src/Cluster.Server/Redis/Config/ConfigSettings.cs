@@ -4,7 +4,7 @@ using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;
 
-/// <summary>The table of CONFIG GET and CONFIG SET. A change holds for one node until it stops; PushSettings has an exception.</summary>
+/// <summary>The table of CONFIG GET and CONFIG SET. The cluster stores each change, and every node applies it.</summary>
 internal static class ConfigSettings
 {
     private const string AlwaysLogged = "every write is logged and replicated; cluster.fsync and CLUSTER POLICY set its durability";

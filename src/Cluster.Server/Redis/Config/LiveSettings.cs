@@ -11,9 +11,6 @@ internal sealed class LiveSettings(RespServices services, NodeSettings settings)
     /// <summary>The node has not been in its cluster before this start.</summary>
     public bool IsFirstStart => services.RestartedAt is null;
 
-    /// <summary>New connections are READONLY without asking for it.</summary>
-    public bool BeginsReadOnly => services.BeginsReadOnly;
-
     /// <inheritdoc cref="SettingValues.InForce"/>
     public Dictionary<string, string> InForce() => SettingValues.InForce(services, settings);
 

@@ -20,7 +20,7 @@ internal static class SettingValues
     public static Dictionary<string, string> InForce(RespServices services, NodeSettings settings) =>
         WithChanges(services, SettingScopes.Stored.ToDictionary(key => key, settings.InForce.ValueOf));
 
-    /// <summary>What it would act on after a restart. In a cluster that stores no settings, that is the same.</summary>
+    /// <summary>What it would act on after a restart.</summary>
     public static Dictionary<string, string> OfCluster(RespServices services, NodeSettings settings)
     {
         var stored = settings.Stored.Values;
@@ -41,7 +41,6 @@ internal static class SettingValues
     private static Dictionary<string, string> WithChanges(RespServices services, Dictionary<string, string> values)
     {
         values["cluster.identity"] = services.Identity == Identity.Standalone ? "standalone" : "cluster";
-        values["cluster.shared-config"] = services.Share is null ? "off" : "on";
         values[MaxMemory] = Quantities.TextOf(services.DataLimit.Bytes);
         values["cluster.maxmemory-policy"] = services.DataLimit.Policy.Name;
         if (services.Backend is { } backend) values[ClientSettings.NotificationsKey] = backend.Router.Broker.Notifications.ToString();

@@ -26,8 +26,7 @@ internal static class StoredSettingCommands
     public static string? Set(CommandRouter router, CommandArguments arguments)
     {
         var services = router.Services;
-        if (services.Settings is not { Stored.AreKept: true } settings)
-            return "ERR this cluster stores no settings: change each node's file, or run `cluster config adopt` first";
+        if (services.Settings is not { } settings) return "ERR this port has no settings of a cluster";
         var typed = new Dictionary<string, string>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
@@ -40,9 +39,12 @@ internal static class StoredSettingCommands
                 return ConfigCommand.Failure(key, "duplicate parameter");
         }
 
+        // A node of level 10 that finds any stored setting ignores its files for all of them.
+        if (!settings.Stored.AreKept && router.Backend is not null && !services.Topology.Features.Allows((Feature)1100))
+            return $"ERR each node of this cluster follows its own files. Storing a setting needs {Features.Lacking((Feature)1100)}";
+
         // The check reads files.
-        SharedCommands.Commit(
-            router, Feature.StoredSettings, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
+        SharedCommands.Commit(router, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
         return null;
     }
 
@@ -50,6 +52,7 @@ internal static class StoredSettingCommands
     {
         if (SettingScopes.OtherCommandFor(key) is { } command) return $"`{command}` changes it";
         if (SettingScopes.Stored.Contains(key)) return null;
+        if (RetiredKeys.Contain(key)) return "it is no longer a setting";
         if (!IsKey(key)) return "names of Redis and keys that begin with \"cluster.\" need separate commands";
         return SettingScopes.BelongsToNode(key)
             ? "it belongs to each node: set it in the node's file or with -D"
@@ -61,7 +64,9 @@ internal static class StoredSettingCommands
     {
         var stored = settings.Stored;
         // CLUSTER IDENTITY may have chosen another, and the new values must fit that.
-        typed["cluster.identity"] = SettingValues.OfCluster(services, settings)["cluster.identity"];
+        const string IdentityKey = "cluster.identity";
+        string identity = SettingValues.OfCluster(services, settings)[IdentityKey];
+        if (identity != stored.Values.GetValueOrDefault(IdentityKey, settings.InForce.ValueOf(IdentityKey))) typed[IdentityKey] = identity;
         LoadedSettings next;
         try
         {
@@ -73,6 +78,6 @@ internal static class StoredSettingCommands
         }
 
         var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
-        return services.Share!(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
+        return services.Share(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
     }
 }

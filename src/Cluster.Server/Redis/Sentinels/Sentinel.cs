@@ -17,9 +17,6 @@ internal sealed class Sentinel(string masterName, ITopologyView topology)
 
     public string MasterName => masterName;
 
-    /// <summary>cluster.resp.steer-clients</summary>
-    public bool SteersClients { get; init; }
-
     /// <summary>Apart from the channels of applications.</summary>
     public Broker Events { get; } = new();
 
@@ -30,7 +27,7 @@ internal sealed class Sentinel(string masterName, ITopologyView topology)
     public static RespServices ServicesBeside(RespServices node, string masterName) =>
         new(node.NodeId, node.NodeName, node.Version, node.Routing, node.Topology, new RespMetrics())
         {
-            Sentinel = new Sentinel(masterName, node.Topology) { SteersClients = node.Roles is not null },
+            Sentinel = new Sentinel(masterName, node.Topology),
             Guard = new ClientGuard(node.Guard.Limits with { MemoryBytesMax = ClientBytesMax }),
         };
 

@@ -106,7 +106,7 @@ internal static class SentinelCommands
     private static void ListReplicas(ref RespOutput output, CommandRouter router)
     {
         var view = router.Services.Topology.Current;
-        bool listsVoters = router.Services.Sentinel!.SteersClients && router.Session.LibraryName.Length == 0;
+        bool listsVoters = router.Session.LibraryName.Length == 0;
         NodeView[] replicas = [.. listsVoters ? view.Nodes.Where(node => node != view.Primary) : view.Readers];
         output.ArrayHeader(replicas.Length);
         foreach (var reader in replicas)

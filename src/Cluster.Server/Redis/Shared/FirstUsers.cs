@@ -6,12 +6,21 @@ using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Shared;
 
-/// <summary>The users that a cluster stores when it forms with a set of defaults.</summary>
+/// <summary>The users that a cluster stores when it forms.</summary>
 internal static class FirstUsers
 {
-    /// <summary>The node's own users override the listed ones, but an unprotected `default` does not.</summary>
+    /// <summary>Those that the node's files describe, and `default` in any case.</summary>
     /// <exception cref="SettingsException">A line is invalid.</exception>
     public static IEnumerable<UserRules> Of(string[] listed, AccessControl access)
+    {
+        var users = UserLine.AllOf(Parse(listed), access).ToDictionary(user => user.Key, user => user.Value.Rules);
+        users.TryAdd(AccessControl.DefaultName, access.OwnDefault);
+        return users.Values;
+    }
+
+    /// <param name="listed">The value of cluster.resp.first-users.</param>
+    /// <exception cref="SettingsException">A line is invalid.</exception>
+    public static UserRules[] Parse(string[] listed)
     {
         var users = new Dictionary<string, UserRules>();
         foreach (var (index, line) in listed.Index())
@@ -24,8 +33,6 @@ internal static class FirstUsers
                     $"{ClientSettings.FirstUsersKey}: entry {index + 1}: expected `user NAME RULE ...`, with valid rules and a new name");
         }
 
-        foreach (var own in access.Own)
-            if (own.Name != AccessControl.DefaultName || !own.IsUnprotected || !users.ContainsKey(own.Name)) users[own.Name] = own;
-        return users.Values;
+        return [.. users.Values];
     }
 }

@@ -25,7 +25,7 @@ internal sealed record SharedChange
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StoredSettings? Config { get; init; }
 
-    /// <summary>Lines by name. A user that the cluster keeps already stays as it is.</summary>
+    /// <summary>Only from nodes of level 10. Lines by name; a user that the cluster keeps already stays as it is.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<string, string>? NewUsers { get; init; }
 

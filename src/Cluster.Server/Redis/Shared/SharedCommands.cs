@@ -8,7 +8,7 @@ namespace Cluster.Server.Redis.Shared;
 /// <summary>Commits a change in the meta shard. Returns a RESP error, or how many users it has deleted.</summary>
 internal delegate Task<(string? Error, int Deleted)> SharedCommit(SharedChange change);
 
-/// <summary>ACL SETUSER, ACL DELUSER and CONFIG SET while the cluster keeps users and settings.</summary>
+/// <summary>ACL SETUSER, ACL DELUSER and CONFIG SET, whose changes the cluster stores.</summary>
 internal static class SharedCommands
 {
     public static void DeleteUsers(CommandRouter router, string[] names)
@@ -39,14 +39,13 @@ internal static class SharedCommands
     }
 
     public static void Commit(CommandRouter router, SharedChange change) =>
-        Commit(router, Feature.SharedConfig, () => router.Services.Share!(change), repliesWithCount: change.Deleted.Length > 0);
+        Commit(router, () => router.Services.Share(change), repliesWithCount: change.Deleted.Length > 0);
 
-    public static void Commit(
-        CommandRouter router, Feature feature, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
+    public static void Commit(CommandRouter router, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
     {
         if (router.IsCollecting) router.Fail("ERR the cluster's users and settings cannot be changed inside a transaction"u8);
         else if (router.Backend is null) router.Fail(router.Services.Loading);
-        else if (router.TryUse(feature)) router.Round.EndWithReplyOf(() => CommitAsync(router.Session, commit, repliesWithCount));
+        else router.Round.EndWithReplyOf(() => CommitAsync(router.Session, commit, repliesWithCount));
     }
 
     private static async Task<byte[]> CommitAsync(

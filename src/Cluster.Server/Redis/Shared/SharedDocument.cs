@@ -31,7 +31,7 @@ internal sealed class SharedDocument
     /// <summary>The line of `default` for nodes whose own configuration leaves that user unprotected.</summary>
     public string? Fallback { get; set; }
 
-    /// <summary>Null unless the cluster has a set of defaults. Its texts are Unicode.</summary>
+    /// <summary>Null while the cluster stores none. Its texts are Unicode.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StoredSettings? Config { get; set; }
 
@@ -51,11 +51,11 @@ internal sealed class SharedDocument
     public bool NeedsNoPassword =>
         Users.GetValueOrDefault(AccessControl.DefaultName) is not { } line || UserEditor.Parse(line) is { IsOpen: true };
 
-    /// <summary>That of a new cluster with a set of defaults. Equal users and settings give equal text.</summary>
+    /// <summary>That of a new cluster. Equal users and settings give equal text.</summary>
     public static SharedConfig Founding(StoredSettings settings, IEnumerable<UserRules> users) =>
         new SharedDocument { Config = settings, Users = LinesOf(users) }.Write();
 
-    public static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
+    private static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
         users.OrderBy(user => user.Name, StringComparer.Ordinal).ToDictionary(user => user.Name, user => user.ToString());
 
     public static SharedConfig ForRestoredCluster(SharedConfig archived)

@@ -69,9 +69,9 @@ internal static class ArchiveSection
     archiving on and CLUSTER ARCHIVE SNAPSHOT also take a snapshot. 0 = only then. Unit: duration.
     """);
 
-    public static readonly Setting<bool> LayeredSnapshots = ArchiveGroup.Add("layered-snapshots", "off", Stored, Switch, """
+    public static readonly Setting<bool> LayeredSnapshots = ArchiveGroup.Add("layered-snapshots", "on", Stored, Switch, """
     A snapshot uploads only the parts that the one before lacks, and shares the others with it. So no rule of the bucket may expire
-    objects by their age. It takes effect from feature level 8. Release 0.3.0 cannot read such snapshots.
+    objects by their age. A cluster that stores no value has off.
     """);
 
     public static readonly Setting<TimeSpan> KeepFor = ArchiveGroup.Add(
@@ -94,7 +94,7 @@ internal static class ArchiveSection
     """);
 
     public static readonly Setting<TimeSpan> VerifyInterval = ArchiveGroup.Add(
-        "verify-interval", "0s", Stored, Duration("0s", "3650d", BareDurations.IsBelowSecond), """
+        "verify-interval", "1d", Stored, Duration("0s", "3650d", BareDurations.IsBelowSecond), """
     How often each leader downloads what a restore of its shards would read, and compares it with its hashes. Restarts and new leaders
     keep this schedule. It needs no identity and no disk. Damage is replaced. 0 = never. Unit: duration.
     """);

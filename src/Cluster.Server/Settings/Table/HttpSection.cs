@@ -27,19 +27,15 @@ internal static class HttpSection
     Pages of a listed host may also send requests here.
     """);
 
-    public static readonly Setting<bool?> RequireCredentials = HttpGroup.Add("require-credentials", "off", Stored, SwitchOrAuto, """
-    on = every request needs a user's password or the shared secret, also on loopback. /health/... and the sign-in page stay open.
-    off = that holds only if there is a secret and the host is no loopback address.
-    auto = as on, while clients need a password or lack a right, or this port reaches farther than theirs. Otherwise as off.
-    on and auto also give every right on HTTP to cluster.resp.password and to users with ~* +@all.
+    public static readonly Setting<bool?> RequireCredentials = HttpGroup.Add("require-credentials", "auto", Stored, SwitchOrAuto, """
+    auto = a request needs a user's password or the shared secret if Redis clients need a password or lack a right, or if this port
+    reaches farther than theirs. It also does if there is a secret and the host is no loopback address.
+    on = every request does. /health/... and the sign-in page stay open.
+    off = as auto, and where the host is no loopback address, ~* +@all gives no right on HTTP: users need rules such as http:view.
+    A cluster that stores no value has off.
     """);
 
-    public static readonly Setting<bool> AnonymousWrites = HttpGroup.Add("anonymous-writes", "off", Stored, Switch, """
-    Matters where clients need a password and this port needs none (docs/older-setups.md).
-    on = callers without credentials may also write with SQL, create and delete SQLite databases, and use every command of buckets.
-    """);
-
-    public static readonly Setting<bool?> RequireTls = HttpGroup.Add("require-tls", "off", Stored, SwitchOrAuto, """
+    public static readonly Setting<bool?> RequireTls = HttpGroup.Add("require-tls", "auto", Stored, SwitchOrAuto, """
     on = plain HTTP is refused, except for /health/... Needs cluster.tls.certificate. auto = as cluster.resp.tls.
     """);
 }

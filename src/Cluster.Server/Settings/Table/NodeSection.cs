@@ -11,12 +11,6 @@ internal static class NodeSection
 
     public static readonly SettingGroup Top = new();
 
-    public static readonly Setting<string> Defaults = Top.Add("defaults", Empty, Stored, Text, """
-    A named set of safer defaults: "0.5" is defaults-0.5.conf, which `cluster start` uses. It is read when the cluster forms. The cluster
-    then stores its own settings, and they override every node's files. `cluster config adopt` gives the set to an existing cluster.
-    Empty = the defaults of this file, and each node follows its own files.
-    """, changedBy: "cluster config adopt");
-
     public static readonly Setting<string> Name = Top.Add("name", Quoted("cluster"), OfNode, Text, """
     The name of the ActorSystem, which is part of every node's address. Use the same on all nodes. Letters, digits and '-'.
     """);
@@ -44,10 +38,9 @@ internal static class NodeSection
     A reader follows only the shards that have keys of these databases, such as [0, 3]. Empty = all. Read when the node joins.
     """);
 
-    public static readonly Setting<int?> Shards = Top.Add("shards", "auto", Founding, IntegerOrAuto(1, ThreadPlan.ShardsMax), """
+    public static readonly Setting<int?> Shards = Top.Add("shards", "1", Founding, IntegerOrAuto(1, ThreadPlan.ShardsMax), """
     The number of shards, 1 to 1024. It is read when the cluster forms. `cluster reshard` changes it later.
-    Each shard has one leader, so set at least as many as the cluster will have nodes. More shards mean smaller batches and a higher cost
-    per write.
+    With one shard, a command may combine any keys. More shards spread the writes over several leaders, at a higher cost per write.
     auto = bootstrap-expect, and at least 3.
     """, changedBy: "cluster reshard");
 

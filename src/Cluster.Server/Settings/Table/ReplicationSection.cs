@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards.Core;
-using Cluster.Storage.Time;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 
@@ -21,15 +20,14 @@ internal static class ReplicationSection
     """);
 
     public static readonly Setting<ReadMode> Reads = Top.Add(
-        "reads", "quorum", Stored, Choice(("quorum", ReadMode.Quorum), ("lease", ReadMode.Lease),
-            ("auto", BootClock.Instance is null ? ReadMode.Quorum : ReadMode.Lease)), """
+        "reads", "quorum", Stored, Choice(("quorum", ReadMode.Quorum), ("lease", ReadMode.Lease), ("auto", ReadMode.Quorum)), """
     How a leader confirms its leadership before it replies to a read.
     quorum = it asks a majority of the voters. This depends on no clock.
     lease = it relies on the voters not to elect another leader within 100 ms of their last contact. This saves a round trip.
     Clock rates must differ by at most clock-drift-percent. The system needs a clock that runs through suspend.
     A paused machine whose clock stands still can serve stale reads for up to 100 ms after it resumes.
-    The failover after a crash takes up to 100 ms longer. Below feature level 9 it takes election-timeout.
-    auto = lease where the system has such a clock, as Linux does, and otherwise quorum.
+    The failover after a crash takes up to 100 ms longer.
+    auto = quorum.
     """);
 
     public static readonly Setting<int> ClockDriftPercent = Top.Add("clock-drift-percent", "10", Stored, Integer(1, 50), """
@@ -51,7 +49,7 @@ internal static class ReplicationSection
     """);
 
     public static readonly Setting<TimeSpan?> CommandTimeLimit = Top.Add(
-        "command-time-limit", "auto", Stored, OrAuto(Duration("100ms", "1h")), """
+        "command-time-limit", "60s", Stored, OrAuto(Duration("100ms", "1h")), """
     A command, transaction or script is stopped without effects after it has run for this long. If its keys change, it runs again
     alone: other commands wait, and get -TRYAGAIN after write-timeout. auto = four fifths of write-timeout. Unit: duration.
     """);
@@ -91,11 +89,7 @@ internal static class ReplicationSection
     them. Meanwhile they keep their disk space and memory. Unit: duration.
     """);
 
-    public static readonly Setting<bool> DrainKeepsCopies = Top.Add("drain-keeps-copies", "off", Stored, Switch, """
-    on = a drain is refused if a shard would be left with fewer copies. `cluster drain --lose-copies` drains the node anyway.
-    """);
-
-    public static readonly Setting<TimeSpan> DiskCheckInterval = Top.Add("disk-check-interval", "0s", Stored, Duration("0s", "10m"), """
+    public static readonly Setting<TimeSpan> DiskCheckInterval = Top.Add("disk-check-interval", "1s", Stored, Duration("0s", "10m"), """
     How often the node syncs one block, to find a disk that hangs while nothing else is written. If that takes 3 s or fails, it raises an
     alarm and hands over its shards. 0s = never. Unit: duration.
     """);

@@ -34,25 +34,19 @@ internal static class RespSection
         "password", Empty, Founding, Custom(ClientSettings.ReadPasswords) with { Secrecy = Secrecy.Credential }, """
     The password for AUTH and HELLO 3 AUTH default. Empty = anyone who reaches the port can read and write.
     To rotate it, list several, separated by spaces. For a password with spaces, write a list: ["one password", "another"].
+    A new cluster stores it. A node that starts with another one than before stores that in its place.
     """, changedBy: "CONFIG SET requirepass");
 
     public static readonly Setting<string> AclFile = RespGroup.Add("acl-file", Empty, OfNode, FilePath, """
     A file of users in the format of Redis, with lines like: user app on >secret ~app:* +@all -@dangerous. It is read again when it
-    changes. A line for the user "default" overrides the password above. Empty = none.
+    changes. A line for the user "default" overrides the password above. A new cluster stores these users, and a line that is changed or
+    removed later changes the stored user too. Empty = none.
     """);
 
     public static readonly Setting<string[]> FirstUsers = RespGroup.Add(
         "first-users", "[]", Founding, Custom(ClientSettings.ReadUserLines) with { Secrecy = Secrecy.Hidden }, """
-    Users that a new cluster stores, as lines of such a file. The password and the file above override them. Needs cluster.defaults.
+    Users that a new cluster stores, as lines of such a file. The password and the file above override them.
     """, changedBy: "ACL SETUSER");
-
-    public static readonly Setting<bool> AcceptSecret = RespGroup.Add("accept-secret", "off", Stored, Switch, """
-    on = `AUTH (secret) SECRET` signs in with all rights, as the shared secret does on HTTP.
-    """);
-
-    public static readonly Setting<bool> SteerClients = RespGroup.Add("steer-clients", "off", Stored, Switch, """
-    on = a node that starts or is cut off sends clients to other nodes, and StackExchange.Redis sees one primary among its addresses.
-    """);
 
     public static readonly Setting<int> MaxClients = RespGroup.Add("max-clients", "10000", OfNode, Integer(1, 1_000_000), """
     Further connections get "-ERR max number of clients reached". Lowered, with a warning, for lack of open files or memory.
@@ -89,14 +83,12 @@ internal static class RespSection
 
     public static readonly Setting<NotificationFlags> NotifyKeyspaceEvents = RespGroup.Add(
         "notify-keyspace-events", Empty, Stored, Custom(ClientSettings.ReadNotifications), """
-    Which keyspace notifications the shards led by this node send, in Redis's letters, like "KEA". Use the same value on all nodes.
-    CONFIG SET overrides it on all nodes: for good with cluster.shared-config, or else until all have stopped. Empty = none.
+    Which keyspace notifications the shards send, in Redis's letters, like "KEA". CONFIG SET changes it too. Empty = none.
     """);
 
     public static readonly Setting<bool> ReadOnly = RespGroup.Add("readonly", "off", OfNode, Switch, """
     For a reader whose clients cannot send READONLY. on = it serves their reads, which may be stale, and refuses their writes until they
-    send READWRITE. That ends when the reader is promoted. With cluster.defaults the setting has no effect on any voter.
-    Without, a node with role = voter serves stale reads to a connection until its first write.
+    send READWRITE. It has no effect on a voter, and so ends when the reader is promoted.
     """);
 
     public static readonly Setting<bool> Tls = RespGroup.Add("tls", "off", OfNode, Switch, """

@@ -14,10 +14,10 @@ internal static class RoutingSection
     redirect = it replies -MOVED. Commands for a shard without a known leader still wait and are forwarded.
     """);
 
-    public static readonly Setting<Identity> ShownIdentity = Top.Add(
-        "identity", "cluster", Stored, Choice(("cluster", Identity.Cluster), ("standalone", Identity.Standalone)), """
+    public static readonly Setting<Identity> ShownIdentity = Top.Add("identity", "auto", Stored, Custom(ReadIdentity), """
     What HELLO, INFO and CLUSTER tell clients. cluster = a node of a Redis Cluster, with a slot map.
     standalone = a single Redis server, for software that knows no cluster. It needs routing = forward.
+    auto = standalone, or cluster with routing = redirect. A cluster that stores no value has cluster.
     CLUSTER IDENTITY and `cluster reshard --standalone` override it for all nodes.
     """, changedBy: "CLUSTER IDENTITY");
 
@@ -33,4 +33,13 @@ internal static class RoutingSection
     What INFO shows as used_memory and used_memory_peak. data = the cluster's live data, which maxmemory bounds, and its peak.
     heap = this node's managed heap, and the highest resident size of its process, as release 0.2.0 did.
     """);
+
+    private static Identity ReadIdentity(SettingsReader reader, string key)
+    {
+        if (reader.Choice<Identity?>(key, ("cluster", Identity.Cluster), ("standalone", Identity.Standalone), ("auto", null)) is { } chosen)
+            return chosen;
+        return reader.Get(RoutingMode) == Routing.Redirect
+            ? reader.Spelled(key, Identity.Cluster, "cluster")
+            : reader.Spelled(key, Identity.Standalone, "standalone");
+    }
 }

@@ -49,9 +49,4 @@ internal static class SecuritySection
     on = remoting and HTTP may listen on non-loopback addresses without a shared secret. Callers are then not authenticated.
     Use it only if every host on the network is trusted. The node warns at every start.
     """);
-
-    public static readonly Setting<bool> SharedConfig = Top.Add("shared-config", "off", Stored, Switch, """
-    on = the cluster stores what ACL SETUSER, ACL DELUSER and CONFIG SET change, for all nodes. Set it on every node. It cannot be undone.
-    A node that starts then serves data only after a majority has confirmed its users. off = a change holds for one node until it stops.
-    """);
 }

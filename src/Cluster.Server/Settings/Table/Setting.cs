@@ -6,7 +6,7 @@ internal enum SettingScope
     /// <summary>It describes one machine, its addresses, its files or its credentials.</summary>
     OfNode,
 
-    /// <summary>A cluster with a set of defaults stores it once. Other clusters compare it. It must be no secret.</summary>
+    /// <summary>The cluster stores it for all nodes. Where it stores none, each node's files decide. It must be no secret.</summary>
     Stored,
 
     /// <summary>The cluster reads it when it forms, and keeps it as its layout or its users.</summary>

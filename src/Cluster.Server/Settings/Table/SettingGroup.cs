@@ -11,7 +11,7 @@ internal sealed class SettingGroup(string key = "cluster", string text = "") : S
     public IEnumerable<Setting> Settings => _entries.SelectMany(entry => entry is SettingGroup group ? group.Settings : [(Setting)entry]);
 
     /// <param name="name">The last part of the key.</param>
-    /// <param name="defaultValue">In HOCON. Once it is released, it never changes.</param>
+    /// <param name="defaultValue">In HOCON. A founder stores it, so a new default reaches only new clusters.</param>
     public Setting<T> Add<T>(
         string name, string defaultValue, SettingScope scope, SettingType<T> type, string text, bool comesWithToken = false,
         string? changedBy = null)

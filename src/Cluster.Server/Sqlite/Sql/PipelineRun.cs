@@ -262,7 +262,7 @@ internal sealed class PipelineRun(
 
     private void CheckRight()
     {
-        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, Caller.WhyOnlyReadsSql(stream.User.Name));
+        if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
         if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
     }
 

@@ -156,7 +156,7 @@ public sealed class BootstrapCore
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; "
             + $"seen: {Names(seen)}{Obstacle(seen, unreachableSeed)}";
         else if (_dissenter is not null && seen[0] != _self.Id) Waiting = $"waiting, because {_dissenter} has other users or other "
-            + "settings of the cluster: give all founders the same cluster.defaults, passwords and settings, and restart them";
+            + "settings of the cluster: give all founders the same passwords, users and settings, and restart them";
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";

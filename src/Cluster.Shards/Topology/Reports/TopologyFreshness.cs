@@ -5,12 +5,8 @@ namespace Cluster.Shards.Topology.Reports;
 /// <summary>
 /// Whether a node may destroy something by the limits in its topology (M16). They may have been raised while it was away. Pure.
 /// </summary>
-/// <param name="startedAt">Monotonic µs.</param>
-internal sealed class TopologyFreshness(Guid self, ShardMembersMap members, long startedAt)
+internal sealed class TopologyFreshness(Guid self, ShardMembersMap members)
 {
-    /// <summary>Without a meta leader, the newest topology of the running nodes counts after this time. Limits hold then too.</summary>
-    public const long PatienceMicros = 30_000_000;
-
     private bool _hasHeardEnough;
 
     public bool IsCurrent(TopologyContent content, long now)
@@ -24,6 +20,6 @@ internal sealed class TopologyFreshness(Guid self, ShardMembersMap members, long
         }
 
         bool hearsLeader = members[ShardId.Meta].Leader is { } leader && (leader == self ? hearsOther : members.IsHere(leader, now));
-        return _hasHeardEnough |= content.Nodes.Length == 1 || hearsLeader || now - startedAt >= PatienceMicros;
+        return _hasHeardEnough |= content.Nodes.Length == 1 || hearsLeader;
     }
 }

@@ -1,9 +1,8 @@
 using Cluster.Server.Settings;
-using Cluster.TestSupport;
 
 namespace Cluster.Node.Tests.Support.Reference;
 
-/// <summary>Takes the keys, defaults and comments of reference.conf, and the values of the newest set of defaults.</summary>
+/// <summary>Takes the keys, defaults and comments of reference.conf.</summary>
 internal static class SettingsPage
 {
     private sealed record Entry(string Key, string? Value, string Comment);
@@ -11,13 +10,10 @@ internal static class SettingsPage
     public static ReferencePage Write()
     {
         var page = new ReferencePage("Settings", """
-            Each setting has the default of `cluster start`. It belongs to the *cluster*, where `cluster config set` changes it, or to
+            A setting belongs to the *cluster*, where `cluster config set` changes it, or to
             the *node*, where `-D` or a file does. [Configuration](../operations/configuration.md) explains both ways.
             [reference.conf](../../hocon/reference.conf) also has the keys of Akka.NET whose defaults differ in a node.
             """);
-        var newer = Read(Repository.Text("hocon", $"defaults-{DefaultSets.Newest}.conf")).Where(entry => entry.Value is not null)
-            .ToDictionary(entry => entry.Key, entry => entry.Value);
-        newer[DefaultSets.Key] = $"\"{DefaultSets.Newest}\"";
         var entries = Read(ReferenceFile.Text()).Where(entry => entry.Key.Split('.')[0] == "cluster");
         foreach (var section in entries.GroupBy(entry => entry.Value is null ? entry.Key : entry.Key[..entry.Key.LastIndexOf('.')]))
         {
@@ -26,8 +22,7 @@ internal static class SettingsPage
             {
                 if (value is null && comment.Length > 0) page.Paragraph(ReferencePage.ToMarkdown(comment));
                 if (value is null) continue;
-                string older = newer.ContainsKey(key) ? $" Without the set of defaults it is `{value}`." : "";
-                page.Item($"{key} = {newer.GetValueOrDefault(key, value)}", $"({ScopeOf(key)}) {comment}{older}");
+                page.Item($"{key} = {value}", $"({ScopeOf(key)}) {comment}");
             }
         }
 

@@ -6,6 +6,7 @@ using Cluster.Node.Resp;
 using Cluster.Server.Api;
 using Cluster.Server.Hosting;
 using Cluster.Server.Http;
+using Cluster.Server.Settings;
 using Cluster.Server.Tests.Support;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
@@ -38,6 +39,9 @@ public sealed class RouteRightsTests
     private readonly RespServices _resp = new(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics());
     private readonly NodeApi _api;
     private readonly List<HttpRoute> _routes;
+
+    /// <summary>Null for a new cluster.</summary>
+    private StoredSettings? _stored;
 
     public RouteRightsTests()
     {
@@ -91,33 +95,33 @@ public sealed class RouteRightsTests
     }
 
     [Fact]
-    public async Task Loopback_is_open_by_default_but_keys_need_what_the_client_port_needs()
+    public async Task Loopback_is_open_while_the_client_port_is()
     {
         _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, Keys));
         Assert.Empty(await SurprisesAsync("of:proxy", All, 401, []));
-        _resp.Access.Set("default", [">p"]);
-        Assert.Empty(await SurprisesAsync(null, [.. All.Except([Keys])], 401, ["cluster.http.anonymous-writes=on"]));
-        Assert.Empty(await SurprisesAsync(":p", All, 401, []));
     }
 
     [Theory]
-    [InlineData(">p")]
-    [InlineData("-@write")]
-    public async Task Where_clients_need_a_password_a_new_route_is_closed_to_callers_without_one(string rule)
+    [InlineData(">p", "auto")]
+    [InlineData(">p", "off")]
+    [InlineData("-@write", "auto")]
+    [InlineData("-@write", "off")]
+    public async Task Where_clients_need_a_password_or_lack_a_right_every_route_needs_one(string rule, string required)
     {
+        string[] settings = [$"cluster.http.require-credentials={required}", "cluster.http.anonymous-writes=on"];
         _resp.Access.Set("default", [rule]);
-        Assert.Equal(rule == ">p", _resp.Access.NeedsPassword);
         _resp.Access.Set("writer", ["on", ">p", "~*", "+@all"]);
-        _routes.RemoveAll(route => route.Needs == Keys || AnonymousRoutes.Contain(route));
-        _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, WriteBucket));
-        Assert.Empty(await SurprisesAsync(null, [Probe, Public, SignedIn, Metrics, View, ReadBucket, ReadDatabase], 401, []));
+        Assert.Empty(await SurprisesAsync(null, [Probe, Public], 401, settings));
+        Assert.Empty(await SurprisesAsync("writer:p", All, 401, settings));
     }
 
     [Fact]
-    public async Task A_password_of_the_client_port_opens_a_port_behind_the_secret_only_by_a_setting_or_a_rule()
+    public async Task In_a_cluster_that_stores_no_settings_a_password_of_the_client_port_gains_no_right_on_the_network()
     {
         string[] exposed = ["cluster.http.host=0.0.0.0", "cluster.resp.host=0.0.0.0", "cluster.resp.announce-host=db"];
         _resp.Access.Set("default", [">p"]);
+        Assert.Empty(await SurprisesAsync(":p", All, 403, exposed));
+        _stored = StoredSettings.None;
         Assert.Empty(await SurprisesAsync(":p", [Probe, Public, SignedIn], 403, exposed));
         Assert.Empty(await SurprisesAsync(":p", All, 403, [.. exposed, Required]));
         Assert.Empty(await SurprisesAsync($":{Secret}", All, 403, exposed));
@@ -126,13 +130,13 @@ public sealed class RouteRightsTests
     }
 
     [Fact]
-    public async Task An_open_port_runs_no_commands_for_those_who_cannot_reach_the_client_port()
+    public async Task A_port_that_reaches_farther_than_the_client_port_serves_no_anonymous_caller()
     {
         string[] open = ["cluster.http.host=0.0.0.0", "cluster.secret=\"\"", "cluster.allow-insecure=on"];
-        _routes.Add(new HttpRoute(HttpRoute.Post, "/api/new", _ => Task.CompletedTask, Keys));
-        Assert.Empty(await SurprisesAsync(null, [.. All.Except([Keys])], 401, open));
+        Assert.Empty(await SurprisesAsync(null, [Probe, Public], 401, open));
         Assert.Empty(await SurprisesAsync(null, All, 401, [.. open, "cluster.resp.host=0.0.0.0", "cluster.resp.announce-host=db"]));
         _resp.Access.Set("default", [">p"]);
+        _stored = StoredSettings.None;
         Assert.Empty(await SurprisesAsync(":p", [Probe, Public, SignedIn], 403, open));
     }
 
@@ -188,7 +192,8 @@ public sealed class RouteRightsTests
     private async Task<List<string>> SurprisesAsync(
         string? pair, Right[] rights, int refusal, string[] definitions, Action<HttpRequest>? prepare = null)
     {
-        var settings = SettingsLoader.Load([], [$"cluster.secret={Secret}", .. definitions], null).Settings;
+        var own = SettingsLoader.Load([], [$"cluster.secret={Secret}", .. definitions], null);
+        var settings = (_stored?.ApplyTo(own) ?? own).Settings;
         var serve = _api.Build(settings, [.. _routes.Select(route => route with { Handle = context => context.ReplyAsync(Reached, "") })]);
         var surprises = new List<string>();
         foreach (var (route, method) in _routes.SelectMany(route => route.Methods.DefaultIfEmpty("PATCH"), ValueTuple.Create))
@@ -199,9 +204,7 @@ public sealed class RouteRightsTests
             if (pair is not null) context.Request.Headers.Authorization = "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(pair));
             prepare?.Invoke(context.Request);
             await serve(context);
-            // An anonymous caller gets a feed of elements only where it gets the keys.
-            var needed = pair is null && route is { Needs: Feed, Pattern: "/api/feeds/{slot}" } ? Keys : route.Needs;
-            if (route.Needs == Unset || context.Response.StatusCode != (rights.Contains(needed) ? Reached : refusal))
+            if (route.Needs == Unset || context.Response.StatusCode != (rights.Contains(route.Needs) ? Reached : refusal))
                 surprises.Add($"{method} {path} ({route.Needs}): {context.Response.StatusCode}");
         }
 

@@ -58,15 +58,6 @@ public class AccessControlTests
         Assert.StartsWith(isAllowed ? "+OK" : "$", await client.CallAsync($"ACL DRYRUN app {command}".Split(' ')));
     }
 
-    [Fact]
-    public async Task A_change_of_its_own_user_holds_for_the_later_commands_of_a_transaction()
-    {
-        await using var node = new OneNode();
-        var app = await node.ConnectAsAppAsync("+@all ~*");
-        foreach (string command in new[] { "MULTI", "INCR a", "ACL SETUSER app -incr", "INCR a" }) await app.CallAsync(command.Split(' '));
-        Assert.StartsWith("*3|:1|+OK|-NOPERM", await app.CallAsync("EXEC"));
-    }
-
     [Theory, InlineData("ACL SETUSER app on"), InlineData("CONFIG SET timeout 9")]
     public async Task A_transaction_that_changes_what_the_cluster_keeps_does_nothing(string change)
     {

@@ -61,17 +61,14 @@ public sealed class AclFileTests : IDisposable
     }
 
     [Fact]
-    public void Saved_users_load_again_and_saving_is_not_taken_for_a_change()
+    public void The_lines_of_ACL_LIST_load_as_the_same_users()
     {
         _access.Set("app", ["on", ">secret", "~a", "(+get ~b)", "http:view", "bucket:B*"]);
-        string[] saved = [.. _access.All.Select(user => user.ToString())];
-        Assert.Null(_file.Save());
-        Assert.DoesNotContain("secret", File.ReadAllText(_file.Path));
+        string[] listed = [.. _access.All.Select(user => user.ToString())];
+        File.WriteAllLines(_file.Path, listed);
         _access.Set("later", []);
-        Assert.Null(_file.Load(onlyIfChanged: true));
-        Assert.NotNull(_access.Find("later"u8));
         Assert.Null(_file.Load());
-        Assert.Equal(saved, _access.All.Select(user => user.ToString()));
+        Assert.Equal(listed, _access.All.Select(user => user.ToString()));
     }
 
     [Fact]

@@ -1,6 +1,4 @@
 using Cluster.Actors.Topology;
-using Cluster.Server.Hosting;
-using Cluster.Server.Http;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
@@ -115,16 +113,12 @@ public sealed class SharedDocumentTests
     }
 
     [Fact]
-    public async Task What_a_client_set_up_on_an_open_node_ends_when_that_joins()
+    public async Task A_client_sets_nothing_up_on_a_node_that_does_not_know_the_users_yet()
     {
         await using var node = new OneNode();
-        node.Services.Backend = null;
-        Assert.Equal("+OK", await node.CallAsync("ACL SETUSER early on >p ~* +@all"));
-        Assert.Equal("+OK", await node.CallAsync("MONITOR"));
-        Send(One, Set(1, "default off"));
-        await using var joined =
-            new SharedConfigService(node.Services, new PeerClient(new()), _content.SharedConfig, isWanted: false, NullLogger.Instance);
-        await node.Admin.Ended;
+        node.Services.Access.IsBehind = true;
+        Assert.StartsWith("-LOADING", await node.CallAsync("ACL SETUSER early on >p ~* +@all"));
+        Assert.StartsWith("-LOADING", await node.CallAsync("MONITOR"));
         Assert.StartsWith("-LOADING", await node.Connect().CallAsync("AUTH", "early", "p"));
         Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p\n")); // Verbs then try it trimmed.
         node.Services.Access.IsBehind = false;

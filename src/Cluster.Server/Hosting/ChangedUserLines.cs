@@ -1,0 +1,113 @@
+using System.Text.Json;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Shared;
+using Cluster.Node.CommandLine;
+using Cluster.Server.Users;
+using Cluster.Shards.Status;
+using Cluster.Storage;
+using Cluster.Storage.Log;
+using Cluster.Storage.Platform;
+using Cluster.Storage.State;
+using Microsoft.Extensions.Logging;
+
+namespace Cluster.Server.Hosting;
+
+/// <summary>
+/// Has the cluster store the user lines that were changed in this node's files (M80). The hashes are written after the last commit, so a
+/// crash before that only repeats the changes. Thread-safe.
+/// </summary>
+internal sealed class ChangedUserLines
+{
+    private readonly SemaphoreSlim _oneAtATime = new(1);
+    private readonly string _path;
+    private readonly UserRules[] _firstUsers;
+    private readonly AccessControl _access;
+    private readonly LastingFailures _failures;
+    private readonly ILogger _log;
+
+    /// <summary>Null in a folder without hashes, whose lines count as unchanged.</summary>
+    private SeenLines? _seen;
+
+    private byte[] _written = [];
+
+    /// <summary>The load of the ACL file that <see cref="_seen"/> covers.</summary>
+    private object? _covered;
+
+    /// <exception cref="NodeRefusedException">The file of hashes is damaged.</exception>
+    public ChangedUserLines(string dataFolder, UserRules[] firstUsers, AccessControl access, LastingFailures failures, ILogger log)
+    {
+        (_path, _firstUsers) = (Path.Combine(dataFolder, SeenLines.FileName), firstUsers);
+        (_access, _failures, _log) = (access, failures, log);
+        if (!File.Exists(_path)) return;
+        try
+        {
+            _written = File.ReadAllBytes(_path);
+            _seen = SeenLines.Read(_written);
+        }
+        catch (JsonException e)
+        {
+            throw new NodeRefusedException(
+                $"{_path} is damaged: {e.Message} Delete it. The cluster's users then stay as they are, whatever this node's files say");
+        }
+    }
+
+    /// <summary>Returns a RESP error if a change is not known to be stored. A later call repeats it.</summary>
+    /// <param name="stored">Gives the lines of the cluster's users. The node must know that they are not outdated.</param>
+    public async Task<string?> StoreAsync(Func<IReadOnlyDictionary<string, string>> stored, SharedCommit commit)
+    {
+        await _oneAtATime.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            object load = _access.InFile;
+            if (load == _covered) return null;
+            var lines = UserLine.AllOf(_firstUsers, _access);
+            var plan = (_seen ?? SeenLines.Of(lines)).PlanFor(lines, stored(), hasAclFile: _access.File is not null);
+            string? error = await CommitAsync(plan, commit).ConfigureAwait(false);
+            _failures.Note("a changed user line is not stored yet", error);
+            if (error is not null) return error;
+            _seen = plan.Next;
+            if (TryWrite(plan.Next)) _covered = load;
+            return null;
+        }
+        finally
+        {
+            _oneAtATime.Release();
+        }
+    }
+
+    private async Task<string?> CommitAsync(SeenLines.Plan plan, SharedCommit commit)
+    {
+        foreach (var change in plan.Changes)
+        {
+            string name = change.User?.Name ?? change.Deleted[0];
+            if (await commit(change).ConfigureAwait(false) is ({ } error, _)) return $"{error} (user {name})";
+            _log.LogInformation(
+                "the cluster has {Action} the user {User}, as this node's files say", change.User is null ? "deleted" : "changed", name);
+        }
+
+        foreach (string name in plan.Outliving)
+            _log.LogWarning("the user {User} is no longer in the ACL file, but stays, because the cluster stores other rules for it. "
+                + "`ACL DELUSER` removes it", name);
+        return null;
+    }
+
+    /// <summary>A full disk must not keep a node from serving reads.</summary>
+    private bool TryWrite(SeenLines seen)
+    {
+        byte[] bytes = seen.ToBytes();
+        string? problem = null;
+        try
+        {
+            if (!bytes.SequenceEqual(_written))
+                StateFile.Replace(CurrentPlatform.Files, _path, bytes, EnvironmentCrashPoints.FromEnvironment());
+            _written = bytes;
+        }
+        catch (StorageException e)
+        {
+            problem = e.Message;
+        }
+
+        _failures.Note($"{_path} cannot be written", problem);
+        return problem is null;
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text;
+using Cluster.Server.Redis.Access;
+using Cluster.Server.Users;
+
+namespace Cluster.Server.Redis.Shared;
+
+/// <summary>The setting that describes a user. Of several, the last one here counts.</summary>
+internal enum UserSource
+{
+    FirstUsers,
+    Password,
+    AclFile,
+}
+
+/// <summary>A user as a node's files describe it.</summary>
+internal sealed record UserLine(UserRules Rules, UserSource Source)
+{
+    public string Hash => HashOf(Rules.ToString());
+
+    /// <summary>By name. An unprotected `default` does not override one of the first users.</summary>
+    public static Dictionary<string, UserLine> AllOf(UserRules[] firstUsers, AccessControl access)
+    {
+        var lines = firstUsers.ToDictionary(user => user.Name, user => new UserLine(user, UserSource.FirstUsers));
+        if (!access.OfPassword.IsOpen) lines[AccessControl.DefaultName] = new(access.OfPassword, UserSource.Password);
+        foreach (var (name, rules) in access.InFile)
+        {
+            bool yields = name == AccessControl.DefaultName && rules.IsUnprotected && firstUsers.Any(user => user.Name == name);
+            if (!yields) lines[name] = new(rules, UserSource.AclFile);
+        }
+
+        return lines;
+    }
+
+    /// <param name="line">As ACL LIST has it.</param>
+    public static string HashOf(string line) => UserRules.HashOf(Encoding.Latin1.GetBytes(line));
+
+    /// <summary>Makes the stored user what the line says. A password says nothing of the user's rights, so those stay.</summary>
+    public UserChange ToChange()
+    {
+        string[] rules = Source == UserSource.Password
+            ? ["resetpass", .. Rules.PasswordHashes.Select(hash => "#" + hash)]
+            : ["reset", .. Rules.ToString().Split(' ')[2..]];
+        return new(Rules.Name, rules, Start: null, StartsWithAllChannels: false);
+    }
+}

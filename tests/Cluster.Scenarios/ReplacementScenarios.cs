@@ -52,7 +52,8 @@ public class ReplacementScenarios(ITestOutputHelper output)
         {
             var nodes = await cluster.StartHealthyAsync();
             await Poll.UntilAsync("all five vote in the meta shard", async () =>
-                (await nodes[0].TopologyAsync()).Shards.Single(row => row.Shard == -1).Voters.Count() == 5 ? null : "not yet", Poll.Seldom);
+                (await nodes[0].JsonAsync("/api/status")).GetProperty("verdict").GetProperty("meta") is var meta
+                && meta.GetProperty("inService").GetInt32() == 5 ? null : $"{meta}", Poll.Seldom);
             Assert.Equal("OK", await nodes[0].SendAsync("SET", "before", "1"));
 
             // Only the two followers of the data shard are left. They are its majority, and a minority of the meta shard.

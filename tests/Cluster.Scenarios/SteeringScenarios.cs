@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Cluster.Scenarios;
 
-/// <summary>What client libraries make of three nodes with the set of defaults.</summary>
+/// <summary>What client libraries make of three nodes.</summary>
 [Trait("Tier", "2")]
 public sealed class SteeringScenarios
 {

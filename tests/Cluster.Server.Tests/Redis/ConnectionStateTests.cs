@@ -55,10 +55,8 @@ public sealed class ConnectionStateTests : NodeClients
     }
 
     [Theory]
-    [InlineData("ACL SETUSER app", "ACL USERS")]
     [InlineData("CLIENT SETNAME app", "CLIENT GETNAME")]
     [InlineData("CLIENT TRACKING ON", "CLIENT GETREDIR")]
-    [InlineData("CONFIG SET slowlog-max-len 7", "CONFIG GET slowlog-max-len")]
     public async Task A_change_of_the_node_takes_effect_only_if_its_transaction_runs(string change, string show)
     {
         string before = (await RunAsync(Main, show))[0];

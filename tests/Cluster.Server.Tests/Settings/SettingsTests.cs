@@ -28,13 +28,12 @@ public class SettingsTests
         Assert.Empty(Load().Warnings);
     }
 
-    /// <summary>The shard count is permanent, so a single node starts with three and a larger cluster with one per node.</summary>
     [Theory]
-    [InlineData(3)]
-    [InlineData(3, "cluster.bootstrap-expect=3")]
-    [InlineData(5, "cluster.bootstrap-expect=5")]
+    [InlineData(1, "cluster.bootstrap-expect=5")]
+    [InlineData(3, "cluster.shards=auto")]
+    [InlineData(5, "cluster.bootstrap-expect=5", "cluster.shards=auto")]
     [InlineData(2, "cluster.bootstrap-expect=5", "cluster.shards=2")]
-    public void The_default_shard_count_is_one_per_founding_node_and_at_least_three(int shards, params string[] definitions) =>
+    public void There_is_one_shard_and_auto_is_one_per_founding_node_and_at_least_three(int shards, params string[] definitions) =>
         Assert.Equal(shards, Load(["akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:4053\"]", .. definitions]).Settings.Shards);
 
     [Fact]

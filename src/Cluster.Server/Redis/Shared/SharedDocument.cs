@@ -46,7 +46,7 @@ internal sealed class SharedDocument
 
     public static StoredSettings SettingsOf(TopologyContent topology) => Read(topology.SharedConfig).Config ?? StoredSettings.None;
 
-    /// <summary>For a cluster with a set of defaults, which keeps the default user.</summary>
+    /// <summary>By what the cluster stores. A cluster that stores no `default` leaves that user to the files.</summary>
     [JsonIgnore]
     public bool NeedsNoPassword =>
         Users.GetValueOrDefault(AccessControl.DefaultName) is not { } line || UserEditor.Parse(line) is { IsOpen: true };

@@ -26,7 +26,7 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
             string[] settings =
             [
                 "cluster.resp.port=0", "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0",
-                $"cluster.archive.url=\"{_folder.Path}/archive\"",
+                $"cluster.archive.url=\"{_folder.Path}/archive\"", "cluster.shards=3", "cluster.identity=cluster",
             ];
             _host = new NodeHost(SettingsLoader.Load([], settings, $"{_folder.Path}/data"), TextWriter.Null, NullLoggerFactory.Instance);
             await _host.StartAsync();
@@ -288,7 +288,7 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
         await RunAsync(node.App, 0, "ACL SETUSER default >locked");
         using var locked = await node.Admin.PostAsync("drain?node=node-1", null);
         await RunAsync(node.App, 0, "ACL SETUSER default nopass");
-        using var open = await node.Admin.PostAsync("drain?node=node-1", null);
+        using var open = await node.Admin.PostAsync("drain?node=node-1&lose-copies=true", null);
         Assert.Equal(HttpStatusCode.Unauthorized, locked.StatusCode);
         Assert.Contains("only node", await open.Content.ReadAsStringAsync());
     }

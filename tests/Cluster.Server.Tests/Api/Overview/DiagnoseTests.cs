@@ -30,7 +30,7 @@ public sealed class DiagnoseTests
         string[] settings =
         [
             "cluster.resp.port=0", "cluster.http.port=0", "akka.remote.dot-netty.tcp.port=0", $"cluster.secret=secret-{Private}",
-            $"cluster.resp.password={Private}", $"cluster.archive.url=\"{folder.Path}/{Private}\"",
+            $"cluster.resp.password={Private}", $"cluster.archive.url=\"{folder.Path}/{Private}\"", "cluster.shards=3",
         ];
         var loaded = SettingsLoader.Load([], settings, $"{folder.Path}/data");
         await using var host = new NodeHost(loaded, TextWriter.Null, NullLoggerFactory.Instance);
@@ -42,13 +42,15 @@ public sealed class DiagnoseTests
         (await admin.PostAsJsonAsync("commands", new CommandsRequest([$"SET {Private} {Private}", crossing]))).EnsureSuccessStatusCode();
         Assert.Contains(Private, await admin.GetStringAsync("overview"));
 
+        // The verb has no credentials.
+        (await admin.PostAsJsonAsync("commands", new CommandsRequest(["ACL SETUSER default nopass"]))).EnsureSuccessStatusCode();
         var output = new StringWriter();
         Assert.Equal(0, await ClusterProgram.RunAsync(["diagnose", path, "--at", at], output, output));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
         byte[] content = await File.ReadAllBytesAsync(path);
         Assert.DoesNotContain(Private, await File.ReadAllTextAsync(path));
         var diagnosis = ApiJson.Read<Diagnosis>(content);
-        Assert.Equal(["the settings, which need the right http:admin"], diagnosis.Missing);
+        Assert.Empty(diagnosis.Missing ?? []);
         Assert.Contains("cluster_command_calls_total{command=\"set\"} 1", diagnosis.Nodes!.Single().Metrics);
         Assert.StartsWith("SUNION was refused", diagnosis.Overview!.Advice![0]);
 

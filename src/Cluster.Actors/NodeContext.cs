@@ -33,10 +33,9 @@ public sealed class NodeContext
 
     public required NodeClocks Clocks { get; init; }
 
-    /// <summary>Passes to the clocks which nodes count and what the feature level allows. No voter waits for a reader's clock.</summary>
+    /// <summary>Passes to the clocks which nodes count. No voter waits for a reader's clock.</summary>
     internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
-        Contact.Self.Id, [.. content.Nodes.Select(node => node.Id).Where(node => !content.IsReader(node))], content.MetaVoters,
-        content.Features.Allows(Feature.ClockRecords));
+        Contact.Self.Id, [.. content.Nodes.Select(node => node.Id).Where(node => !content.IsReader(node))], content.MetaVoters);
 
     /// <summary>Those of <see cref="Topology"/>. Before that is set, those of the topology with which the shards were opened.</summary>
     internal CurrentFeatures Features { get; init; } = new();

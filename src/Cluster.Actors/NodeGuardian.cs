@@ -149,6 +149,7 @@ public sealed class NodeGuardian : UntypedActor, IWithTimers
                     Secrets = _node.Secrets,
                     Levels = _node.Contact.Levels,
                     RequiredLevel = () => _node.Topology?.Content.RequiredLevel ?? content.RequiredLevel,
+                    IsUpgrading = () => FullStop.IsNeeded(_node.Topology?.Content ?? content),
                 },
                 _peers,
                 _node.Clocks),

@@ -294,8 +294,7 @@ public sealed class ReplicaCore
     internal bool TryReadByLease(long now) => _roles.Leader?.TryReadByLease(now) ?? false;
 
     /// <summary>R22: the incarnation to send along with a read that is forwarded now to the leader of that term, or 0.</summary>
-    internal long EndorsementFor(Term term) =>
-        _replica.IsStopped || term != Term || !_replica.Settings.Features.Allows(Feature.Endorsements) ? 0 : Math.Max(0, Incarnation);
+    internal long EndorsementFor(Term term) => _replica.IsStopped || term != Term ? 0 : Math.Max(0, Incarnation);
 
     /// <summary>R22: the LSN whose commit confirms a read that came with this endorsement. None if it needs the lease or a round.</summary>
     internal Lsn ConfirmationOf(Guid from, Term term, long incarnation) =>

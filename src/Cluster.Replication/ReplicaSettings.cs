@@ -2,17 +2,13 @@ namespace Cluster.Actors.Shards.Core;
 
 /// <summary>Times are monotonic µs. The replicas of a shard may have different settings.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial record ReplicaSettings
+public sealed record ReplicaSettings
 {
     /// <summary>
     /// Every replica grants no vote for at least this long after it has heard a leader or started (R21). No release permits a shorter
     /// election timeout, so this holds whatever a voter's build and settings are, also if it restarts with others. Never lower it.
     /// </summary>
     internal const long PromiseMicros = 100_000;
-
-    internal ReplicaSettings(IFeatures features) => Features = features;
-
-    internal IFeatures Features { get; init; }
 
     /// <summary>
     /// The minimum election timeout. A replica grants no vote for this long after hearing from a leader. A leader steps down after this
@@ -36,7 +32,7 @@ public sealed partial record ReplicaSettings
     /// An unanswered pull is repeated after this time. With the window a reply may take two heartbeats, which is the longest round trip
     /// over which a leader keeps its majority.
     /// </summary>
-    internal long PullTimeoutMicros => 2 * HeartbeatMicros + (Features.Allows(Feature.PullWindow) ? HeartbeatMicros / 2 : 0);
+    internal long PullTimeoutMicros => 2 * HeartbeatMicros + HeartbeatMicros / 2;
 
     /// <summary>How long the leader delays a reply that has only a new commit LSN. Under load, records carry it sooner.</summary>
     public long CommitNoticeMicros { get; init; } = 10_000;

@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -11,10 +10,10 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
     private readonly Dictionary<string, long> _versions = [];
     private uint _owners;
 
-    public TestKeys(int seed = 1, IFeatures? features = null)
+    public TestKeys(int seed = 1)
     {
         Random = new Random(seed);
-        Keyspace = new Keyspace(this, this, features ?? Features.All);
+        Keyspace = new Keyspace(this, this);
     }
 
     public Keyspace Keyspace { get; }

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Commands;
 using Cluster.Server;
@@ -93,25 +92,6 @@ public class ArchitectureTests
                 ["Cluster", "Storage", ..] and not [_, _, "Levels" or "Memory" or "Platform" or "Threading"])
                 && !shared.Contains(use.Used.Name),
             $"{use.User} uses {use.Used}"));
-    }
-
-    /// <summary>These constructors of 0.5.0 choose the features by themselves, whatever the cluster's level is.</summary>
-    [Fact]
-    public void The_engine_builds_no_part_without_naming_its_features()
-    {
-        Type[] types =
-        [
-            typeof(Actors.Shards.Core.ReplicaSettings), typeof(Actors.Shards.ShardServices), typeof(Commands.Keyspace),
-            typeof(Storage.Archive.Upload.ArchiveSource),
-        ];
-        var released = types.SelectMany(type => type.GetConstructors()).ToHashSet<MemberInfo?>();
-        var engine = types.Select(type => type.Assembly).Append(typeof(Actors.NodeContext).Assembly).Append(typeof(Release).Assembly);
-
-        Assert.Equal(types.Length, released.Count);
-        Assert.DoesNotContain(
-            engine.SelectMany(assembly => assembly.GetTypes()), type => CompiledCode.MembersUsedBy(type).Any(released.Contains));
-        foreach (string file in Repository.Sources("src").Where(file => Path.GetFileName(Path.GetDirectoryName(file)) != "Legacy"))
-            Refuse(file, @"\bFeatureLevels\.|\bReleasedFeatures\b");
     }
 
     private static bool IsInSeam(string file) =>

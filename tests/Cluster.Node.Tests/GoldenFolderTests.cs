@@ -17,13 +17,12 @@ public sealed class GoldenFolderTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact, Trait("Tier", "2")]
-    public async Task Slot_limits_and_history_of_version_1_survive_new_events_and_a_new_snapshot()
+    public async Task Slot_limits_and_history_of_version_1_survive_the_upgrade_and_yield_to_new_limits()
     {
         string data = Extract("folder-slots-v1", "node");
         var golden = JsonNode.Parse(File.ReadAllText(Repository.Path("tests", "fixtures", "folder-slots-v1", "history.json")))!;
         long maxBytes = 6_000_000_000;
-        // 200 events make a snapshot.
-        foreach (int changes in (int[])[1, 210, 0])
+        foreach (int changes in (int[])[0, 1, 0])
         {
             using var node = NodeProcess.StartNode(data, $"cluster.secret=0123456789abcdef-{changes}");
             using var http = new HttpClient { BaseAddress = new Uri($"http://{(await node.ReadyAsync()).Http}/api/") };

@@ -1,7 +1,5 @@
-using Cluster.Actors.Peers.Security;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Verbs.Administration;
-using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Tests.Support;
 using Cluster.Sqlite;
@@ -25,18 +23,6 @@ public sealed class ResetConnectionTests : IDisposable
             var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() =>
                 AdminClient.AskAsync<PortsDocument>(_server.Url, HttpMethod.Get, PortsDocument.Path, Patience, default));
             Assert.StartsWith("no node answers", refusal.Message);
-        }
-    }
-
-    [Fact]
-    public async Task A_request_to_another_node_fails_as_any_HTTP_request_does()
-    {
-        var peers = new PeerClient(new SharedSecrets());
-        using HttpClient lasting = peers.Lasting, single = peers.CreateClient(Patience);
-        for (int call = 0; call < ResettingServer.Calls; call++)
-        {
-            await Assert.ThrowsAsync<HttpRequestException>(() => lasting.GetAsync(_server.Url));
-            await Assert.ThrowsAsync<HttpRequestException>(() => single.GetAsync(_server.Url));
         }
     }
 

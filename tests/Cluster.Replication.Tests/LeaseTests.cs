@@ -1,6 +1,5 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -98,13 +97,13 @@ public sealed class LeaseTests
         Assert.True(leader.Do(core => core.Receive(One, leader.Ack(1, stamp), leader.Now)).ReadsByLease());
     }
 
-    [Theory, InlineData(false), InlineData(true)]
+    [Fact]
     [Trait("Guarantee", "G16")]
-    public void TimeoutNow_ends_the_lease_and_only_at_level_9_it_returns_once_a_majority_knows_that_the_order_is_void(bool isLevel9)
+    public void TimeoutNow_ends_the_lease_and_it_returns_once_a_majority_knows_that_the_order_is_void()
     {
-        TestReplica leader = Leased(Lease with { Features = Features.At(isLevel9 ? 9 : 8) });
+        TestReplica leader = Leased();
         leader.Do(core => core.TransferLeadership(One, TransferReason.Requested, leader.Now));
-        Assert.Equal(isLevel9 ? leader.Now + Lease.TransferMicros : 0, leader.Last<TimeoutNow>().VoidFrom);
+        Assert.Equal(leader.Now + Lease.TransferMicros, leader.Last<TimeoutNow>().VoidFrom);
         for (int i = 0; i < 20 && leader.Of(EffectKind.TransferFailed).Count == 0; i++)
         {
             Assert.False(leader.AckAll(leader.StampTo(One)).ReadsByLease());
@@ -113,7 +112,7 @@ public sealed class LeaseTests
 
         Assert.True(leader.Core.CanAppend);
         Assert.False(leader.ReadsByLease());
-        Assert.Equal(isLevel9, leader.AckAll(leader.StampTo(One)).ReadsByLease());
+        Assert.True(leader.AckAll(leader.StampTo(One)).ReadsByLease());
     }
 
     [Fact]
@@ -156,12 +155,11 @@ public sealed class LeaseTests
     }
 
     [Theory]
-    [InlineData(ReadMode.Quorum, true, true, false)]
-    [InlineData(ReadMode.Lease, true, false, true)]
-    [InlineData(ReadMode.Lease, false, false, false)]
-    public void A_leader_announces_its_lease_only_to_builds_that_can_read_that(ReadMode reads, bool isLevel9, bool none, bool isShort)
+    [InlineData(ReadMode.Quorum, true, false)]
+    [InlineData(ReadMode.Lease, false, true)]
+    public void A_leader_announces_which_lease_it_uses(ReadMode reads, bool none, bool isShort)
     {
-        TestReplica leader = Leased(new ReplicaSettings { Reads = reads, Features = Features.At(isLevel9 ? 9 : 8) });
+        TestReplica leader = Leased(new ReplicaSettings { Reads = reads });
         PullAnswer answer = leader.Do(core => core.Receive(One, leader.Pull(1, 0), leader.Now)).CompleteLastAnswer(leader.Core.Last);
         Assert.Equal((none, isShort), (answer.HasNoLease, answer.HasShortLease));
     }

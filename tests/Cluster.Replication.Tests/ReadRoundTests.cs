@@ -1,6 +1,5 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -74,11 +73,10 @@ public sealed class ReadRoundTests
         Assert.Equal(Lsn.None, leader.Core.ConfirmationOf(One, leader.Core.Term, 1));
     }
 
-    [Theory, InlineData(3, true, true, 1), InlineData(2, true, true, 0), InlineData(3, false, true, 0), InlineData(3, true, false, 0)]
-    public void A_replica_endorses_only_its_own_term_at_level_9_and_never_in_doubt(long term, bool isLevel9, bool counts, long expected)
+    [Theory, InlineData(3, true, 1), InlineData(2, true, 0), InlineData(3, false, 0)]
+    public void A_replica_endorses_only_its_own_term_and_never_in_doubt(long term, bool counts, long expected)
     {
-        var settings = new ReplicaSettings(Features.At(isLevel9 ? 9 : 8));
-        var follower = new TestReplica(TestReplica.Voters(3), 1, settings: settings, counts: counts);
+        var follower = new TestReplica(TestReplica.Voters(3), 1, counts: counts);
         follower.Do(core => core.Receive(TestReplica.Id(0), TestMessages.Notice(3), follower.Now));
         Assert.Equal(expected, follower.Core.EndorsementFor(new Term(term)));
     }

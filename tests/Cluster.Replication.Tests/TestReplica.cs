@@ -1,7 +1,6 @@
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Replication.Tests;
 
@@ -38,7 +37,7 @@ internal sealed class TestReplica
             Last = last,
             Flushed = flushed ?? last,
             Commit = commit,
-            Settings = settings ?? new ReplicaSettings(Features.All),
+            Settings = settings ?? new ReplicaSettings(),
             Seed = (ulong)self,
             Now = Now,
             Counts = counts,

@@ -23,9 +23,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_checks_also_hold_without_early_elections_and_shared_syncs()
+    public void The_checks_also_hold_without_shared_syncs()
     {
-        var options = new SimulationOptions { Seed = 1, ElectsEarly = false, SharesSyncs = false, Moves = false };
+        var options = new SimulationOptions { Seed = 1, SharesSyncs = false, Moves = false };
         var run = new SeedRun(options, Loops.Of(10), workers: 2);
         run.Execute();
 

@@ -48,7 +48,7 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
                 continue;
             }
 
-            _led[shard] = new ArchiveSource(store, new Term(leadership.Term), node.Features)
+            _led[shard] = new ArchiveSource(store, new Term(leadership.Term))
             {
                 Rest = () => cell.Rest is { } rest ? new ArchiveRest(cell.Shard, rest.Term, rest.Last, rest.Through) : null,
             };
@@ -58,12 +58,12 @@ internal sealed class Leaderships(NodeContext node, NodeShards shards, ArchiveSl
         return changed;
     }
 
-    /// <summary>Older builds restore only up to a record. A shard also needs time records until it is being archived.</summary>
+    /// <summary>A shard needs time records until it is being archived.</summary>
     /// <param name="holdsLease">Rests are stored in the node's lease.</param>
     public void AllowRests(IReadOnlyList<ShardArchiveStatus> statuses, bool holdsLease)
     {
         var archiving = statuses.Where(static status => status.State == ShardArchiveState.Archiving).Select(static status => status.Shard);
-        HashSet<int> allowed = holdsLease && node.Features.Allows(Feature.ArchiveRests) ? [.. archiving] : [];
+        HashSet<int> allowed = holdsLease ? [.. archiving] : [];
         for (int shard = ShardId.Meta; shard < shards.Directory.Shards; shard++)
             shards.Directory[shard].ArchivesRests = allowed.Contains(shard);
     }

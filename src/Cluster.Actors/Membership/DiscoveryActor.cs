@@ -16,7 +16,7 @@ namespace Cluster.Actors.Membership;
 /// /user/node/bootstrap. It runs on the blocking dispatcher, because the core syncs its state.
 /// Phases:
 /// Asking: checks that the identity is free and the cluster is the right one. Ends when all have replied or the wait expires.
-/// Forming: also runs the bootstrap. Ends when a topology is committed, or immediately if one is on disk.
+/// Forming: also runs the bootstrap. Ends when a topology is on disk, and a <see cref="FullStop"/> may begin if one is needed.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -79,9 +79,8 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private TopologyContent? Topology => _bootstrap.Committed;
 
-    /// <summary>A folder at a new address may be a copy, or foreign. Slow peers then get more time to say so.</summary>
-    private TimeSpan IdentityWait => _settings.IdentityWait
-        * (Topology?.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote ? 10 : 1);
+    /// <summary>A folder at a new address may be a copy, and older nodes may still run. Slow peers then get more time to say so.</summary>
+    private TimeSpan IdentityWait => _settings.IdentityWait * (Topology is { } own && (HasMoved(own) || FullStop.IsNeeded(own)) ? 10 : 1);
 
     public static Props Props(NodeContext node) =>
         Akka.Actor.Props.Create(() => new DiscoveryActor(node)).WithDispatcher("akka.actor.default-blocking-io-dispatcher");
@@ -140,7 +139,8 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
         else if (message.Content.IsNewerThan(Topology))
         {
-            Context.Parent.Tell(new TopologyKnown(message.Content));
+            // Until it is settled, the node must open no shard. It then asks for this topology again.
+            if (_phase == Phase.Settled) Context.Parent.Tell(new TopologyKnown(message.Content));
         }
         else if (_foreign is { } other && ForeignClusters.IsLostMemberOf(message.Content, other, Topology, _settings.Self.Remote))
         {
@@ -203,7 +203,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
                 now, now - _startedAt < _settings.SeedWait.TotalMicroseconds ? _settings.Seeds.FirstOrDefault(HasNotReplied) : null);
             Flush();
             bool isAlone = _bootstrap.Waiting.Length > 0 && _contacts.Count == 0;
-            Report(_bootstrap.Waiting + (isAlone ? _obstacles.OfSilence(now - _startedAt, WasDialled) : ""));
+            Report(FullStopWaiting() ?? _bootstrap.Waiting + (isAlone ? _obstacles.OfSilence(now - _startedAt, WasDialled) : ""));
             SettleIfCommitted();
         }
 
@@ -229,7 +229,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
 
         // Checked even before this node belongs to that cluster, because it is about to join.
-        if (info.Lineage is not null && LevelConflict(info.RequiredLevel) is { } otherLevel)
+        if (info.Lineage is not null && LevelConflict(info) is { } otherLevel)
         {
             Refuse(otherLevel);
             return;
@@ -262,7 +262,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
             isAnswer, _settings.Self, _settings.ProcessId, _settings.StartedAt, _phase == Phase.Settled, Topology?.ClusterId ?? Guid.Empty,
             _settings.Expect, _bootstrap.Sees(now), formed, joined, Topology?.Epoch ?? 0,
             Topology?.RecoveryGeneration ?? 0, Topology?.Recovery ?? Guid.Empty, _settings.Levels,
-            Topology?.RequiredLevel ?? Features.FirstLevel);
+            Topology is null ? Features.FirstLevel : FullStop.LevelToTell(Topology));
     }
 
     private HashSet<string> ContactPoints()
@@ -326,11 +326,17 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private void SettleIfCommitted()
     {
-        if (_phase != Phase.Forming || Topology is not { } topology) return;
+        if (_ended || _phase != Phase.Forming || Topology is null || FullStopWaiting() is not null) return;
+        Store(FullStop.Required(Topology));
+        if (Topology.RequiredLevel < Features.BaseLevel) return;
         _phase = Phase.Settled;
         Report("");
-        Context.Parent.Tell(new TopologyKnown(topology));
+        Context.Parent.Tell(new TopologyKnown(Topology));
     }
+
+    private string? FullStopWaiting() => Topology is { } own
+        ? FullStop.Waiting(own, _settings.Self.Id, [.. _contacts.Values.Select(contact => contact.Info)])
+        : null;
 
     private void Flush()
     {
@@ -341,7 +347,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private void OnTopologyRequest()
     {
-        if (Topology is { } topology) Sender.Tell(new TopologyCommitted(topology), Self);
+        if (!_ended && Topology is { } topology) Sender.Tell(new TopologyCommitted(topology), Self);
     }
 
     /// <summary>Stores the topology actor's newer topology for the next start.</summary>
@@ -503,10 +509,11 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
     private bool MayBeCopy(NodeEntry announced) => Topology!.Find(announced.Id) is { } listed
         && announced.Remote != (listed.Id == _settings.Self.Id ? _settings.Self.Remote : _node.Addresses.RemoteOf(listed));
 
-    private string? LevelConflict(int required) => _settings.Levels.RefusalOfOlder("this node", required)
-        ?? (Topology is null && _settings.ReadDatabases is not null && required < Features.LevelOf(Feature.Readers)
-            ? AdminRules.ReadersNeedLevel
-            : null);
+    private bool HasMoved(TopologyContent own) =>
+        own.Find(_settings.Self.Id)?.Remote is { } old && old != NodeEntry.NoAddress && old != _settings.Self.Remote;
+
+    private string? LevelConflict(ContactInfo member) =>
+        _settings.Levels.RefusalOfOlder("this node", member.RequiredLevel) ?? FullStop.Refusal(_settings.Levels, Topology, member);
 
     private void OnSameIdentity(ContactInfo info)
     {

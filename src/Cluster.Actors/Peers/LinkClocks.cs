@@ -3,10 +3,7 @@ using Cluster.Actors.Time;
 
 namespace Cluster.Actors.Peers;
 
-/// <summary>
-/// Exchanges clock readings with one peer. They ride on frames that are sent anyway. A peer of a build that cannot read them is judged by
-/// its frames' headers.
-/// </summary>
+/// <summary>Exchanges clock readings with one peer. They ride on frames that are sent anyway.</summary>
 internal sealed class LinkClocks(NodeClocks clocks, PeerSettings settings, LinkStatus status, Func<string> name, ILoggingAdapter log)
 {
     private const long ReadingMicros = 200_000;
@@ -17,28 +14,21 @@ internal sealed class LinkClocks(NodeClocks clocks, PeerSettings settings, LinkS
     private long _slowReadings;
     private long _ownClockProcess;
     private long _readingDueAt;
-    private bool _exchangesReadings;
 
-    public void Begin(bool exchangesReadings) => (_exchangesReadings, _readingDueAt) = (exchangesReadings, 0);
+    public void Begin() => _readingDueAt = 0;
 
-    public bool IsAskedForReading => _exchangesReadings && _readingDueAt == 0;
+    public bool IsAskedForReading => _readingDueAt == 0;
 
     /// <summary>The reading for the next frame, if one is due.</summary>
     public ClockReading? TakeReading()
     {
-        if (!_exchangesReadings || !TakeReadingTurn()) return null;
+        if (!TakeReadingTurn()) return null;
         var reading = clocks.ReadingFor(status.Node);
         _ownClockProcess = reading.Process;
         return reading;
     }
 
-    public void OnHeader(in PeerFrameHeader header)
-    {
-        clocks.Hybrid.Observe(header.Hlc);
-        if (_exchangesReadings || !TakeReadingTurn()) return;
-        clocks.HeardWall(status.Node, header.Wall);
-        status.SkewMicros = clocks.SkewOf(status.Node);
-    }
+    public void OnHeader(in PeerFrameHeader header) => clocks.Hybrid.Observe(header.Hlc);
 
     public void OnReading(ReadOnlyMemory<byte> body)
     {

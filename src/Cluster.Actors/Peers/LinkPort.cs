@@ -4,7 +4,6 @@ using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Replica;
 using Cluster.Shards.Threads;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Wire;
@@ -40,9 +39,6 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     public long WaitingBytes => Interlocked.Read(ref _waitingBytes) + Interlocked.Read(ref _largeBytes);
 
     public bool IsWakePending => Volatile.Read(ref _woken) != 0;
-
-    /// <summary>The peer of the present connection can read an <see cref="IRepairMessage"/>. For the link's actor.</summary>
-    public bool CarriesRepairs { get; set; }
 
     public bool HasBulk => !_bulk.IsEmpty || !_records.IsEmpty;
 
@@ -109,10 +105,9 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     private bool TryTake(
         ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)
     {
-        while (from.TryDequeue(out var item))
+        if (from.TryDequeue(out var item))
         {
             Done(item.Bytes);
-            if (!CarriesRepairs && item.Message is IRepairMessage) continue;
             (shard, message, bytes) = item;
             return true;
         }

@@ -47,7 +47,7 @@ internal sealed class LinkSender(
 
     public PeerBroker Broker { get; set; } = null!;
 
-    public LinkWindow Window { get; set; } = new(settings, isConfirmedPromptly: false);
+    public LinkWindow Window { get; set; } = new(settings);
 
     /// <summary>How far the peer's stream has arrived. Each frame tells the peer, which opens its window.</summary>
     public (long Stream, long Bytes) Received { get; set; }

@@ -7,7 +7,7 @@ namespace Cluster.Actors.Peers;
 /// The data that a link may have in flight: what it delivers in a round trip plus a third of a heartbeat. The rest waits in the link's
 /// queues, where heartbeats overtake it.
 /// </summary>
-internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly)
+internal sealed class LinkWindow(PeerSettings settings)
 {
     /// <summary>Received bytes that trigger an acknowledgement.</summary>
     public const int ConfirmBytes = 32 << 10;
@@ -25,8 +25,7 @@ internal sealed class LinkWindow(PeerSettings settings, bool isConfirmedPromptly
     /// <summary>The position whose confirmation ends the round trip that is being measured, or 0.</summary>
     private (long End, long SentAt) _probe;
 
-    /// <summary>Builds without <see cref="Feature.LinkWindow"/> acknowledge too seldom to be timed.</summary>
-    public long Bytes => isConfirmedPromptly ? _credit.Limit : settings.InFlightBytesMax;
+    public long Bytes => _credit.Limit;
 
     /// <summary>The share of the window that is on the path, and so delays nothing.</summary>
     public long PathBytes => _roundTripMicros == long.MaxValue ? 0 : _credit.Limit * PathMicros / (PathMicros + QueueMicros);

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Peers;
 
@@ -126,8 +125,7 @@ public sealed class PeerGate : UntypedActor
         if (hello.ShardCount != _settings.ShardCount && hello.ShardCount != 0 && _settings.ShardCount != 0)
             return (HelloRefusal.ShardCount, $"{_settings.NodeName} has {_settings.ShardCount} shards, not {hello.ShardCount}: "
                 + "that counts the shards with which a cluster formed; check which cluster this data folder belongs to");
-        if ((hello.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(hello.FromName, _settings.RequiredLevel()) is { } tooOld)
-            return (HelloRefusal.Level, tooOld);
+        if (_settings.RefusalOf(hello.FromName, hello.Levels) is { } tooOld) return (HelloRefusal.Level, tooOld);
         if (_settings.Levels.RefusalOfOlder(_settings.NodeName, hello.RequiredLevel) is { } tooOldHere)
             return (HelloRefusal.Level, tooOldHere);
         if (hello.ToNode != _settings.Node)

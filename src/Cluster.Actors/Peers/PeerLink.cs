@@ -6,7 +6,6 @@ using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Replica.Parking;
 using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
@@ -71,7 +70,6 @@ public sealed class PeerLink : UntypedActor, IWithTimers
     private readonly LinkSeals _seals = new();
     private readonly LinkClocks _readings;
     private readonly LinkSender _sender;
-    private bool _hasBroker;
     private readonly List<VouchChange> _vouched = [];
     private readonly List<int> _doubtful = [];
     private NodePair _pair = null!;
@@ -266,15 +264,11 @@ public sealed class PeerLink : UntypedActor, IWithTimers
         Context.ActorSelection($"{_address.Remote}/user/node/{PeerGate.Name}").Tell(hello, Self);
     }
 
-    private void NotePeerLevels(FeatureRange? levels)
+    /// <summary>The next connection may take another path.</summary>
+    private void MeasureAnew()
     {
-        bool BothKnow(Feature feature) => levels is not null && levels.Knows(feature) && _settings.Levels.Knows(feature);
-
-        _readings.Begin(BothKnow(Feature.ClockRecords));
-        _port.CarriesRepairs = BothKnow(Feature.PeerRepairs);
-        _sender.Window = new LinkWindow(_settings, isConfirmedPromptly: levels?.Knows(Feature.LinkWindow) == true);
-        _status.Requests.IsOlder = !BothKnow(Feature.PeerRequests);
-        _hasBroker = BothKnow(Feature.Broker);
+        _readings.Begin();
+        _sender.Window = new LinkWindow(_settings);
     }
 
     private void OnMoved(PeerAddress address)
@@ -307,7 +301,7 @@ public sealed class PeerLink : UntypedActor, IWithTimers
 
     private void OnHello(Hello hello)
     {
-        NotePeerLevels(hello.Levels);
+        MeasureAnew();
         if (!_settings.Secrets.AreNeeded)
         {
             // Reply first: frames that overtook the reply would be dropped as coming from an unknown sender.
@@ -364,8 +358,8 @@ public sealed class PeerLink : UntypedActor, IWithTimers
     {
         AwaitHandshake(message.Attempt);
         if (message.Attempt != _attempt) return;
-        NotePeerLevels(message.Levels);
-        if ((message.Levels ?? FeatureRange.Unsaid).RefusalOfOlder(_address.Name, _settings.RequiredLevel()) is { } tooOld)
+        MeasureAnew();
+        if (_settings.RefusalOf(_address.Name, message.Levels) is { } tooOld)
         {
             if (_refusal != tooOld) _log.Error("no link with {Node} ({Address}): {Cause}", _address.Name, _address.Remote, tooOld);
             _refusal = tooOld;
@@ -484,8 +478,7 @@ public sealed class PeerLink : UntypedActor, IWithTimers
     private void ReachBroker()
     {
         _status.Requests.Reached(piece => _port.Put(0, piece));
-        if (_hasBroker) _sender.Broker.Reached();
-        else _sender.Broker.Lost();
+        _sender.Broker.Reached();
     }
 
     private void OpenPair()

@@ -28,7 +28,10 @@ public sealed record PeerSettings
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 
     /// <summary>The level that the latest topology requires. Thread-safe.</summary>
-    public Func<int> RequiredLevel { get; init; } = static () => Features.FirstLevel;
+    public Func<int> RequiredLevel { get; init; } = static () => Features.BaseLevel;
+
+    /// <summary>The latest topology is still below the base level. Thread-safe.</summary>
+    internal Func<bool> IsUpgrading { get; init; } = static () => false;
 
     /// <summary>
     /// An idle link sends a heartbeat at this interval. The link is lost after nine intervals without a frame from the peer.
@@ -54,4 +57,10 @@ public sealed record PeerSettings
 
     /// <summary>Above this many queued bytes, new messages are dropped and counted. Every message type tolerates loss.</summary>
     public long WaitingBytesMax { get; init; } = 64L << 20;
+
+    /// <summary>Why a peer with that build gets no link (M10, M58). Null if it gets one.</summary>
+    internal string? RefusalOf(string peer, FeatureRange? levels) => (levels ?? FeatureRange.Unsaid).RefusalOfOlder(peer, RequiredLevel())
+        ?? (IsUpgrading() && FullStop.IsOlder(levels)
+            ? $"{peer} runs an older release, which gets no link until the cluster is at feature level {Features.BaseLevel}"
+            : null);
 }

@@ -67,12 +67,7 @@ internal sealed class MoveActor(NodeContext node, NodeShards shards) : UntypedAc
     {
         var journal = new ShardLogger(_log, first.Map.Parents[0]);
         var client = _driver?.Client ?? new MoveClient(shards.Router, node.Time, static next => Task.Run(next)) { Logger = journal };
-        var features = node.Topology!.Content.Features;
-        var settings = MoveSettings.Default with
-        {
-            CopiesCode = !features.Allows(Feature.SharedCode), Resumes = features.Allows(Feature.ResumedMoves),
-        };
-        var driver = new MoveDriver(client, first.Map, Newest, Leads, settings, journal) { RecordReason = RecordAsync };
+        var driver = new MoveDriver(client, first.Map, Newest, Leads, MoveSettings.Default, journal) { RecordReason = RecordAsync };
         _driver = (first.Map.Moves, client);
         Task.Run(RunAsync).PipeTo(
             Self, success: () => new Ended(client, leadership, null),

@@ -11,9 +11,6 @@ internal sealed record RecordSlotEvents(ImmutableArray<SlotEvent> Events) : ICon
 /// <summary>From the topology actor, for each report of another node.</summary>
 internal sealed record PeerSlots(Guid Node, SlotSummary Summary, ICanTell Manager) : IDeadLetterSuppression;
 
-/// <summary>Another node's limits, for the journal. It stores them only if it has none.</summary>
-internal sealed record SlotLimitsOffered(SetSlotLimits Limits);
-
 /// <summary>From the journal: after its recovery, and for each request that was forwarded to it.</summary>
 /// <param name="Asker">Null after the recovery.</param>
 internal sealed record SlotJournalRead(SlotManagerState State, IActorRef? Asker) : IDeadLetterSuppression;

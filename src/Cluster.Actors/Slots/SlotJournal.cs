@@ -6,9 +6,9 @@ using Cluster.Shards.Slots;
 namespace Cluster.Actors.Slots;
 
 /// <summary>
-/// Persists this node's copy of the slot history, and limits that the topology could not yet hold. It is a child of the
+/// Persists this node's copy of the slot history, and keeps limits from below feature level 7. It is a child of the
 /// <see cref="SlotManager"/>, which therefore goes on while the disk is slow or full.
-/// After a crash, acknowledged limits are intact. Events of the last second may be missing.
+/// After a crash, the events of the last second may be missing.
 /// </summary>
 internal sealed class SlotJournal : UntypedPersistentActor
 {
@@ -48,10 +48,6 @@ internal sealed class SlotJournal : UntypedPersistentActor
                 if (_history.Add(record.Events) is { IsEmpty: false } added) PersistAll(added, _ => NoteEvent());
                 break;
             case GetSlotSettings: Context.Parent.Tell(new SlotJournalRead(State, Sender)); break;
-            case SetSlotLimits limits: Persist(new SlotLimitsChanged(limits), OnLimitsStored); break;
-            case SlotLimitsOffered offered:
-                if (_limits is null) Persist(new SlotLimitsChanged(offered.Limits), OnLimitsStored);
-                break;
             case SaveSnapshotSuccess saved:
                 DeleteMessages(saved.Metadata.SequenceNr);
                 DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
@@ -63,13 +59,6 @@ internal sealed class SlotJournal : UntypedPersistentActor
             case DeleteMessagesSuccess or DeleteMessagesFailure or DeleteSnapshotsSuccess or DeleteSnapshotsFailure: break;
             default: Unhandled(message); break;
         }
-    }
-
-    private void OnLimitsStored(SlotLimitsChanged changed)
-    {
-        _limits = changed.Limits;
-        Context.Parent.Tell(new SlotJournalRead(State, Sender));
-        NoteEvent();
     }
 
     private void NoteEvent()

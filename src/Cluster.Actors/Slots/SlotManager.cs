@@ -106,8 +106,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
             case Signal.JournalEnded: OnJournalEnded(); break;
             case Signal.JournalDue: StartJournal(); break;
             case GetSlotSettings when _journal is null: Reply(Sender); break;
-            case SetSlotLimits when _lacksJournal: Sender.Tell(SlotManagerUnavailable.Instance); break;
-            case GetSlotSettings or SetSlotLimits: (_journal ?? StartJournal()).Forward(message); break;
+            case GetSlotSettings: _journal!.Forward(message); break;
             case TopologySnapshot or SlotList or SlotSettings: break; // Their content is read where it is published.
             default: Unhandled(message); break;
         }
@@ -175,10 +174,6 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
 
     private void Compare(PeerSlots peer)
     {
-        // Below that level the topology cannot bring an operator's limits to a node that has joined later.
-        if (_node.Topology()?.Features.Allows(Feature.SharedSlotLimits) == false && peer.Summary.Own.Origin > _own?.Origin)
-            Store(new SlotLimitsOffered(peer.Summary.Own.Limits));
-
         _differingReports.Remove(peer.Node, out int reports);
         if (peer.Summary.History == _history.Digest) return;
         _differingReports[peer.Node] = reports = (reports + 1) % ReportsPerCopy;

@@ -165,7 +165,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         _recordLsn = message.Lsn;
         try
         {
-            var content = TopologyContent.Decode(message.Payload);
+            var content = FullStop.Required(TopologyContent.Decode(message.Payload));
             _recordIsOutdated = _content.Lineage.Judge(content.Lineage) == LineageRelation.GivenUp;
             _node.Failures.Note(Unreadable, cause: null);
             Adopt(content);
@@ -266,7 +266,6 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         // The first topology is agreed outside the log, so the first leader logs it.
         if (_recordLsn == Lsn.None || _recordIsOutdated) Record(_content, []);
         else if (now - _sweptAt >= SweepMicros) Sweep(now);
-        RaiseForClockRecords();
         ContinueRaise();
     }
 
@@ -293,7 +292,6 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     /// <summary>A new node has its role from its first epoch on, so a reader never gets a vote.</summary>
     private static (string Error, TopologyContent? Changed) Admit(TopologyContent content, Announce message) =>
         message.ReadDatabases is not { } databases || content.Find(message.Node.Id) is not null ? ("", content.WithAnnounced(message.Node))
-        : !content.Features.Allows(Feature.Readers) ? (AdminRules.ReadersNeedLevel, null)
         : ("", content.WithAnnounced(message.Node)!.WithRole(message.Node.Id, databases));
 
     private void PublishPeers()
@@ -372,7 +370,6 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
 
     private TopologyContent? AgreeOnSlotLimits(TopologyContent content, long now)
     {
-        if (!content.Features.Allows(Feature.SharedSlotLimits)) return null;
         var summaries = content.Nodes.Select(node =>
             node.Id == _node.Contact.Self.Id ? _node.Shards?.SlotPolicies.Summary : _node.Members.RecentReportOf(node.Id, now)?.Slots);
         return content.WithSlotDefaults(SlotDefaults.Agree(content.SlotDefaults, [.. summaries.Select(summary => summary?.Own)]));
@@ -524,16 +521,6 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
             Edit(content => ("", LevelRules.Finish(content, _node.Members.LevelsOf)), static _ => { });
     }
 
-    /// <summary>The only automatic raise: after a clock incident, timestamps stay wrong until leaders may write clock records.</summary>
-    private void RaiseForClockRecords()
-    {
-        if (_content.Features.Expects(Feature.ClockRecords) || _proposing || _edits.Count > 0 || !_node.Clocks.RecordsNeeded) return;
-        if (LevelRules.Begin(_content, LevelsOf).Changed?.Features.Expects(Feature.ClockRecords) != true) return;
-        _log.Warning("a shard's timestamps differ from the time of day; the feature level is raised so that they can be corrected");
-        // A failed edit is repeated at the next tick.
-        Edit(content => LevelRules.Begin(content, LevelsOf), static _ => { });
-    }
-
     private void OnRaised()
     {
         _log.Info("the cluster is at feature level {Level}: builds that do not support it are now rejected", _content.Level);
@@ -572,8 +559,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
             content => order switch
             {
                 { Verb: AdminOperation.RaiseLevel } => LevelRules.Begin(content, LevelsOf),
-                { Verb: AdminOperation.Snapshot } when content.Features.Allows(Feature.SnapshotOrders) =>
-                    ("", content with { SnapshotOrderedAt = _node.Clocks.Hybrid.Now }),
+                { Verb: AdminOperation.Snapshot } => ("", content with { SnapshotOrderedAt = _node.Clocks.Hybrid.Now }),
                 { Change: { } change } when _node.EditSharedConfig is { } edit => edit(content, order.Node, change),
                 { Verb: >= AdminOperation.MoveFinished and <= AdminOperation.DropShard and not AdminOperation.PreviewMove } =>
                     MoveRules.Apply(content, order, node => _node.Members.IsHere(node, _clock.Now), _node.Clocks.Hybrid.Now),

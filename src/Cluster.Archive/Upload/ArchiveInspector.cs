@@ -44,12 +44,7 @@ internal sealed class ArchiveInspector(SideReader sides, TailKeeper keeper, Lock
         var found = await FindAsync(source, tails, Lsn.Max(head(), source.ArchivedOnce), cancellation).ConfigureAwait(false);
         if (HasLeft(led, found.Furthest, found.FurthestTerm) is not { } hasLeft)
             return;
-        led.Problem = hasLeft && !source.Features.Allows(Feature.ArchiveBranches)
-            ? $"the shard has lost archived records, and a new branch needs feature level {Features.LevelOf(Feature.ArchiveBranches)}: "
-                + "upgrade all nodes, then `cluster level raise`"
-            : null;
-        if (led.Problem is not null)
-            return;
+        led.Problem = null;
         source.Branch = found.Branch + (hasLeft ? 1 : 0);
         if (hasLeft)
         {

@@ -10,7 +10,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// <see cref="StorageException"/> once the store is closed.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class ArchiveSource
+public sealed class ArchiveSource
 {
     /// <summary>The replication slot that retains log until it is archived in whole segments.</summary>
     public const string SlotName = "archive";
@@ -24,18 +24,13 @@ public sealed partial class ArchiveSource
 
     /// <param name="store">The local replica.</param>
     /// <param name="term">The term of this leadership. Each term has its own source.</param>
-    internal ArchiveSource(ShardStore store, Term term, IFeatures features) => (_store, Term, Features) = (store, term, features);
+    public ArchiveSource(ShardStore store, Term term) => (_store, Term) = (store, term);
 
     public int Shard => _store.Log.Shard;
 
     public Term Term { get; }
 
     public Lsn Committed => _store.CommitLsn;
-
-    internal IFeatures Features { get; private init; }
-
-    /// <inheritdoc cref="ArchiveRange.IsSteady"/>
-    internal bool IsSteady => Features.Allows(Feature.ArchiveRests);
 
     /// <summary>The newest rest that the shard has proven here, without its branch.</summary>
     internal Func<ArchiveRest?> Rest { get; init; } = static () => null;
@@ -154,7 +149,7 @@ public sealed partial class ArchiveSource
 
         writer.Finish();
         end = new LogPoint(writer.Last, writer.Digest, writer.Term);
-        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch, IsSteady = IsSteady };
+        return range.Build(end.Lsn, marks.Take(), offset, writer.Bytes) with { Branch = Branch, IsSteady = true };
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Cluster.Archive.Layout;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Retention;
@@ -33,6 +34,9 @@ public sealed record ArchiverOptions
 
     /// <summary>A snapshot shares its unchanged parts with the one before.</summary>
     internal bool LayersSnapshots { get; init; }
+
+    /// <summary>A tail of at most this size lies within its side object.</summary>
+    internal int InlineBytesMax { get; init; } = InlineContent.BytesMax;
 
     /// <summary>If not empty, all content is encrypted to these recipients.</summary>
     public IReadOnlyList<AgeRecipient> Recipients { get; init; } = [];

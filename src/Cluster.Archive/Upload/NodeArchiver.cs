@@ -326,8 +326,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         await LeadUpToAsync(led, end, time, cancellation).ConfigureAwait(false);
         var heals = led.Healing == Healing.Wanted;
         var offset = start.ExpiryOffsetAt(end.Lsn);
-        bool isLayered = _options.LayersSnapshots && led.Source.Features.Allows(Feature.LayeredSnapshots);
-        long? layerBytes = isLayered ? SnapshotUploader.LayerBytes : null;
+        long? layerBytes = _options.LayersSnapshots ? SnapshotUploader.LayerBytes : null;
         var stored = await SnapshotUploader.RunAsync(_context!, lease, led.Source.Branch, time, offset, phase, layerBytes, cancellation)
             .ConfigureAwait(false);
         led.NewestSnapshot = stored.CreatedAt;
@@ -450,8 +449,7 @@ public sealed class NodeArchiver : IAsyncDisposable
             var store = await _options.Open(cancellation).ConfigureAwait(false);
             _requests = (store as RetryingObjectStore)?.Requests;
             if (store is RetryingObjectStore { Protections.DeniesDeletes: true } keeping)
-                store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries,
-                    () => Select(static _ => true).Exists(static led => led.Source.Features.Allows(Feature.TailSkips)));
+                store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries);
             var ended = PreviousProcesses.Read(_options.SpoolFolder);
             var context = new UploadContext
             {
@@ -461,6 +459,7 @@ public sealed class NodeArchiver : IAsyncDisposable
                 Encoding = (_options.Compress ? ArchiveEncoding.Lz4 : 0) | (_options.Recipients.Count > 0 ? ArchiveEncoding.Age : 0),
                 Recipients = _options.Recipients,
                 Retries = _options.Retries,
+                InlineBytesMax = _options.InlineBytesMax,
                 UploadSpool = new UploadSpool(_options.SpoolFolder),
                 MayUpload = () => MayUpload,
                 Counters = Counters,

@@ -82,7 +82,7 @@ internal sealed class SegmentUploader(UploadContext context, int segmentsPerRoun
         ArchiveRange range;
         using (var content = segment.Open())
             range = RangeScan.Read(content, segment.Bytes, segment.Last, context.Root.Cluster, 0, name, shard.SnapshotEnds);
-        range = range with { Branch = shard.Source.Branch, IsSteady = shard.Source.IsSteady };
+        range = range with { Branch = shard.Source.Branch, IsSteady = true };
         using var plain = segment.Open();
         var (file, stored, path) = context.UploadSpool.Encode(plain, name, context.Encoding, context.Recipients);
         return new PackedObject(context.Describe(ArchiveObjectKind.Segment, name, [file], [range]), stored, path);

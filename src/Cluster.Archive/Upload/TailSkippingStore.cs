@@ -12,9 +12,7 @@ namespace Cluster.Archive.Upload;
 /// K2 No later tail gets a name within a skip, because sequences continue after <see cref="OwnSequence"/>.
 /// </summary>
 /// <param name="inner">Lists in the order of names, as all probed services do.</param>
-/// <param name="maySkip">False while a node's build may not know skips.</param>
-internal sealed class TailSkippingStore(RetryingObjectStore inner, string root, Guid node, RetryPolicy retries, Func<bool> maySkip)
-    : IObjectStore
+internal sealed class TailSkippingStore(RetryingObjectStore inner, string root, Guid node, RetryPolicy retries) : IObjectStore
 {
     /// <summary>With the name that ends it, a page is one response of the server.</summary>
     private const int PageLength = 999;
@@ -66,7 +64,7 @@ internal sealed class TailSkippingStore(RetryingObjectStore inner, string root, 
         {
             await inner.DeleteAsync(name, cancellation).ConfigureAwait(false);
         }
-        catch (ObjectStoreException error) when (tail is not null && Protections.Explains(error) && maySkip())
+        catch (ObjectStoreException error) when (tail is not null && Protections.Explains(error))
         {
             _denied[(tail.Value.Folder, tail.Value.First)] = true;
         }

@@ -39,11 +39,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
 
         var name = ArchiveNames.Tail(context.Node, context.NextTailSequence(), context.Encoding);
         var (file, content, path) = Encode(plain, name);
-        file = file with
-        {
-            IsInline = file.Bytes <= InlineContent.BytesMax
-                && parts.TrueForAll(static part => part.Shard.Source.Features.Allows(Feature.InlineTails)),
-        };
+        file = file with { IsInline = file.Bytes <= context.InlineBytesMax };
         var value = context.Describe(ArchiveObjectKind.Tail, name, [file], parts.ConvertAll(static part => part.Range));
         using var packed = new PackedObject(value, content, path);
         await packed.PutAsync(context.Store, context.Root.Path, context.Retries, cancellation).ConfigureAwait(false);

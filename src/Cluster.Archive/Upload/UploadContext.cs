@@ -23,6 +23,9 @@ internal sealed class UploadContext
 
     public required RetryPolicy Retries { get; init; }
 
+    /// <summary>A tail of at most this size lies within its side object.</summary>
+    public int InlineBytesMax { get; init; }
+
     public required UploadSpool UploadSpool { get; init; }
 
     /// <summary>Checked before every upload. False while another process archives for this node.</summary>

@@ -36,8 +36,7 @@ internal sealed class Trash(Keyspace keys, Collection collection)
     private PageSet Pages => collection.Pages;
 
     /// <summary>Whether a range of that many entries is left to the trash. A hash uses its timer for its fields.</summary>
-    public bool Takes(long count) =>
-        count + Pages.Freed > keys.RemovedAtOnceMax && collection.Type != KeyType.Hash && keys.Features.Allows(Feature.Trash);
+    public bool Takes(long count) => count + Pages.Freed > keys.RemovedAtOnceMax && collection.Type != KeyType.Hash;
 
     public bool Hides(scoped Entry member) => HidesMembers && !IsInTree(member);
 

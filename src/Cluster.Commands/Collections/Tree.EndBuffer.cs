@@ -12,7 +12,7 @@ public sealed partial class Tree
     /// <summary>In the byte of the height: an end buffer follows the root.</summary>
     private const int BufferFlag = 0x80;
 
-    private const int BufferBytesMax = LeafBytesMax / 2;
+    internal const int BufferBytesMax = LeafBytesMax / 2;
 
     private readonly Page _buffer = new();
     private int _buffered;
@@ -38,14 +38,14 @@ public sealed partial class Tree
     private bool TryBuffer(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool isFirst)
     {
         if (isFirst != _isBufferFirst) Spill();
-        if (!HasBuffer && (_height == 0 || !_keys.Features.Allows(Feature.EndBuffers))) return false;
+        if (!HasBuffer && _height == 0) return false;
         _keys.Spend(2);
         var encoded = Encode(key, value);
         _buffer.Splice(isFirst ? 0 : _buffer.Length, 0, encoded);
         (_buffered, _isBufferFirst) = (_buffered + 1, isFirst);
         _pages.Changed(null);
         // The next entry is probably as long as this one.
-        if (_buffer.Length + encoded.Length > BufferBytesMax) Spill();
+        if (_buffer.Length + encoded.Length > _keys.EndBufferBytesMax) Spill();
         return true;
     }
 

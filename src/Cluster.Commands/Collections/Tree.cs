@@ -109,7 +109,7 @@ public sealed partial class Tree
     public void InsertAt(long rank, scoped ReadOnlySpan<byte> value)
     {
         _notes.Inserting(rank, value);
-        var key = ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]);
+        var key = ElementChecksum.KeyOf(value, stackalloc byte[ElementChecksum.Bytes]);
         if ((rank == 0 || rank == Count) && TryBuffer(key, value, isFirst: rank == 0)) return;
         Spill();
         SeekRank(rank, Count);
@@ -122,7 +122,7 @@ public sealed partial class Tree
         _notes.Begin(NoteCode.LSet)?.Add(rank).Add(value);
         Spill();
         SeekRank(rank, Count - 1);
-        Write(ElementChecksum.KeyOf(_keys, value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
+        Write(ElementChecksum.KeyOf(value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
     }
 
     /// <summary>The range must lie within the tree. If the trash takes it, the work is logarithmic.</summary>

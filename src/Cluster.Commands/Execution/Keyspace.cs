@@ -12,7 +12,7 @@ namespace Cluster.Commands;
 /// Invariant: every page belongs to the head of exactly one key, or to a garbage marker.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class Keyspace
+public sealed class Keyspace
 {
     /// <summary>A step is about 100 ns of work.</summary>
     public const int StepsPerCheckpoint = 4096;
@@ -39,11 +39,10 @@ public sealed partial class Keyspace
     private long _entryBytes;
     private volatile ScriptKind _runningScript;
 
-    internal Keyspace(IStagedKeys staged, IShardCommands commands, IFeatures features)
+    public Keyspace(IStagedKeys staged, IShardCommands commands)
     {
         Staged = staged;
         Commands = commands;
-        Features = features;
         Note = new RecordNote(this);
     }
 
@@ -53,10 +52,11 @@ public sealed partial class Keyspace
 
     public ScriptHost Scripts { get => field ??= new ScriptHost(); set; }
 
-    internal IFeatures Features { get; set; }
+    /// <summary>An end buffer moves to the pages before it exceeds this (C30).</summary>
+    internal int EndBufferBytesMax { get; set; } = Tree.BufferBytesMax;
 
     /// <summary>Whether large strings are written in pages (C35).</summary>
-    internal bool PagesStrings => Features.Allows(Feature.PagedStrings) && !KeepsStringsWhole();
+    internal bool PagesStrings => !KeepsStringsWhole();
 
     /// <summary>Whether a reader of the shard's log needs each string in one piece.</summary>
     internal Func<bool> KeepsStringsWhole { get; set; } = static () => false;

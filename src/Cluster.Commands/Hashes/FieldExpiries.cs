@@ -64,9 +64,6 @@ internal sealed class FieldExpiries
             return;
         }
 
-        if (!_keys.Features.Allows(Feature.ExpiringFields))
-            throw new CommandLimitException($"ERR expiring fields need {Features.Lacking(Feature.ExpiringFields)}");
-
         // I2: the leader that set the horizon may have had a faster clock.
         var key = KeyOf(Hidden > 0 ? Math.Max(at, _horizon + 1) : at, field);
         _hash.Notes.Begin(NoteCode.HPExpireAt)?.AddFieldExpiry(_keys, field, BinaryPrimitives.ReadInt64BigEndian(key));

@@ -60,11 +60,6 @@ internal static class JournalCommands
         .. Upkeep,
     ];
 
-    private static readonly HashSet<string> UpkeepNames = [.. Upkeep.Select(command => command.Name)];
-
-    /// <summary>Whether it needs <see cref="Feature.JournalUpkeep"/>.</summary>
-    public static bool IsUpkeep(DataCommand command) => command.Group == CommandGroup.Journal && UpkeepNames.Contains(command.Name);
-
     /// <summary>Its reply has keys that no argument names, so the shard needs the caller's permissions.</summary>
     public static bool FindsKeys(DataCommand command) => command is { Group: CommandGroup.Journal, Name: "journal.partitions" };
 

@@ -12,9 +12,9 @@ internal static class ElementChecksum
     public const int Bytes = sizeof(ushort);
 
     /// <summary>Empty if the element gets none.</summary>
-    public static ReadOnlySpan<byte> KeyOf(Keyspace keys, scoped ReadOnlySpan<byte> element, Span<byte> room)
+    public static ReadOnlySpan<byte> KeyOf(scoped ReadOnlySpan<byte> element, Span<byte> room)
     {
-        if (element.Length <= Entry.InlineValueBytesMax || !keys.Features.Allows(Feature.ElementChecksums)) return default;
+        if (element.Length <= Entry.InlineValueBytesMax) return default;
         BinaryPrimitives.WriteUInt16LittleEndian(room, Of(element));
         return room;
     }

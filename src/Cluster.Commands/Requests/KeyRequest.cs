@@ -4,7 +4,7 @@ namespace Cluster.Commands.Requests;
 internal delegate KeyRequest RequestParser(CommandArguments arguments);
 
 /// <summary>
-/// A string or expiry command in parsed form. Such commands travel between nodes in this form, which every feature level knows.
+/// A string or expiry command in parsed form. Such commands travel between nodes in this form.
 /// </summary>
 internal ref struct KeyRequest(KeyAction action, ReadOnlySpan<byte> key = default, KeyOptions options = KeyOptions.None)
 {

@@ -40,9 +40,6 @@ public static class ScriptCommands
             (ref call) => Run(ref call, Source.Function, isReadOnly: true)),
     ];
 
-    /// <summary>The key that each copy of shard 0's libraries to another shard watches and writes.</summary>
-    public static readonly byte[] CopyGuard = ScriptKeys.Of("fn/copied");
-
     private enum Source
     {
         Given,

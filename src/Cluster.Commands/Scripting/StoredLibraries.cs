@@ -4,7 +4,7 @@ namespace Cluster.Commands.Scripting;
 
 internal sealed record LibraryInfo(string Name, int SourceBytes, FunctionInfo[] Functions);
 
-/// <summary>The function libraries, replicated like keys. The first shard has them; at older feature levels each has a copy.</summary>
+/// <summary>The function libraries, replicated like keys. Only those of the first shard count.</summary>
 internal sealed class StoredLibraries
 {
     public const int LibrariesMax = 1024;

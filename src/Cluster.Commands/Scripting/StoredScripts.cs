@@ -3,12 +3,10 @@ namespace Cluster.Commands.Scripting;
 /// <summary>The sources that a shard keeps for EVALSHA, replicated like its keys. When they are too many, the oldest are deleted.</summary>
 internal sealed class StoredScripts
 {
-    public const int CountMax = 4096;
-    public const int BytesMax = 32 << 20;
+    private const int CountMax = 4096;
+    private const int BytesMax = 32 << 20;
 
-    public static readonly byte[] StateKey = ScriptKeys.Of("sc/state"), SourcePrefix = ScriptKeys.Of("sc/source/");
-
-    private static readonly byte[] OrderPrefix = ScriptKeys.Of("sc/order/");
+    private static readonly byte[] StateKey = ScriptKeys.Of("sc/state");
 
     private readonly Keyspace _keys;
     private long _first;
@@ -50,12 +48,9 @@ internal sealed class StoredScripts
         keys.Staged.Delete(StateKey);
     }
 
-    /// <summary>Whether the key only says in which order the sources came.</summary>
-    public static bool IsOfOrder(ReadOnlySpan<byte> key) => key.StartsWith(OrderPrefix) || key.SequenceEqual(StateKey);
+    private static byte[] OrderKey(long number) => ScriptKeys.Of($"sc/order/{number}");
 
-    public static byte[] OrderKey(long number) => ScriptKeys.Of($"sc/order/{number}");
-
-    public static ReadOnlySpan<byte> WriteState(ByteBuffer to, long first, long next, long bytes)
+    private static ReadOnlySpan<byte> WriteState(ByteBuffer to, long first, long next, long bytes)
     {
         to.Clear();
         to.AppendVarint(first);

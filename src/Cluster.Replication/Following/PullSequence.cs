@@ -38,14 +38,13 @@ internal sealed class PullSequence(ReplicaSettings settings, ulong run)
     /// <summary>Begins the next pull.</summary>
     public void Begin(long now)
     {
-        bool continues = MayContinue && settings.Features.Allows(Feature.PullWindow);
         Number++;
         IsOutstanding = true;
         IsUnsent = true;
         ExpiresAt = now + settings.PullTimeoutMicros;
         if (!_repeats)
             _repeatsFrom = Number;
-        if (!continues)
+        if (!MayContinue)
             _continuesFrom = Number + 1;
         MayContinue = false;
         _repeats = false;

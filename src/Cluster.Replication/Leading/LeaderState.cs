@@ -245,8 +245,7 @@ internal sealed class LeaderState
         switch (transfer.Advance(ref _repliesWait, now))
         {
             case OutgoingTransfer.Step.OrderElection:
-                ReplicaSettings settings = _replica.Settings;
-                bool leaseReturns = settings.Reads == ReadMode.Lease && settings.Features.Allows(Feature.TransferDeadlines);
+                bool leaseReturns = _replica.Settings.Reads == ReadMode.Lease;
                 OrderElection(transfer.Target, voidFrom: leaseReturns ? transfer.Deadline : 0);
                 break;
             case OutgoingTransfer.Step.GiveUp when transfer.LossOnFailure != LeadershipLoss.None:

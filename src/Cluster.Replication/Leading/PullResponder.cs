@@ -158,7 +158,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
     /// cost a message and a sync that a prompt pull saves.
     /// </summary>
     private bool MayDeferPull(MemberProgress member, in PullAnswer answer) =>
-        _settings.Features.Allows(Feature.DeferredPulls) && member.IsVoter && !answer.IsAhead && answer.PartTotal == 0
+        member.IsVoter && !answer.IsAhead && answer.PartTotal == 0
         && answer.After <= _log.Commit && answer.Last == _log.Last && !reads.WaitsFor(member);
 
     /// <summary>I4: the deadlines are those of a pull that the member would have sent at once.</summary>
@@ -186,8 +186,7 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         member.CommitDueAt = wasDeferred ? Math.Max(member.CommitDueAt, now + 1) : now + _settings.CommitNoticeMicros;
 
         // The round trip counts as a part of the wait. Otherwise check-quorum would see it twice.
-        if (_settings.Features.Allows(Feature.PullWindow))
-            member.PullDueAt = Math.Min(member.PullDueAt, member.SentAt + _settings.HeartbeatMicros);
+        member.PullDueAt = Math.Min(member.PullDueAt, member.SentAt + _settings.HeartbeatMicros);
     }
 
     /// <summary>Replies to the waiting pull if there is news or its deadline has passed. Sends ahead if the window has room.</summary>
@@ -253,8 +252,8 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
         Oldest = _log.First,
         Head = _log.Last,
         SentAt = stamps.Next(now),
-        HasNoLease = _settings.Reads == ReadMode.Quorum && _settings.Features.Allows(Feature.NoLeaseNotice),
-        HasShortLease = _settings.Reads == ReadMode.Lease && _settings.Features.Allows(Feature.ShortLeaseNotice),
+        HasNoLease = _settings.Reads == ReadMode.Quorum,
+        HasShortLease = _settings.Reads == ReadMode.Lease,
     };
 
     private void Send(MemberProgress member, in PullAnswer answer, long now)

@@ -39,7 +39,7 @@ internal sealed class PullWindow(ReplicaSettings settings)
     private bool IsLong => _roundTripMicros >= LongPathMicros;
 
     /// <summary>A long link opens slowly. A reply of the full size would take it so many round trips that the pull times out.</summary>
-    public int Fit(int bytes) => IsLong && settings.Features.Allows(Feature.PullWindow) ? (int)Math.Min(bytes, _credit.Limit / 2) : bytes;
+    public int Fit(int bytes) => IsLong ? (int)Math.Min(bytes, _credit.Limit / 2) : bytes;
 
     public void Echoed(long stamp, long now)
     {

@@ -59,12 +59,12 @@ internal sealed class ClockService : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        var before = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed, _clocks.RecordsAllowed);
+        var before = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed);
         long? warnAt = null;
         while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
             _clocks.Tick();
-            var now = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed, _clocks.RecordsAllowed);
+            var now = (_clocks.Verdict, _clocks.Hybrid.Leaps, _clocks.IsAgreed);
             if (now != before) _wakeShards?.Invoke();
             if (now.Verdict != before.Verdict) LogVerdict(now.Verdict);
             if (now.Leaps.Sum - before.Leaps.Sum is var leap && Math.Abs(leap) > _clocks.Hybrid.SkewMax)

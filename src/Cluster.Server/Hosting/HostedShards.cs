@@ -90,8 +90,6 @@ internal sealed class HostedShards : NodeShards
             storage.State.Find(shard) is { Incarnation: <= 0 } && !storage.Environment.Files.FolderExists(FolderOf(shard)))];
     }
 
-    public required IFeatures Features { get; init; }
-
     /// <inheritdoc cref="ShardServices.HasSuccessor"/>
     public Func<bool> HasSuccessor { get; init; } = static () => false;
 
@@ -118,7 +116,7 @@ internal sealed class HostedShards : NodeShards
 
     public override Props PropsOf(int shard, TopologyContent topology, IShardPeers peers)
     {
-        var services = new ShardServices(Features)
+        var services = new ShardServices
         {
             NodeId = _storage.State.NodeId,
             Settings = _shardSettings,

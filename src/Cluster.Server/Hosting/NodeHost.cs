@@ -117,7 +117,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             TrustsOwnClock = _settings.TrustClock,
         };
-        _peers = new PeerClient(_settings.Secret);
+        _peers = new PeerClient();
         _output = output;
         _logs = logs;
         _log = _logs.CreateLogger("node");
@@ -209,7 +209,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             KeyScope = _settings.KeyScope,
             DataLimit = _settings.DataLimit,
             ReportsHeap = _settings.Get(RoutingSection.ReportsHeap),
-            StoredLevel = stored?.RequiredLevel,
             RestartedAt = _storage.State.ClusterId is null ? null : Environment.TickCount64,
             Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
             WriteTimeout = _settings.WriteTimeout,
@@ -432,7 +431,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _features.Adopt(topology.Features);
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
-            Features = _features,
             HasSuccessor = () => !_stopping,
             IsMoveForced = () => _node!.Topology?.Content.Layout is { IsForced: true, Map.IsMoving: true },
             ReportedEpoch = _node!.Members.EpochOf,
@@ -452,8 +450,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         shards.Router.VotersOf = shard => (_node.Topology?.Content ?? topology).Placements is var all && shard < all.Length
             ? all[shard].Length
             : 0;
-        _storage.SharedWal.Features = _features;
-        _node.Replicas.IsRebuilding = () => _features.Allows(Feature.RebuildReports) && _health.Rebuilding() is not null;
+        _node.Replicas.IsRebuilding = () => _health.Rebuilding() is not null;
         _clockKeeper!.Attach(shards.WakeAll);
         _api!.WebConsole.Shards = shards;
         return shards;

@@ -54,7 +54,7 @@ internal sealed class PageLogHost : IDisposable
     public async Task<T> ForwardAsync<T>(
         ForwardedRequest request, Func<HttpResponseMessage, CancellationToken, Task<T>> receive, CancellationToken aborted)
     {
-        if (!Uri.TryCreate(_peers.UrlOf(request.Node, request.Target), Verbatim, out var url))
+        if (!Uri.TryCreate(PeerClient.UrlOf(request.Node, request.Target), Verbatim, out var url))
             throw new ForwardingException(new UriFormatException($"{request.Node.Name} has no valid address"), mayHaveRun: false);
 
         // With content, even empty, the client never repeats a request by itself.

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -19,9 +18,6 @@ internal sealed class RemoteCommits(NodeHandle self, PeerClient peers, Cancellat
     public const long Unknown = long.MaxValue;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100), HoldTime = TimeSpan.FromSeconds(20);
-
-    /// <summary>The last leader that lacked the route. It may have been upgraded before it leads another term.</summary>
-    private volatile ShardLeadership? _older;
 
     /// <summary>Returns the shard's commit LSN when it differs from the given one, or <see cref="Unknown"/>. It does not throw.</summary>
     public async Task<long> WaitAsync(ShardCell shard, long after, CancellationToken cancellation)
@@ -75,13 +71,12 @@ internal sealed class RemoteCommits(NodeHandle self, PeerClient peers, Cancellat
 
     private async Task<long> AskAsync(int shard, ShardLeadership leadership, long after, CancellationToken cancellation)
     {
-        if (leadership == _older || leadership.Leader is not { } id || self.Topology.Current.Find(id) is not { } leader) return Unknown;
-        if (peers.Links.RequestsTo(id) is not { IsOlder: false }) return Unknown;
-        string url = peers.UrlOf(leader, string.Create(CultureInfo.InvariantCulture, $"{Path}?shard={shard}&after={after}"));
+        if (leadership.Leader is not { } id || self.Topology.Current.Find(id) is not { } leader) return Unknown;
+        if (peers.Links.RequestsTo(id) is null) return Unknown;
+        string url = PeerClient.UrlOf(leader, string.Create(CultureInfo.InvariantCulture, $"{Path}?shard={shard}&after={after}"));
         try
         {
             using var reply = await peers.Lasting.GetAsync(url, cancellation).ConfigureAwait(false);
-            if (reply.StatusCode == HttpStatusCode.NotFound) _older = leadership;
             string text = await reply.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             return reply.IsSuccessStatusCode && HttpExchange.TryNumber(text, out long lsn) ? lsn : Unknown;
         }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Actors.Shards.Core;
-using Cluster.Commands.Keys;
 using Cluster.Commands.Scripting;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
@@ -199,15 +198,4 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
         session.ReadOnly = session.IsReadOnlyUnasked = BeginsReadOnly;
         return session;
     }
-
-    /// <summary>The level that the stored topology required at the start. Null if there was none.</summary>
-    internal int? StoredLevel { get; init; }
-
-    /// <summary>No node has a second database (M9). A client that ignores a refused SELECT has always had its keys in the first.</summary>
-    internal bool PredatesDatabases => KnownFeatures is { RequiredLevel: > 0 } features && !features.Expects(Feature.Databases);
-
-    /// <summary>How many a client can select. A starting node may not know its level yet, and libraries never repeat a SELECT.</summary>
-    internal int Databases => KnownFeatures?.Allows(Feature.Databases) == false ? 1 : Cluster.Commands.Keys.Databases.Count;
-
-    private Features? KnownFeatures => Backend is not null ? Topology.Features : StoredLevel is { } level ? Features.At(level) : null;
 }

@@ -33,7 +33,7 @@ public static class SettingsLoader
     /// <summary>Cannot be overridden: stored data is unreadable without these bindings.</summary>
     private const string StoredFormats = """
         akka.actor.serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
-        akka.actor.serialization-bindings."Cluster.Actors.Slots.ISlotPayload, Cluster.Actors" = cluster-slots
+        akka.actor.serialization-bindings."Cluster.Actors.Slots.ISlotPayload, Cluster.Shards" = cluster-slots
         """;
 
     /// <param name="files">Later ones override earlier ones.</param>

@@ -43,7 +43,7 @@ public sealed class CommandBatch
     /// <summary>Answer from the committed state of the replica on this node (the connection is in READONLY mode).</summary>
     public bool ReadOnly { get; set; }
 
-    /// <summary>Its reads are no uses of their keys. Needs <see cref="Feature.UntouchedReads"/>.</summary>
+    /// <summary>Its reads are no uses of their keys.</summary>
     internal bool NoTouch { get; set; }
 
     /// <summary>

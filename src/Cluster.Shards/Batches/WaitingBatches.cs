@@ -11,7 +11,7 @@ namespace Cluster.Shards.Batches;
 /// The timeout follows progress: it starts again whenever the commit that the oldest batch waits for comes closer. That ends, because only
 /// so many bytes are before that record. A batch that is committed and waits for its policy gains nothing from later commits.
 /// </summary>
-internal sealed class WaitingBatches(int shard, ShardSettings settings, IFeatures features, UnrecordedBatches unrecorded)
+internal sealed class WaitingBatches(int shard, ShardSettings settings, UnrecordedBatches unrecorded)
 {
     private readonly ReleaseQueue<long> _release = new();
     private readonly RingDeque<(CommandBatch? Batch, Lsn Commit)> _waiting = new();
@@ -148,7 +148,6 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, IFeature
     private void TellForwarders(long now)
     {
         _told = (_progressAt, now);
-        if (!features.Allows(Feature.PendingForwards)) return;
         var told = new HashSet<ForwardOrigin>();
         for (int i = 0; i < _waiting.Count; i++)
             if (_waiting[i].Batch is { Owner: ForwardOrigin origin } batch && told.Add(origin)) origin.ReportPending(batch);

@@ -3,7 +3,7 @@ using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Time;
 
-/// <summary>On the wire: append only.</summary>
+/// <summary>On the wire: append only. Builds below feature level 10 gave the value 4 a meaning.</summary>
 [Flags]
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ClockFlags : byte
@@ -15,9 +15,6 @@ public enum ClockFlags : byte
 
     /// <summary>The sender has no measurement of the receiver's clock, and asks for a reading at once.</summary>
     WantsAnswer = 2,
-
-    /// <summary>A shard that the sender leads needs a clock record, which the cluster's feature level does not allow.</summary>
-    NeedsRecords = 4,
 }
 
 /// <summary>The clocks of a node at one moment, as sent to one peer (docs/formats/peer-frame.md). All times are µs.</summary>

@@ -45,8 +45,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     private (ClockVerdict Verdict, long Since) _seen;
     private volatile ClockVerdict _verdict;
     private volatile bool _agreed;
-    private volatile bool _recordsAllowed;
-    private long _recordsNeededUntil;
 
     public HybridClock Hybrid => hybrid;
 
@@ -60,30 +58,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
 
     public bool IsWrong => _verdict == ClockVerdict.Wrong;
 
-    /// <summary>The cluster's feature level allows clock records.</summary>
-    public bool RecordsAllowed => _recordsAllowed;
-
-    /// <summary>A shard on some node waits for that level.</summary>
-    public bool RecordsNeeded
-    {
-        get
-        {
-            lock (_lock)
-            {
-                long now = hybrid.Steady;
-                return now < _recordsNeededUntil
-                    || _peers.Values.Any(peer => peer.IsFresh(now) && peer.Reading!.Flags.HasFlag(ClockFlags.NeedsRecords));
-            }
-        }
-    }
-
     internal bool IsFounded => _founded;
-
-    /// <summary>Asks for the feature level of clock records. The request lapses unless it is repeated.</summary>
-    public void NeedRecords()
-    {
-        lock (_lock) _recordsNeededUntil = hybrid.Steady + PeerClock.FreshMicros;
-    }
 
     /// <summary>What to save; null before cluster time is known.</summary>
     public ClockState? State(Guid boot)
@@ -122,13 +97,12 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
     }
 
     /// <summary>Names the nodes whose clocks count.</summary>
-    public void SetNodes(Guid self, ImmutableArray<Guid> nodes, ImmutableArray<Guid> metaVoters, bool recordsAllowed)
+    public void SetNodes(Guid self, ImmutableArray<Guid> nodes, ImmutableArray<Guid> metaVoters)
     {
         lock (_lock)
         {
             if (_nodes.IsEmpty) _begunAt = hybrid.Steady;
             (_self, _nodes, _metaVoters) = (self, nodes, metaVoters);
-            _recordsAllowed |= recordsAllowed;
             foreach (var gone in _peers.Keys.Except(nodes).ToArray()) _peers.Remove(gone);
             Decide();
         }
@@ -147,9 +121,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             var peer = PeerOf(node);
             long wall = OwnWall().Middle;
             long now = hybrid.Steady;
-            var flags = (_agreed ? ClockFlags.Agreed : 0)
-                | (peer.IsMeasured ? 0 : ClockFlags.WantsAnswer)
-                | (now < _recordsNeededUntil ? ClockFlags.NeedsRecords : 0);
+            var flags = (_agreed ? ClockFlags.Agreed : 0) | (peer.IsMeasured ? 0 : ClockFlags.WantsAnswer);
             return new ClockReading(
                 flags, process, now, now + wall, _agreed ? now + hybrid.Offset : _remembered, hybrid.Leaps, hybrid.NewestBirth,
                 peer.Reading?.Process ?? 0, peer.Reading?.Steady ?? 0, now - peer.HeardAt);
@@ -164,16 +136,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             hybrid.ObserveBirth(reading.NewestBirth);
             if (!_agreed) Decide();
             else if (reading.IsAgreed && reading.Leaps.IsNewerThan(hybrid.Leaps)) Follow(reading.Leaps);
-        }
-    }
-
-    /// <summary>A build that sends no readings has sent its wall clock.</summary>
-    public void HeardWall(Guid node, long wall)
-    {
-        lock (_lock)
-        {
-            PeerOf(node).TakeWall(wall, hybrid.Steady);
-            if (!_agreed) Decide();
         }
     }
 
@@ -239,7 +201,7 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
 
     /// <summary>The first round trips of a process are slow, and would let a wrong clock pass for a right one.</summary>
     private bool Counts(PeerClock peer, long now) =>
-        peer.IsFresh(now) && (_agreed || peer.IsOlderBuild || peer.Wall(now).Width <= QuickMicros || now - _begunAt >= PatienceMicros);
+        peer.IsFresh(now) && (_agreed || peer.Wall(now).Width <= QuickMicros || now - _begunAt >= PatienceMicros);
 
     /// <summary>K2.</summary>
     private void Learn(long? timeOfDay, long own, long now)
@@ -298,8 +260,6 @@ public sealed class NodeClocks(HybridClock hybrid, long process)
             return;
         }
 
-        // Late frames of older builds look like a leap.
-        if (winner != own && _peers.Values.Any(peer => peer.IsOlderBuild)) return;
         _unsupportedSince ??= now;
         if (_nodes.Length == 1 || now - _unsupportedSince >= HoldMicros) Follow(leaps.Add(step));
     }

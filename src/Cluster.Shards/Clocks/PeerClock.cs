@@ -1,5 +1,4 @@
 using Cluster.Actors.Time;
-using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Clocks;
 
@@ -17,9 +16,6 @@ internal sealed class PeerClock
     /// <summary>A longer round trip is too imprecise to use.</summary>
     private const long WidthMax = 5_000_000;
 
-    /// <summary>The longest delay assumed for a build that sends no readings.</summary>
-    private const long AssumedDelayMax = 2_000_000;
-
     /// <summary>The rates of two steady clocks differ by less than one part in this many.</summary>
     private const long DriftParts = 20;
 
@@ -30,13 +26,10 @@ internal sealed class PeerClock
 
     public bool IsMeasured => _steady is not null;
 
-    /// <summary>A build that sends no readings. Its delay is assumed, not measured.</summary>
-    public bool IsOlderBuild => Reading?.Process == 0;
-
     public long HeardAt { get; private set; }
 
     /// <summary>The best estimate of the peer's wall clock. Like the members below, valid only while the reading is fresh.</summary>
-    public long WallEstimate => (IsOlderBuild ? _steady!.Value.Low : _steady!.Value.Middle) + Reading!.Wall - Reading.Steady;
+    public long WallEstimate => _steady!.Value.Middle + Reading!.Wall - Reading.Steady;
 
     public Interval Wall(long now) => Steady(now) + (Reading!.Wall - Reading.Steady);
 
@@ -60,13 +53,6 @@ internal sealed class PeerClock
         var both = new Interval(Math.Max(known.Low, measured.Low), Math.Min(known.High, measured.High));
         // The intervals are disjoint if a steady clock stopped, as in a paused virtual machine.
         _steady = both.Width >= 0 ? both : measured;
-    }
-
-    /// <summary>For a build that sends only its wall clock.</summary>
-    public void TakeWall(long wall, long now)
-    {
-        (Reading, HeardAt) = (new ClockReading(ClockFlags.None, 0, now, wall, 0, ClockLeaps.None, 0, 0, 0, 0), now);
-        _steady = new Interval(0, AssumedDelayMax);
     }
 
     private Interval Steady(long now) => _steady!.Value.Widen((now - HeardAt) / DriftParts);

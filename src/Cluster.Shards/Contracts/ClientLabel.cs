@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Cluster.Shards.Contracts;
 
-/// <summary>The client of a batch, for a leader that may have to name it. Needs <see cref="Feature.ClientLabels"/>.</summary>
+/// <summary>The client of a batch, for a leader that may have to name it.</summary>
 /// <param name="Id">As in CLIENT LIST on that node.</param>
 /// <param name="Text">For people, in at most 255 characters of ASCII. Null unless a move may need it.</param>
 internal readonly record struct ClientLabel(Guid Node, long Id, string? Text = null)

@@ -52,14 +52,14 @@ internal sealed class BatchAppender
     private bool _hasStagedWrites;
 
     public BatchAppender(
-        ShardStore store, HybridClock clock, IFeatures features, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null,
-        ShardCell? cell = null, DataGate? data = null)
+        ShardStore store, HybridClock clock, WritePolicy defaultPolicy, ReplyMemory? replyMemory = null, ShardCell? cell = null,
+        DataGate? data = null)
     {
         (_store, _clock, _defaultPolicy, _gate) = (store, clock, defaultPolicy, new MemoryGate(store, cell));
-        _staged = new StagedKeys(store, clock, features) { Gate = _gate };
+        _staged = new StagedKeys(store, clock) { Gate = _gate };
         if (cell is not null) _staged.Accesses.Traffic = cell.Traffic;
         _watched = new WatchedKeys(store.Databases);
-        _sessions = new SessionRecords(store, clock, _staged, _gate, features);
+        _sessions = new SessionRecords(store, clock, _staged, _gate);
         (_runs, _watches) = (new CommandRuns(this, _staged, clock), new TransactionWatches(this, store, _staged));
         Limiter = new ReplyLimiter(store, replyMemory ?? new ReplyMemory(TimeProvider.System));
         Stager = new CommandStager(_staged, Limiter, fault =>
@@ -220,7 +220,7 @@ internal sealed class BatchAppender
     public LongCommand BeginLong(CommandBatch batch, int index, IShardMailbox mailbox, RunBeside? beside, ScriptHost scripts)
     {
         Invariant.Check(beside is not null || _store.LastPendingLsn.IsNone, "C19: a worker sees every appended key");
-        var keys = new StagedKeys(_store, _clock, Keyspace.Features)
+        var keys = new StagedKeys(_store, _clock)
         {
             Router = Router, Beside = beside, Events = { Broker = Events?.Broker }, Nested = { Move = Move, Code = Code },
         };
@@ -261,8 +261,7 @@ internal sealed class BatchAppender
         // A removal from a collection rewrites pages, so it has to leave room for the merges.
         bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
             || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
-        bool takesReplies = (from.HasCalled || Keyspace.Features.Allows(Feature.Pages)) && !isSystem;
-        var session = isWrite ? _sessions.Write(batch, index, takesReplies ? from.Staged : null) : default;
+        var session = isWrite ? _sessions.Write(batch, index, isSystem ? null : from.Staged) : default;
         from.Staged.StageNote(isSystem);
         var result = writes.Operations.IsEmpty
             ? _store.AppendReply(_term, _store.Stamp(_clock), session)
@@ -382,7 +381,7 @@ internal sealed class BatchAppender
         }
     }
 
-    /// <summary>Emptying the whole shard needs no sweep, and is the only flush that older nodes can read.</summary>
+    /// <summary>Emptying the whole shard needs no sweep.</summary>
     private ReplyDependency Flush(CommandBatch batch, int index)
     {
         int database = batch[index].Database;

@@ -8,9 +8,6 @@ internal sealed class CodeReader(ShardServices services, IShardMailbox mailbox)
     private Action? _arrived;
     private bool _hasArrived;
 
-    /// <summary>Until some node may use the one copy, the shard's own copies are kept current.</summary>
-    public bool IsNeeded => services.Features.Expects(Feature.SharedCode);
-
     /// <summary>If it returns false, the shard is woken when it is worth asking again.</summary>
     public bool TryRead(ReadOnlySpan<byte> key, CommandBatch batch, bool isImmutable, out byte[]? value) =>
         services.Router.Code.TryRead(key, batch.Progress.SubmittedAt, isImmutable, _arrived ??= Arrived, out value);

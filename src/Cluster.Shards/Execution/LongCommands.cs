@@ -41,10 +41,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// <summary>A retry of such a batch would need the stored replies of its earlier commands (C20).</summary>
     public bool HasWritten => _begun.Exists(static held => !held.Batch.Attempt.NewestRecord.IsNone);
 
-    /// <summary>Older nodes cannot be told to wait. A command then runs once, alone, within a limit below their timeout.</summary>
-    private bool MayOutlastTimeout => context.Features.Allows(Feature.PendingForwards);
-
-    private long LimitMicros => MayOutlastTimeout && context.Settings.CommandTimeLimit is { } limit
+    private long LimitMicros => context.Settings.CommandTimeLimit is { } limit
         ? (long)limit.TotalMicroseconds
         : context.WriteTimeoutMicros / 5 * 4;
 
@@ -52,7 +49,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     public void Add(HeldBatch held, bool isWarmWrite)
     {
         held.IsLong = true;
-        if (held.RunsBeside > 0 || !MayOutlastTimeout) Alone = held;
+        if (held.RunsBeside > 0) Alone = held;
         else (isWarmWrite ? _queuedWriters : _queued).Enqueue(held);
         Start();
     }
@@ -78,7 +75,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         if (run.HasTakenOthersOwners) _store.ReadSets.ForEach(static reads => reads.NoteWriteOfAll());
         if (run.Killed != default) appender.Keyspace.Scripts.Killed = run.Killed;
         // Code is as fresh as the time of submission. A command that kept outliving its code would never time out.
-        bool restarts = MayOutlastTimeout && !run.AwaitsCode;
+        bool restarts = !run.AwaitsCode;
         if (held != Alone && !run.Counts && !run.AwaitsCode && TryRepeat(held, run)) return null;
         if (restarts) RestartTimeouts(held, run);
         Leave(held);
@@ -95,8 +92,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     /// <summary>A batch that is sent to another leader or shard next needs the time for that.</summary>
     public void EndAll()
     {
-        foreach (var begun in _begun)
-            if (MayOutlastTimeout) batches.RestartTimeouts(begun.Lane, context.Clock.Now);
+        foreach (var begun in _begun) batches.RestartTimeouts(begun.Lane, context.Clock.Now);
         while (_queued.TryDequeue(out var held) || _queuedWriters.TryDequeue(out held)) End(held);
         while (_begun.Count > 0) End(_begun[^1]);
         if (Alone is { } alone) End(alone);
@@ -117,7 +113,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         foreach (var held in _begun)
         {
             if (!held.IsLong) continue;
-            if (now - (MayOutlastTimeout ? held.LongSince : held.Batch.Progress.SubmittedAt) > LimitMicros) StopAtLimit(held);
+            if (now - held.LongSince > LimitMicros) StopAtLimit(held);
             else if (context.Leadership.IsNodeLeaving && now - held.LongSince > context.WriteTimeoutMicros / 5 * 4)
                 held.Run!.Stop("ERR the command was stopped and changed nothing: the shard's leader is shutting down");
         }
@@ -128,7 +124,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
             context.Logger.Warning("a long {Command} holds the shard; other commands wait or get -TRYAGAIN", context.Cell.HeldBy);
         }
 
-        if (Any && MayOutlastTimeout && now - _toldAt >= context.WriteTimeoutMicros / 4) TellForwarders(now);
+        if (Any && now - _toldAt >= context.WriteTimeoutMicros / 4) TellForwarders(now);
     }
 
     /// <summary>Time that other clients' writes have cost it is no reason to fail. It then runs alone, with a new limit.</summary>
@@ -176,7 +172,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
         // The runs beside the shard share one limit.
         if (beside is null || held.RunsBeside == 1) held.LongSince = context.Clock.Now;
         // A worker that does not notice its stop by then is given up.
-        if (MayOutlastTimeout) held.SparedUntil = held.LongSince + LimitMicros + context.WriteTimeoutMicros / 5;
+        held.SparedUntil = held.LongSince + LimitMicros + context.WriteTimeoutMicros / 5;
     }
 
     /// <summary>A run that has met the disk has warmed pages, so the next one is shorter and may meet no write.</summary>

@@ -1,14 +1,13 @@
 using Cluster.Actors.Topology;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Records;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;
 
 /// <summary>The meta shard's requests: topology proposals, leadership checks and subscriptions. They are rare and may allocate.</summary>
-internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings, IFeatures features) : ReplicaPart
+internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings) : ReplicaPart
 {
     /// <summary>A topology is logged whole after one delta for this many of its bytes. That bounds the work of opening the store.</summary>
     private const int BytesPerDelta = 256;
@@ -152,8 +151,7 @@ internal sealed class MetaRequests(HybridClock hybrid, ShardSettings settings, I
 
     /// <summary>A term's first record is whole, so no delta depends on what an earlier leader or a repair has left.</summary>
     private byte[]? DeltaTo(ReadOnlySpan<byte> topology) =>
-        features.Allows(Feature.TopologyDeltas) && _deltas < topology.Length / BytesPerDelta
-        && _store!.LastTopology is { } last && last.Term == _term
+        _deltas < topology.Length / BytesPerDelta && _store!.LastTopology is { } last && last.Term == _term
             ? ByteDelta.Between(last.Payload.Span, topology)
             : null;
 

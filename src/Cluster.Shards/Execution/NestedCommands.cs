@@ -103,7 +103,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     bool IShardCommands.TryReadCode(ReadOnlySpan<byte> key, bool isImmutable, out byte[]? value)
     {
         value = null;
-        if (Code is not { IsNeeded: true }) return false;
+        if (Code is null) return false;
         AwaitsCode = !Code.TryRead(key, _reviewed.Batch, isImmutable, out value);
         return AwaitsCode ? throw new CommandInterruptedException() : true;
     }

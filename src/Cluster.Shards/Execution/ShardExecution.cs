@@ -22,7 +22,7 @@ internal sealed class ShardExecution : ReplicaPart
         (_context, _snapshots) = (context, snapshots);
         Events = new ShardEvents(context.Shard, services.Router.Broker, context.Store.Databases, context.Cell.Traffic);
         Throttle = new WriteThrottle(context, new WriteCredit(services.Settings, services.Transfers.BacklogShares), walKeepBytes);
-        MoveGate = new MoveGate(context.Shard, context.Store, services.Router, services.Features)
+        MoveGate = new MoveGate(context.Shard, context.Store, services.Router)
         {
             AsksLeader = () => context.Cell.Leadership.Leader is not null && !services.IsMoveForced(),
             Combinations = new CombinationWatch(
@@ -30,7 +30,7 @@ internal sealed class ShardExecution : ReplicaPart
         };
         Appender = NewAppender(services);
         Policies = new PolicyCheck(context);
-        Waiting = new WaitingBatches(context.Shard, services.Settings, services.Features, Appender.Unrecorded);
+        Waiting = new WaitingBatches(context.Shard, services.Settings, Appender.Unrecorded);
         ColdReads = new ColdReads(context, Waiting);
     }
 
@@ -110,7 +110,7 @@ internal sealed class ShardExecution : ReplicaPart
         var gate = new DataGate(store, shard, services.Directory.Shares);
         bool hasCode = shard == ShardId.Meta || services.Router.Map[shard].Keys.Owns(0, 0);
         var appender = new BatchAppender(
-            store, services.Hybrid, services.Features, settings.CommitPolicy, services.ReplyMemory, _context.Cell, gate)
+            store, services.Hybrid, settings.CommitPolicy, services.ReplyMemory, _context.Cell, gate)
         {
             Logger = _context.Logger,
             Events = Events,

@@ -137,7 +137,7 @@ internal sealed class ReplicaParts
             Last = store.LastLsn,
             Flushed = store.FlushedLsn,
             Commit = store.CommitLsn,
-            Settings = new ReplicaSettings(services.Features)
+            Settings = new ReplicaSettings
             {
                 ElectionTimeoutMicros = (long)services.Settings.ElectionTimeout.TotalMicroseconds,
                 AnswerBytesMax = services.Settings.AnswerBytesMax,

@@ -76,7 +76,7 @@ internal sealed class ShardHost
         _clock = new MonotonicClock(services.Time);
         _placement = new ShardPlacement([], services.Regions);
         _wake = CommandsQueued;
-        Meta = local.Shard == ShardId.Meta ? new MetaRequests(services.Hybrid, services.Settings, services.Features) : null;
+        Meta = local.Shard == ShardId.Meta ? new MetaRequests(services.Hybrid, services.Settings) : null;
     }
 
     private enum Phase { Vacant, Opening, Attaching, Running, Reopening, Lost, Fenced }

@@ -14,7 +14,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     private readonly MonotonicClock _clock = new(services.Time);
 
     public ForwardSender Sender { get; } = new(
-        local.Shard, services.NodeId, services.Peers, services.Settings, services.Features, services.FirstForwardStream(), services.Time);
+        local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time);
 
     public ForwardReceiver Receiver { get; } = new();
 

@@ -132,7 +132,7 @@ public sealed partial class Broker
         return new HashSet<byte[]>(names, NameComparer.Instance);
     }
 
-    /// <summary>Needs <see cref="Feature.SharedScriptFlush"/>. An unreachable peer learns of it when it returns.</summary>
+    /// <summary>An unreachable peer learns of it when it returns.</summary>
     public void FlushScriptsOfPeers(DateTimeOffset now)
     {
         lock (Lock) SpreadScriptFlush(Math.Max(_scriptsFlushed + 1, now.UtcTicks));

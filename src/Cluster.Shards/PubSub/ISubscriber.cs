@@ -8,7 +8,7 @@ public enum TopicKind : byte
     Pattern = 1,
     ShardChannel = 2,
 
-    /// <summary>A client that may use several nodes. Nothing is published to it. Needs <see cref="Feature.ClientTopics"/>.</summary>
+    /// <summary>A client that may use several nodes. Nothing is published to it.</summary>
     Client = 3,
 }
 

@@ -12,7 +12,7 @@ public sealed class OfflineDump(ShardStore store, int database = 0)
 
     public ShardStore Store => store;
 
-    private StagedKeys Keys => field ??= new StagedKeys(store, _clock, Features.None);
+    private StagedKeys Keys => field ??= new StagedKeys(store, _clock);
 
     /// <summary>As <see cref="DumpWriter.Write"/>, also for an expired key. The result is valid until the next call. Blocks.</summary>
     public ReadOnlySpan<byte> Write(scoped ReadOnlySpan<byte> key, DumpPartHandler earlierParts)

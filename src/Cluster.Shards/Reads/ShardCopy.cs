@@ -78,7 +78,7 @@ internal sealed class ShardCopy(ReplicaContext source, LocalShardOptions options
             // A consumer that stores its cursor after the changes has now stored that it may have some.
             SendPiece(new(FeedStage.Copying));
             _items.BeforeItem = SendIfFull;
-            AddAll(new StagedKeys(store, source.Hybrid, Features.None), range);
+            AddAll(new StagedKeys(store, source.Hybrid), range);
             SendPiece(FeedSlots.IsSealed(store) ? new(FeedStage.Ended) : new(FeedStage.Reading, last.Value, term.Value));
         }
         finally

@@ -3,7 +3,7 @@ using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Shards.Replica;
 
-/// <summary>It may be lost, late or repeated. No link sends it to a build that cannot read it.</summary>
+/// <summary>It may be lost, late or repeated.</summary>
 internal interface IRepairMessage : IShardMessage;
 
 internal sealed record RepairRequest(RepairQuery Query) : IRepairMessage;

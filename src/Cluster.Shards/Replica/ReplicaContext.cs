@@ -16,8 +16,6 @@ internal sealed class ReplicaContext(
 
     public ShardSettings Settings => services.Settings;
 
-    public IFeatures Features => services.Features;
-
     public HybridClock Hybrid => services.Hybrid;
 
     public ShardRouter Router => services.Router;

@@ -39,7 +39,7 @@ public sealed class ReplicaStatusMessage(ShardState state, long applied, long du
     /// <summary>As a leader it would reject writes.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>Less than half of the low watermark is free. Needs <see cref="Feature.HeadroomReports"/>.</summary>
+    /// <summary>Less than half of the low watermark is free.</summary>
     internal bool LacksHeadroom { get; init; }
 
     /// <summary>It would ignore a leadership transfer.</summary>

@@ -9,10 +9,8 @@ namespace Cluster.Actors.Shards;
 
 /// <summary>What all shards of a node share. A rebuilt ActorSystem gets the same services with new peers.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial record ShardServices
+public sealed record ShardServices
 {
-    internal ShardServices(IFeatures features) => Features = features;
-
     public required Guid NodeId { get; init; }
 
     /// <summary>Whether an actor that stops now gets a successor, in a new ActorSystem.</summary>
@@ -48,8 +46,6 @@ public sealed partial record ShardServices
 
     /// <summary>Compares this node's clock with those of its peers. Null if there are no peers.</summary>
     public NodeClocks? Clocks { get; init; }
-
-    internal IFeatures Features { get; init; }
 
     /// <summary>Whether the move under way ignores objections. Thread-safe.</summary>
     internal Func<bool> IsMoveForced { get; init; } = static () => false;

@@ -19,7 +19,7 @@ internal sealed class CopyBrokenException(string message) : Exception(message)
 /// </summary>
 /// <param name="map">With the move under way.</param>
 /// <param name="partBytes">A child's operations are cut into parts of about this size.</param>
-internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, bool copiesCode = false) : IChildWrites
+internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : IChildWrites
 {
     /// <summary>An owner's count holds its first shard above these bits, because owners are unique only within a shard.</summary>
     private const int CountBits = 20;
@@ -34,7 +34,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes, boo
     /// <summary>The children may have pages of owners that this attempt has not met yet.</summary>
     public bool IsResumed { get; set; }
 
-    private SystemKeyMove System => field ??= new SystemKeyMove(map, this, copiesCode);
+    private SystemKeyMove System => field ??= new SystemKeyMove(map, this);
 
     /// <summary>Takes the body of a <see cref="MoveRead"/>.</summary>
     public void Add(int parent, ReadOnlySpan<byte> groups, bool isLog)

@@ -18,7 +18,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     /// <summary>Longer than a failover. A shard that stays away must not keep the others paused.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(3);
 
-    private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes, settings.CopiesCode);
+    private readonly CopySorter _sorter = new(map, layout().IsForced, settings.PartBytes);
     private readonly Dictionary<int, long> _replayed = [];
 
     /// <summary>Each child's newest reply to a mark.</summary>
@@ -45,17 +45,17 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
     public async Task RunAsync(bool resumes)
     {
         var moving = await MarkParentsAsync(MovePhase.Moving).ConfigureAwait(false);
-        _sorter.IsResumed = _scansAgain = resumes && settings.Resumes
+        _sorter.IsResumed = _scansAgain = resumes
             && CopyPositions.In((await ReadPositionsAsync(map.Children[0], 0).ConfigureAwait(false)).Body.Span) is not null;
         for (int i = 0; i < moving.Length; i++) _replayed[map.Parents[i]] = moving[i].Mark.Sequence;
         foreach (int child in map.Children) await WipeAsync(child).ConfigureAwait(false);
-        if (settings.Resumes) await TakePositionsAsync().ConfigureAwait(false);
+        await TakePositionsAsync().ConfigureAwait(false);
         foreach (int parent in map.Parents) await ScanAsync(parent).ConfigureAwait(false);
         await AwaitArchiveAsync().ConfigureAwait(false);
 
         (_pausedAt, _noted) = (client.Time.GetTimestamp(), null);
         var paused = await MarkParentsAsync(MovePhase.Paused).ConfigureAwait(false);
-        if (settings.Resumes) await CheckParentsAsync(paused).ConfigureAwait(false);
+        await CheckParentsAsync(paused).ConfigureAwait(false);
         await ReplayAllAsync().ConfigureAwait(false);
         for (int i = 0; i < paused.Length; i++) await ReplayAsync(map.Parents[i], paused[i].Mark.Sequence).ConfigureAwait(false);
         await WriteAsync().ConfigureAwait(false);
@@ -127,7 +127,7 @@ internal sealed class MoveCopy(MoveClient client, ShardMap map, Func<ShardLayout
         {
             var scan = new MoveRequest(MoveStep.Scan, default, _replayed[parent], cursor, settings.PartBytes);
             var found = await AskAsync(parent, scan).ConfigureAwait(false);
-            _scansAgain |= settings.Resumes && cursor.Epoch != 0 && found.Cursor.Epoch != 0 && found.Cursor.Epoch != cursor.Epoch;
+            _scansAgain |= cursor.Epoch != 0 && found.Cursor.Epoch != 0 && found.Cursor.Epoch != cursor.Epoch;
             if (_scansAgain) await WriteAsync().ConfigureAwait(false);
             _sorter.Add(parent, found.Body.Span, isLog: false);
             _scannedBytes += found.Body.Length;

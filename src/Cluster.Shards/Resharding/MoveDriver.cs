@@ -8,12 +8,8 @@ namespace Cluster.Shards.Resharding;
 /// <param name="PartBytes">The size of one read from a parent, and of one record of a child.</param>
 /// <param name="Observation">An attempt lasts at least this long, so that it sees the commands that it would break.</param>
 /// <param name="IdlePause">Between two replays while the driver waits.</param>
-/// <param name="CopiesCode">Each shard needs its own scripts and functions, as without <see cref="Feature.SharedCode"/>.</param>
-internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause, bool CopiesCode = false)
+internal sealed record MoveSettings(int PartBytes, TimeSpan Observation, TimeSpan IdlePause)
 {
-    /// <summary>An attempt may keep the keys that earlier ones have copied. Needs <see cref="Feature.ResumedMoves"/>.</summary>
-    public bool Resumes { get; init; }
-
     public static MoveSettings Default { get; } = new(512 << 10, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
 }
 

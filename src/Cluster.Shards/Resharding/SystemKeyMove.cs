@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Commands.Import;
-using Cluster.Commands.Scripting;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
 
@@ -16,10 +15,8 @@ internal interface IChildWrites
 
 /// <summary>Where a parent's system keys go. One instance sees all puts and deletes of one attempt, in order for each key.</summary>
 /// <param name="map">With the move under way.</param>
-/// <param name="copiesCode">See <see cref="MoveSettings.CopiesCode"/>.</param>
-internal sealed class SystemKeyMove(ShardMap map, IChildWrites to, bool copiesCode)
+internal sealed class SystemKeyMove(ShardMap map, IChildWrites to)
 {
-    private readonly ScriptMove _scripts = new(map, to);
     private readonly CatalogMove _catalogs = new(map, to);
 
     /// <exception cref="MoveRefusedException">The key cannot move, or is of an unknown kind.</exception>
@@ -34,22 +31,16 @@ internal sealed class SystemKeyMove(ShardMap map, IChildWrites to, bool copiesCo
             Send(map.Finished.ShardOf(0, slot), key, value, isPut);
         }
         else if (key.SequenceEqual(PageLogFormat.CatalogKey)) _catalogs.Change(parent, value, isPut);
-        else if (!copiesCode && (name.StartsWith("fn/"u8) || name.StartsWith("sc/"u8)))
+        else if (name.StartsWith("fn/"u8) || name.StartsWith("sc/"u8))
         {
+            // The other shards may have copies from before feature level 8, which nothing reads.
             if (parent == map.First) Send(map.Finished.First, key, value, isPut);
-        }
-        else if (key.StartsWith(StoredScripts.SourcePrefix)) _scripts.Change(parent, key, value, isPut);
-        else if (name.StartsWith("fn/"u8))
-        {
-            // One shard's keys agree with each other. The first shard orders the changes, so its successor must lack none.
-            if (parent != (map.Parents.Contains(map.First) ? map.First : map.Parents[0])) return;
-            foreach (int child in map.Children) Send(child, key, value, isPut);
         }
         else if (key.SequenceEqual(ImportCommands.Pin))
         {
             if (isPut) throw new MoveRefusedException("an import is unfinished: complete it, or end it with `cluster import --finish`");
         }
-        else if (!StoredScripts.IsOfOrder(key)) throw Refused(parent, name, "is of an unknown kind");
+        else throw Refused(parent, name, "is of an unknown kind");
     }
 
     private static MoveRefusedException Refused(int parent, ReadOnlySpan<byte> name, string why) =>

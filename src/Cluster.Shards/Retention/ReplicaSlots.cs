@@ -72,12 +72,9 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        var needed = command.SlotKind == ReplicationSlotKind.Edits ? Feature.EditSlots : Feature.ElementSlots;
-        if (command.SlotKind.HasElements() && (!context.Features.Allows(needed) || !command.Lsn.IsNone))
+        if (command.SlotKind.HasElements() && !command.Lsn.IsNone)
         {
-            batch.Reject(command.Lsn.IsNone
-                ? Encoding.UTF8.GetBytes($"ERR a slot of {SlotLabels.Of(command.SlotKind)} needs {Features.Lacking(needed)}")
-                : "ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
+            batch.Reject("ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
             return;
         }
 

@@ -8,7 +8,7 @@ public enum SlotLimitsOrigin : byte
 {
     Configuration = 0,
 
-    /// <summary>`cluster slot limits` without <see cref="Feature.SharedSlotLimits"/>, which each node stores for itself.</summary>
+    /// <summary>`cluster slot limits` below feature level 7, which each node stored for itself.</summary>
     Journal = 1,
 
     /// <summary>`cluster slot limits`, through the meta shard.</summary>

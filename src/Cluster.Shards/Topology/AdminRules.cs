@@ -10,8 +10,6 @@ internal static class AdminRules
     /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
     public const string Unconfirmed = "TRYAGAIN cannot confirm";
 
-    public static readonly string ReadersNeedLevel = $"a reader needs {Features.Lacking(Feature.Readers)}";
-
     /// <summary>The argument of a drain that must not lower the number of copies.</summary>
     public const int KeepCopies = 1;
 
@@ -25,9 +23,7 @@ internal static class AdminRules
     {
         if (order.Verb == AdminOperation.Rebalance) return ("", content.WithPinned([]));
         if (order is { Verb: AdminOperation.SlotLimits, Limits: { } limits })
-            return content.Features.Allows(Feature.SharedSlotLimits)
-                ? ("", content.WithSlotDefaults(new SlotDefaults(limits, SlotLimitsOrigin.Command)))
-                : ($"TRYAGAIN shared slot limits need feature level {Features.LevelOf(Feature.SharedSlotLimits)}: see CLUSTER LEVEL", null);
+            return ("", content.WithSlotDefaults(new SlotDefaults(limits, SlotLimitsOrigin.Command)));
         if (order.Verb == AdminOperation.Identity)
             return ("", content with { Epoch = content.Epoch + 1, IsStandalone = order.Argument == 1 });
         if (order.Verb == AdminOperation.Replicas)
@@ -73,8 +69,7 @@ internal static class AdminRules
     }
 
     private static (string, TopologyContent?) ChangeRole(TopologyContent content, NodeEntry node, int databases, Func<Guid, bool> isHere) =>
-        !content.Features.Allows(Feature.Readers) ? ($"ERR {ReadersNeedLevel}", null)
-        : databases != 0 && LacksTakers(content, node, isHere)
+        databases != 0 && LacksTakers(content, node, isHere)
             ? ($"ERR {node.Name} stays a voter, because shards would lose a copy: "
                 + "first add or start a voter, or lower CLUSTER REPLICAS", null)
         : ("", content.WithRole(node.Id, databases));

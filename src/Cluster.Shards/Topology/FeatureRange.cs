@@ -1,21 +1,21 @@
 using System.Globalization;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Actors.Topology;
 
 /// <summary>
-/// The feature levels that a build supports: it understands their messages and needs nothing from higher ones. Files from lower levels stay
-/// readable, because file formats have their own versions.
+/// The feature levels at which a build runs beside other nodes: it understands their messages and needs nothing from higher ones. It also
+/// opens the folder of a lower level, after a <see cref="FullStop"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FeatureRange(int Lowest, int Highest)
 {
-    /// <summary>Raise the lowest when support for a level is dropped.</summary>
-    public static readonly FeatureRange OfThisBuild = new(Features.FirstLevel, Features.HighestLevel);
+    public static readonly FeatureRange OfThisBuild = new(Features.BaseLevel, Features.HighestLevel);
 
     /// <summary>The range of a node that reports no levels.</summary>
     public static readonly FeatureRange Unsaid = new(Features.FirstLevel, Features.FirstLevel);
 
-    /// <summary>Makes a process act as an older build, such as 1-1, for tests of mixed clusters.</summary>
+    /// <summary>Makes a process act as an older build, such as 10-10, for tests of mixed clusters.</summary>
     public const string Variable = "CLUSTER_FEATURE_LEVELS";
 
     /// <exception cref="FormatException">The variable is not a range within this build's.</exception>
@@ -24,16 +24,14 @@ public sealed record FeatureRange(int Lowest, int Highest)
         string? text = Environment.GetEnvironmentVariable(Variable);
         if (string.IsNullOrEmpty(text)) return OfThisBuild;
         string[] ends = text.Split('-');
+        // Older builds read the same variable, and begin at a lower level.
         return ends.Length == 2 && int.TryParse(ends[0], NumberStyles.None, CultureInfo.InvariantCulture, out int lowest)
             && int.TryParse(ends[1], NumberStyles.None, CultureInfo.InvariantCulture, out int highest)
-            && lowest <= highest && OfThisBuild.Contains(lowest) && OfThisBuild.Contains(highest)
-            ? new FeatureRange(lowest, highest)
+            && lowest <= highest && OfThisBuild.Contains(highest)
+            ? new FeatureRange(Math.Max(lowest, OfThisBuild.Lowest), highest)
             : throw new FormatException(
                 $"{Variable}: expected two levels within {OfThisBuild}, like {OfThisBuild.Lowest}-{OfThisBuild.Lowest}, got '{text}'");
     }
-
-    /// <summary>Whether a build with this range knows the feature.</summary>
-    internal bool Knows(Feature feature) => Highest >= Features.LevelOf(feature);
 
     public bool Contains(int level) => level >= Lowest && level <= Highest;
 
@@ -44,8 +42,8 @@ public sealed record FeatureRange(int Lowest, int Highest)
         string cause = $"{node} supports feature levels {this}, but the cluster is at level {required}";
         return required > Highest
             ? $"{cause}, which cannot be lowered: start {node} with a build that supports level {required} (see `cluster version`)"
-            : $"{cause}: start {node} with the same build as the others, upgrade all nodes to a build that supports levels {required} and "
-                + $"{Lowest}, then run `cluster level raise`";
+            : $"{cause}: either run release 0.6.0 on all nodes and `cluster level raise` first, "
+                + "or stop all nodes and then start them with this build";
     }
 
     /// <summary>

@@ -42,9 +42,11 @@ internal static class LevelRules
 
     /// <summary>
     /// Step two: enables the level once every node has stored the requirement. Returns null if there is nothing to do yet.
+    /// The end of a <see cref="FullStop"/> waits for no node.
     /// </summary>
     public static TopologyContent? Finish(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {
+        if (FullStop.Finish(content) is { } upgraded) return upgraded;
         if (!content.IsBeingRaised) return null;
         foreach (var node in content.Nodes)
             if (!HasStored(content, levelsOf(node.Id))) return null;

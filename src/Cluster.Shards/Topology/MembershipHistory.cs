@@ -35,7 +35,7 @@ public enum NodePresence : byte
 public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePresence Presence = NodePresence.Up);
 
 /// <summary>
-/// The part of the topology that records changes since bootstrap. It is null until the first change, so older builds can read the topology.
+/// The part of the topology that records changes since bootstrap. It is null until the first change.
 /// Invariants:
 /// L1 The initial voters never change. They, not the current placement, apply until a shard's log has a configuration record.
 /// L2 A removed node is in none of the topology's lists, and its id is never listed again.

@@ -54,7 +54,6 @@ internal sealed class PresenceMarks
     /// <param name="now">Monotonic µs.</param>
     public TopologyContent Apply(TopologyContent content, Func<Guid, bool> isHeard, long now)
     {
-        if (!content.Features.Allows(Feature.Presence)) return content;
         foreach (var node in content.Nodes)
         {
             var mark = content.MarkOf(node.Id);

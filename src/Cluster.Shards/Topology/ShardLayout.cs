@@ -3,7 +3,7 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Shards.Topology;
 
-/// <summary>The part of the topology that moves change. It is null until the first, so that older builds can read the topology.</summary>
+/// <summary>The part of the topology that moves change. It is null until the first.</summary>
 /// <param name="IsForced">The newest move goes on although a command would get CROSSSLOT after it.</param>
 /// <param name="BytesPerSecond">Limits its copy. 0: no limit.</param>
 /// <param name="Cancellation">Why it is to be cancelled, or was. Empty otherwise. A move that was sealed before finishes anyway.</param>

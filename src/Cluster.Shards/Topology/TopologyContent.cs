@@ -45,7 +45,7 @@ public sealed partial record TopologyContent(
     SlotDefaults? SlotDefaults = null,
     SharedConfig? SharedConfig = null)
 {
-    /// <summary>Used when there is no unsafe recovery and no <see cref="Life"/>, so that older nodes can read it.</summary>
+    /// <summary>Only read, like the next two.</summary>
     private const byte FirstFormat = 1;
 
     private const byte RecoveredFormat = 2;
@@ -53,22 +53,22 @@ public sealed partial record TopologyContent(
     /// <summary>The recovery fields, even for generation 0, plus <see cref="Life"/>.</summary>
     private const byte LifeFormat = 3;
 
-    /// <summary>Adds the levels. Written only with <see cref="Feature.LevelInTopology"/>, when every node can read it.</summary>
+    /// <summary>Adds the levels. A later format is written only if one of its fields is set.</summary>
     private const byte LevelFormat = 4;
 
-    /// <summary>Adds <see cref="Feature.SharedSlotLimits"/> and <see cref="Feature.Presence"/>.</summary>
+    /// <summary>Adds the limits of slots and the presence of nodes.</summary>
     private const byte PresenceFormat = 5;
 
-    /// <summary>Adds users and settings, which need the same level.</summary>
+    /// <summary>Adds users and settings.</summary>
     private const byte SharedConfigFormat = 6;
 
-    /// <summary>Adds the map of the shards, which needs the same level.</summary>
+    /// <summary>Adds the map of the shards.</summary>
     private const byte LayoutFormat = 7;
 
-    /// <summary>Adds <see cref="Feature.SharedIdentity"/>, and the other fields of its level.</summary>
+    /// <summary>Adds the identity, the order for snapshots and the origin of a restore.</summary>
     private const byte StateFormat = 8;
 
-    /// <summary>Adds the readers, which need the same level.</summary>
+    /// <summary>Adds the readers.</summary>
     private const byte ReadersFormat = 9;
 
     private static readonly ConcurrentDictionary<int, ShardMap> InitialMaps = [];
@@ -108,7 +108,7 @@ public sealed partial record TopologyContent(
 
     public ClusterLineage Lineage => new(ClusterId, RecoveryGeneration, Recovery);
 
-    /// <summary>What this topology allows. Every other <see cref="IFeatures"/> of a running node comes from here.</summary>
+    /// <summary>What this topology allows.</summary>
     internal Features Features => new(Level, RequiredLevel);
 
     public bool IsBeingRaised => Features.IsBeingRaised;
@@ -126,7 +126,7 @@ public sealed partial record TopologyContent(
     /// All nodes must support <paramref name="level"/>.
     /// </summary>
     public static TopologyContent Initial(
-        Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = Features.FirstLevel)
+        Guid clusterId, int shards, int replicas, IEnumerable<NodeEntry> nodes, int level = Features.BaseLevel)
     {
         var ordered = nodes.OrderBy(n => n.Id).ToImmutableArray();
         int copies = Math.Min(replicas, ordered.Length);
@@ -168,9 +168,7 @@ public sealed partial record TopologyContent(
 
     internal void Write(WireWriter to)
     {
-        byte format = Features.Expects(Feature.LevelInTopology) ? LevelFormat : Life is not null ? LifeFormat : RecoveryGeneration == 0
-            ? FirstFormat
-            : RecoveredFormat;
+        byte format = LevelFormat;
         if (SlotDefaults is not null || Life?.Marks.Any(mark => mark.Presence != NodePresence.Up) == true) format = PresenceFormat;
         if (SharedConfig is not null) format = SharedConfigFormat;
         if (Layout is not null) format = LayoutFormat;
@@ -185,16 +183,11 @@ public sealed partial record TopologyContent(
         to.Guids(MetaVoters);
         to.I32(Placements.Length);
         foreach (var placement in Placements) to.Guids(placement);
-        if (format == FirstFormat) return;
         to.I64(RecoveryGeneration);
         to.Guid(Recovery);
-        if (format >= LevelFormat)
-        {
-            to.I32(Level);
-            to.I32(RequiredLevel);
-            to.Bool(Life is not null);
-        }
-
+        to.I32(Level);
+        to.I32(RequiredLevel);
+        to.Bool(Life is not null);
         Life?.Write(to, withPresence: format >= PresenceFormat);
         if (format < PresenceFormat) return;
         to.Bool(SlotDefaults is not null);

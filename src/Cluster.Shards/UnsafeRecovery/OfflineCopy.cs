@@ -9,9 +9,8 @@ namespace Cluster.Shards.UnsafeRecovery;
 /// <param name="commit">Checks the result of an append to the child, and commits it.</param>
 internal sealed class OfflineCopy(TopologyContent content, ShardStore child, Action<AppendResult> commit)
 {
-    private readonly CopySorter _sorter = new(
-        content.Map.During(content.Map[child.Log.Shard].BornIn), isForced: true, MoveSettings.Default.PartBytes,
-        copiesCode: !content.Features.Allows(Feature.SharedCode));
+    private readonly CopySorter _sorter =
+        new(content.Map.During(content.Map[child.Log.Shard].BornIn), isForced: true, MoveSettings.Default.PartBytes);
 
     public void Wipe()
     {

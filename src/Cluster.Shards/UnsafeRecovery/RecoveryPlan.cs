@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Topology;
 using Cluster.Shards.UnsafeRecovery;
 
 namespace Cluster.Actors.Membership.Recovery;
@@ -175,13 +176,15 @@ public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardO
 
     private static TopologyContent NewestOf(IReadOnlyList<SurvivorReport> reports)
     {
-        var newest = reports[0].Topology;
+        // Only some survivors may have started with this build.
+        var newest = FullStop.Required(reports[0].Topology);
         foreach (var report in reports)
         {
             if (report.Topology.Lineage != newest.Lineage)
                 throw new RecoveryRefusedException($"the reports are from different clusters or recovery generations ({newest.Lineage}; "
                     + $"{report.Topology.Lineage}): use those of the newest generation, and give up the other nodes");
-            if (report.Topology.IsNewerThan(newest)) newest = report.Topology;
+            var topology = FullStop.Required(report.Topology);
+            if (topology.IsNewerThan(newest)) newest = topology;
         }
 
         return newest;

@@ -76,7 +76,7 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
             if (levels.RefusalOfOlder("this program", known.RequiredLevel) is { } otherLevel) throw new RestoreFolderException(otherLevel);
             if (known.ClusterId == cluster.Cluster)
             {
-                _level = known.Level;
+                _level = Math.Max(known.Level, levels.Lowest);
                 return;
             }
 
@@ -93,9 +93,10 @@ public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
                 CultureInfo.InvariantCulture, out int archived) ? archived : ReplicasDefault);
         var self = new NodeEntry(cluster.Node, "restored", NodeEntry.NoAddress, "", "", "");
         var first = TopologyContent.Initial(cluster.Cluster, cluster.ShardCount, replicas, ImmutableArray.Create(self), _level);
-        first = first with { SharedConfig = _sharedConfig, IsStandalone = _isStandalone };
-        if (Features.At(_level).Allows(Feature.RestoreOrigin))
-            first = first with { RestoredFrom = ArchiveInfo.RestoredFrom(cluster.Settings) };
+        first = first with
+        {
+            SharedConfig = _sharedConfig, IsStandalone = _isStandalone, RestoredFrom = ArchiveInfo.RestoredFrom(cluster.Settings),
+        };
         if (cluster.History is null) return first;
 
         // The map is the restore's own. The meta shard's log may have been cut on the other side of a move.

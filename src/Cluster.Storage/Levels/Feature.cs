@@ -204,4 +204,7 @@ internal enum Feature
 
     /// <summary>A leader lets a follower defer its next pull until it has flushed, so that the pull is its acknowledgement.</summary>
     DeferredPulls = 1060,
+
+    /// <summary>A cluster that stores no settings from its founding stores single ones.</summary>
+    SingleSettings = 1100,
 }

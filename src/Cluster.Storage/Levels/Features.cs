@@ -8,8 +8,11 @@ internal readonly record struct Features(int Level, int RequiredLevel) : IFeatur
     /// <summary>Everything that predates levels: peer protocol 3 and topology formats 1 to 3. Such builds report no levels.</summary>
     public const int FirstLevel = 1;
 
+    /// <summary>This build writes the forms of this level without asking. It reads those of all lower ones.</summary>
+    public const int BaseLevel = 10;
+
     /// <summary>The level of the last <see cref="Feature"/>.</summary>
-    public const int HighestLevel = 10;
+    public const int HighestLevel = 11;
 
     public static Features None => default;
 

@@ -16,7 +16,7 @@ public sealed class LinkWindowTests
     public void Data_fills_the_link_and_delays_a_heartbeat_by_less_than_its_interval(long bytesPerSecond, long roundTripMicros)
     {
         var settings = new PeerSettings { Lineage = null!, Node = Guid.Empty, NodeName = "", ProcessId = 1 };
-        var window = new LinkWindow(settings, isConfirmedPromptly: true);
+        var window = new LinkWindow(settings);
         var confirmations = new Queue<(long At, long Bytes)>();
         long sent = 0, confirmed = 0, busyUntil = 0;
         for (long now = 0; now < 30_000_000; (now, confirmed) = confirmations.Dequeue())
@@ -39,7 +39,7 @@ public sealed class LinkWindowTests
     public void Bursts_that_are_confirmed_at_once_open_the_window_of_a_long_path_within_fifteen_round_trips()
     {
         var settings = new PeerSettings { Lineage = null!, Node = Guid.Empty, NodeName = "", ProcessId = 1 };
-        var window = new LinkWindow(settings, isConfirmedPromptly: true);
+        var window = new LinkWindow(settings);
         for (long now = 0, sent = 0; now < 15 * 300_000; now += 300_000)
         {
             long confirmed = sent;

@@ -297,13 +297,13 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     [InlineData("the-secret-of-both")]
     public async Task A_build_that_does_not_support_the_cluster_level_gets_no_link(string secret)
     {
-        var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, requiredLevel: 2);
-        var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, levels: FeatureRange.Unsaid);
+        var a = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, requiredLevel: 11);
+        var b = Start(Guid.NewGuid(), 0, ClusterId, secrets: secret, levels: new FeatureRange(1, 10));
         var refusal = b.Warning("rejected the link");
         a.Know(b);
         b.Know(a);
         Assert.Contains(
-            "supports feature levels 1 to 1, but the cluster is at level 2, which cannot be lowered: start ",
+            "supports feature levels 1 to 10, but the cluster is at level 11, which cannot be lowered: start ",
             await refusal.WaitAsync(Limit));
         a.Peers.Send(b.Node, 7, Ack(1));
         b.Peers.Send(a.Node, 7, Ack(1));
@@ -378,12 +378,12 @@ public sealed partial class PeerLinkTests : IAsyncLifetime
     }
 
     private Side Start(
-        Guid node, int port, Guid cluster, int shards = 0, string secrets = "", FeatureRange? levels = null, int requiredLevel = 1) =>
+        Guid node, int port, Guid cluster, int shards = 0, string secrets = "", FeatureRange? levels = null, int requiredLevel = 10) =>
         Start(node, port, new ClusterLineage(cluster, 0, Guid.Empty), shards, secrets, levels, requiredLevel);
 
     private Side Start(
         Guid node, int port, ClusterLineage lineage, int shards = 0, string secrets = "", FeatureRange? levels = null,
-        int requiredLevel = 1)
+        int requiredLevel = 10)
     {
         var side = new Side(
             node, port, lineage, shards, new SharedSecrets(secrets), levels ?? FeatureRange.OfThisBuild, requiredLevel, _windowBytesMax);

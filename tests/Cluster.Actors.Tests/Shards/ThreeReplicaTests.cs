@@ -252,9 +252,8 @@ public sealed class ThreeReplicaTests : ShardTestKit
         await UntilHolds(
             async () =>
             {
-                foreach (var peer in shards.Nodes.Where(n => n != accused))
-                    accused!.Clocks!.HeardWall(peer.Id, accused.Clocks.Hybrid.MachineWall + 10_000_000);
-                accused!.Clocks!.SetNodes(accused.Id, [.. shards.Nodes.Select(n => n.Id)], [], recordsAllowed: true);
+                foreach (var peer in shards.Nodes.Where(n => n != accused)) accused!.HearClockAhead(peer.Id);
+                accused!.Clocks!.SetNodes(accused.Id, [.. shards.Nodes.Select(n => n.Id)], []);
                 await client.SetUntilAcknowledged(0, "a", "2");
                 Assert.True(accused!.Clocks!.IsWrong);
                 Assert.Contains(shards.Nodes, n => n != accused && n.Cell.State == ShardState.Leading);

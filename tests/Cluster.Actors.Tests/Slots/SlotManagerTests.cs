@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Persistence;
 using Akka.TestKit.Xunit2;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
 using Cluster.Persistence.Tests.Support;
 using Cluster.Shards.Slots;
 using Cluster.Storage;
@@ -17,6 +16,7 @@ namespace Cluster.Actors.Tests.Slots;
 public sealed class SlotManagerTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly SetSlotLimits OlderLimits = new(7, 5000, 60_000_000);
 
     private readonly PluginFolder _folder = new();
     private readonly ShardDirectory _directory = new(2);
@@ -27,11 +27,11 @@ public sealed class SlotManagerTests : IDisposable
     public void Limits_and_history_survive_a_restart_which_warns_of_the_override()
     {
         var events = ImmutableArray<SlotEvent>.Empty;
+        StoreOlderLimits();
         InSystem((kit, policies) =>
         {
             var manager = Manager(kit, policies);
-            Assert.Equal(16L << 30, Ask(kit, manager, GetSlotSettings.Instance).Limits.MaxBytes);
-            Assert.Equal(5000, Ask(kit, manager, new SetSlotLimits(7, 5000, 60_000_000)).Limits.MaxBytes);
+            Assert.Equal(5000, Ask(kit, manager, GetSlotSettings.Instance).Limits.MaxBytes);
             Assert.Equal(new ReplicationSlotLimits(7, 5000, 60_000_000), policies.Current.Others);
 
             // The first sweep only sets a baseline, so keep changing the state until an event is recorded.
@@ -66,9 +66,10 @@ public sealed class SlotManagerTests : IDisposable
         InSystem((kit, policies) =>
         {
             var manager = Manager(kit, policies);
-            Assert.Empty(Ask(kit, manager, GetSlotSettings.Instance).History);
+            Assert.Equal(16L << 30, Ask(kit, manager, GetSlotSettings.Instance).Limits.MaxBytes);
             Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
-            Ask(kit, manager, new SetSlotLimits(7, 5000, 60_000_000));
+            manager.Tell(new RecordSlotEvents([.. Events(1)]));
+            Assert.Single(Ask(kit, manager, GetSlotSettings.Instance).History);
             Assert.NotEmpty(Directory.GetFileSystemEntries(_folder.Path));
         });
     }
@@ -77,7 +78,7 @@ public sealed class SlotManagerTests : IDisposable
     [Trait("Platform", "Linux")]
     public void A_journal_behind_a_broken_link_is_reported_and_read_once_it_is_back()
     {
-        InSystem((kit, policies) => Ask(kit, Manager(kit, policies), new SetSlotLimits(7, 5000, 60_000_000)));
+        StoreOlderLimits();
         string volume = _folder.Path + "-volume";
         Directory.Move(_folder.Path, volume + "-away");
         File.CreateSymbolicLink(_folder.Path, volume);
@@ -98,27 +99,44 @@ public sealed class SlotManagerTests : IDisposable
     }
 
     [Fact]
-    public void Below_level_7_a_node_takes_over_the_limits_and_the_whole_history_of_another()
+    public void A_node_sends_its_whole_history_to_one_whose_history_differs() => InSystem((kit, policies) =>
     {
-        var theirs = new SlotSummary(History: 1, new SlotDefaults(new SetSlotLimits(7, 5000, 0), SlotLimitsOrigin.Journal));
-        SlotEvent[] events = [.. Enumerable.Range(1, 120).Select(at => new SlotEvent(at, 0, "feed", SlotEventKind.AtRisk, 1, 2, ""))];
+        var theirs = new SlotSummary(History: 1, new SlotDefaults(new SetSlotLimits(7, 5000, 0), SlotLimitsOrigin.Configuration));
+        var (manager, peer) = (Manager(kit, policies), kit.CreateTestProbe());
+        manager.Tell(new RecordSlotEvents([.. Events(120)]));
+        for (int report = 0; report < 3; report++) manager.Tell(new PeerSlots(Guid.Empty, theirs, peer.Ref));
+        var sent = new SlotHistory();
+        while (sent.Events.Length < 120) sent.Add(peer.ExpectMsg<RecordSlotEvents>(Patience).Events);
+        Assert.Equal(sent.Digest, policies.Summary!.History);
+    });
+
+    [Fact, Trait("Tier", "2")]
+    public void Limits_from_below_level_7_and_the_history_survive_a_snapshot()
+    {
+        StoreOlderLimits();
         InSystem((kit, policies) =>
         {
-            var (manager, peer) = (Manager(kit, policies, ControlSamples.Content with { Level = 6 }), kit.CreateTestProbe());
-            manager.Tell(new RecordSlotEvents([.. events]));
-            for (int report = 0; report < 3; report++) manager.Tell(new PeerSlots(Guid.Empty, theirs, peer.Ref));
-            var sent = new SlotHistory();
-            while (sent.Events.Length < events.Length) sent.Add(peer.ExpectMsg<RecordSlotEvents>(Patience).Events);
-            Ask(kit, manager, GetSlotSettings.Instance);
-            Assert.Equal(theirs with { History = sent.Digest }, policies.Summary);
+            Manager(kit, policies).Tell(new RecordSlotEvents([.. Events(210)]));
+            kit.AwaitCondition(() => Directory.Exists(_folder.Snapshots) && HasFiles(_folder.Snapshots), Patience);
         });
         InSystem((kit, policies) =>
         {
             var settings = Ask(kit, Manager(kit, policies), GetSlotSettings.Instance);
-            Assert.Equal(theirs.Own.Limits, settings.Limits);
-            Assert.Equal(events, settings.History.ToArray());
+            Assert.Equal(OlderLimits, settings.Limits);
+            Assert.Equal(Events(210), settings.History.ToArray());
         });
+
+        static bool HasFiles(string folder) => Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories).Any();
     }
+
+    private static IEnumerable<SlotEvent> Events(int count) =>
+        Enumerable.Range(1, count).Select(at => new SlotEvent(at, 0, "feed", SlotEventKind.AtRisk, 1, 2, ""));
+
+    private void StoreOlderLimits() => InSystem((kit, _) =>
+    {
+        kit.Sys.ActorOf(Props.Create<OlderJournal>()).Tell(new SlotLimitsChanged(OlderLimits), kit.TestActor);
+        kit.ExpectMsg<SlotLimitsChanged>(Patience);
+    });
 
     /// <summary>Publishes a slot state for shard 1, which this node leads.</summary>
     private void Show(SlotState state)
@@ -133,8 +151,8 @@ public sealed class SlotManagerTests : IDisposable
         _directory[1].Slots = new SlotReport(Leads: true, [new SlotStatus(slot, state, 100, -1, 10, -1)]);
     }
 
-    private IActorRef Manager(TestKit kit, SlotPolicies policies, TopologyContent? topology = null) =>
-        kit.Sys.ActorOf(SlotManager.Props(new SlotServices(_directory, policies, _ => null) { Topology = () => topology }));
+    private IActorRef Manager(TestKit kit, SlotPolicies policies) =>
+        kit.Sys.ActorOf(SlotManager.Props(new SlotServices(_directory, policies, _ => null) { Topology = () => null }));
 
     private static SlotSettings Ask(TestKit kit, IActorRef manager, object request)
     {
@@ -147,12 +165,20 @@ public sealed class SlotManagerTests : IDisposable
         const string bindings = """
             akka.actor {
               serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
-              serialization-bindings { "Cluster.Actors.Slots.ISlotPayload, Cluster.Actors" = cluster-slots }
+              serialization-bindings { "Cluster.Actors.Slots.ISlotPayload, Cluster.Shards" = cluster-slots }
             }
 
             """;
         using var kit = new TestKit(ConfigurationFactory.ParseString(bindings + _folder.Settings));
         test(kit, new SlotPolicies());
         Assert.True(kit.Sys.Terminate().Wait(TimeSpan.FromSeconds(60)), "the system does not end");
+    }
+
+    /// <summary>Stores limits as a node did below feature level 7.</summary>
+    private sealed class OlderJournal : ReceivePersistentActor
+    {
+        public OlderJournal() => Command<SlotLimitsChanged>(changed => Persist(changed, stored => Sender.Tell(stored)));
+
+        public override string PersistenceId => "slot-manager";
     }
 }

@@ -39,7 +39,7 @@ public sealed class MemberEventTests() : ShardTestKit("""
         await Until(() => Gossip.SelfMember.Status == MemberStatus.Up);
         var entries = _data.Nodes.Select((node, i) => new NodeEntry(
             node.Id, $"n{i}", $"{(node == Third ? Gossip.SelfAddress : Gossip.SelfAddress.WithSystem($"n{i}"))}", "", "", $"r{i}"));
-        var content = TopologyContent.Initial(_data.ClusterId, 1, 3, entries, FeatureLevels.PeerRequests) with
+        var content = TopologyContent.Initial(_data.ClusterId, 1, 3, entries) with
         {
             MetaVoters = [_meta.Nodes[0].Id],
         };

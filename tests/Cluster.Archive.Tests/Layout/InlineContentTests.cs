@@ -10,10 +10,10 @@ namespace Cluster.Archive.Tests.Layout;
 public sealed class InlineContentTests
 {
     [Theory, InlineData(false, 2), InlineData(true, 1)]
-    public async Task A_small_tail_takes_one_request_from_level_9_on_and_is_merged_like_any_other(bool isAtLevel9, int puts)
+    public async Task A_tail_within_its_side_object_takes_one_request_and_is_merged_like_any_other(bool isInline, int puts)
     {
-        using var shard = new ReplicatedShard(1) { IsAtLevel9 = isAtLevel9 };
-        await using var bench = new UploadBench { Encrypt = true };
+        using var shard = new ReplicatedShard(1);
+        await using var bench = new UploadBench { Encrypt = true, InlinesTails = isInline };
         var archiver = await bench.StartAsync(0);
         await bench.CatchUpAsync(archiver, shard);
         var before = archiver.Requests.Puts;
@@ -35,8 +35,11 @@ public sealed class InlineContentTests
     {
         if (Environment.GetEnvironmentVariable("CLUSTER_WRITE_GOLDEN") is { Length: > 0 } folder)
         {
-            using var shard = new ReplicatedShard(1) { IsAtLevel9 = true };
-            await using var bench = new UploadBench { Encrypt = true, Remote = FolderObjectStore.Open($"{folder}/archive-v3-inline") };
+            using var shard = new ReplicatedShard(1);
+            await using var bench = new UploadBench
+            {
+                Encrypt = true, InlinesTails = true, Remote = FolderObjectStore.Open($"{folder}/archive-v3-inline"),
+            };
             shard.Write(3);
             await bench.CatchUpAsync(await bench.StartAsync(0), shard);
         }

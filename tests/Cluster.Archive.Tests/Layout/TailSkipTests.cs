@@ -28,7 +28,7 @@ public sealed class TailSkipTests
     public async Task A_new_leader_reads_only_the_tails_that_it_would_find_in_a_bucket_with_deletes()
     {
         await using UploadBench keeping = new() { Store = _store }, deleting = new();
-        using ReplicatedShard shard = new(7) { IsAtLevel8 = true }, twin = new(7);
+        using ReplicatedShard shard = new(7), twin = new(7);
         await UploadAsync(keeping, await keeping.StartAsync(0), shard, minutes: 12);
         await UploadAsync(deleting, await deleting.StartAsync(0), twin, minutes: 12);
         Assert.InRange(Tails(_store), 60, 100);
@@ -45,7 +45,7 @@ public sealed class TailSkipTests
     }
 
     [Fact]
-    public async Task Below_level_8_no_skip_is_stored_and_retention_stores_them_afterwards()
+    public async Task Retention_stores_the_skips_that_an_archive_lacks()
     {
         var policy = new RetentionPolicy { KeepFor = default, SnapshotsMin = 1 };
         await using var bench = new UploadBench { Store = _store, Retention = policy };
@@ -57,12 +57,12 @@ public sealed class TailSkipTests
             await archiver.UploadSnapshotAsync(0, shard.Store.BeginSnapshot(), default);
         }
 
-        await bench.AdvanceAsync(archiver, TimeSpan.FromHours(3));
-        await archiver.ApplyRetentionAsync(default);
-        Assert.DoesNotContain(_store.Objects.Keys, static name => name.EndsWith(".skip", StringComparison.Ordinal));
+        // Below feature level 8 none were stored.
+        foreach (var name in _store.Objects.Keys.Where(static name => name.EndsWith(".skip", StringComparison.Ordinal)).ToList())
+            _store.Place(name, null);
         Assert.Equal(Tails(_store), await ReadsOfTakeoverAsync(await bench.StartAsync(1), shard));
 
-        shard.IsAtLevel8 = true;
+        await bench.AdvanceAsync(archiver, TimeSpan.FromHours(3));
         await archiver.ApplyRetentionAsync(default);
         Assert.InRange(await ReadsOfTakeoverAsync(await bench.StartAsync(2), shard), 0, Tails(_store) / 3);
         await bench.AssertRestoredAsync(shard);
@@ -71,7 +71,7 @@ public sealed class TailSkipTests
     [Fact]
     public async Task A_listing_leaps_over_superseded_tails_and_shows_each_one_between_them()
     {
-        var store = new TailSkippingStore(new(_store, ArchiveBench.Retries), "r/", default, ArchiveBench.Retries, static () => true);
+        var store = new TailSkippingStore(new(_store, ArchiveBench.Retries), "r/", default, ArchiveBench.Retries);
         foreach (var name in Enumerable.Range(1, 6000).Select(Name).Append("r/shard-0/other"))
             _store.Place(name, []);
         foreach (var round in Enumerable.Range(1, 6000).Where(static sequence => sequence is not (2000 or 2001 or 3000)).Chunk(1500))
@@ -98,7 +98,7 @@ public sealed class TailSkipTests
     public async Task Tails_of_a_node_whose_clock_went_back_are_not_hidden_by_its_earlier_skips()
     {
         await using var bench = new UploadBench { Store = _store };
-        using var shard = new ReplicatedShard(7) { IsAtLevel8 = true };
+        using var shard = new ReplicatedShard(7);
         var archiver = await bench.StartAsync(0);
         var folder = $"{bench.Place.Path}tails/{new Guid(0, 7, 7, new byte[8]):N}/";
         _store.Place(new TailSkip(folder, 1, archiver.Now * 2).Name, []);

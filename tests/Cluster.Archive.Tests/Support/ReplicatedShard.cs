@@ -1,14 +1,13 @@
 using Cluster.Archive.Layout;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Archive.Tests.Support;
 
 /// <summary>A shard whose replicas have different segment boundaries, with a list of all its committed records.</summary>
-internal sealed class ReplicatedShard : IFeatures, IDisposable
+internal sealed class ReplicatedShard : IDisposable
 {
     public static readonly Guid Cluster = new(9, 9, 9, new byte[8]);
 
@@ -34,20 +33,6 @@ internal sealed class ReplicatedShard : IFeatures, IDisposable
 
     /// <summary>The time that writers see.</summary>
     public TimeSpan Clock { get; set; }
-
-    public bool IsAtLevel8 { get; set; }
-
-    public bool IsAtLevel9 { get; set; }
-
-    bool IFeatures.Allows(Feature feature) => feature switch
-    {
-        Feature.ArchiveRests => _rest is not null,
-        Feature.LayeredSnapshots or Feature.TailSkips => IsAtLevel8,
-        Feature.InlineTails => IsAtLevel9,
-        _ => true,
-    };
-
-    bool IFeatures.Expects(Feature feature) => true;
 
     public int Leader { get; private set; }
 
@@ -130,7 +115,7 @@ internal sealed class ReplicatedShard : IFeatures, IDisposable
         if (Source is null || Source.Term != _term)
         {
             Store.AppendNoOp(_term, Now);
-            Source = new ArchiveSource(Store, _term, this) { Rest = () => _rest };
+            Source = new ArchiveSource(Store, _term) { Rest = () => _rest };
         }
 
         Flush(Leader);

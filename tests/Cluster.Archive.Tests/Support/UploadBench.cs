@@ -32,6 +32,9 @@ internal sealed class UploadBench : IAsyncDisposable
 
     public bool Layers { get; init; }
 
+    /// <summary>Otherwise each tail has a content object, as a large one does.</summary>
+    public bool InlinesTails { get; init; }
+
     public ArchiveInfo? Info { get; init; }
 
     public RetentionPolicy? Retention { get; init; }
@@ -62,6 +65,7 @@ internal sealed class UploadBench : IAsyncDisposable
             SpoolFolder = Path.Combine(_folder, folder ?? $"{_archivers.Count}", "spool"),
             Recipients = Encrypt ? [Recipient] : [],
             LayersSnapshots = Layers,
+            InlineBytesMax = InlinesTails ? InlineContent.BytesMax : 0,
             Retries = retries,
             Info = Info,
             Retention = Retention,

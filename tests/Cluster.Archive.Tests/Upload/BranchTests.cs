@@ -145,21 +145,4 @@ public sealed class BranchTests
 
         Assert.Equal(ShardArchiveState.Looking, archiver.Describe().Single().State);
     }
-
-    [Fact]
-    public async Task Another_history_is_not_archived_while_older_builds_may_lead()
-    {
-        using ReplicatedShard before = new(1), after = new(2);
-        await using var bench = new UploadBench();
-        var archiver = await bench.StartAsync(0);
-        before.Write(5);
-        await bench.CatchUpAsync(archiver, before);
-        after.Write(20);
-
-        archiver.Lead([new ArchiveSource(after.Store, after.Source.Term) { AllowsBranches = static () => false }]);
-        await archiver.TakeOverAsync(default);
-
-        Assert.Equal(ShardArchiveState.Looking, archiver.Describe().Single().State);
-        Assert.Contains("level raise", archiver.Describe().Single().Problem);
-    }
 }

@@ -135,7 +135,7 @@ public sealed class ArchiveAuditTests
     public async Task A_leader_replaces_a_spoiled_snapshot_by_one_that_shares_no_spoiled_part(Change change)
     {
         var store = new FreezingStore();
-        using var shard = new ReplicatedShard(1) { IsAtLevel8 = true, IsAtLevel9 = true };
+        using var shard = new ReplicatedShard(1);
         await using var bench = new UploadBench { Encrypt = true, Layers = true, Remote = store };
         shard.Write(50);
         var archiver = await bench.StartAsync(0);

@@ -12,7 +12,7 @@ public sealed class CheckHistoryTests : IAsyncLifetime, IDisposable
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    private readonly ReplicatedShard _shard = new(1) { IsAtLevel8 = true, IsAtLevel9 = true };
+    private readonly ReplicatedShard _shard = new(1);
     private readonly UploadBench _bench = new() { Encrypt = true };
     private NodeArchiver _leader = null!;
 

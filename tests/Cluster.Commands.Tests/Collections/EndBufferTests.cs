@@ -61,7 +61,7 @@ public class EndBufferTests
     }
 
     [Theory, MemberData(nameof(Pushes))]
-    public void Heads_keep_version_1_until_end_buffers_are_allowed(string push)
+    public void A_head_of_version_1_gets_an_end_buffer_with_the_next_push(string push)
     {
         var keys = WithoutBuffers();
         byte VersionAfterPush(int _)
@@ -73,7 +73,7 @@ public class EndBufferTests
         }
 
         Assert.Equal(1, Enumerable.Range(0, 300).Max(VersionAfterPush));
-        keys.Keyspace.AllowsEndBuffers = static () => true;
+        keys.Keyspace.EndBufferBytesMax = new TestKeys().Keyspace.EndBufferBytesMax;
         Assert.Equal(2, VersionAfterPush(0));
     }
 
@@ -89,7 +89,7 @@ public class EndBufferTests
         Assert.Equal(0, keys.Count);
     }
 
-    private static TestKeys WithoutBuffers() => new() { Keyspace = { AllowsEndBuffers = static () => false } };
+    private static TestKeys WithoutBuffers() => new() { Keyspace = { EndBufferBytesMax = 0 } };
 
     private static void Compare(int seed, Func<Random, int, string> next)
     {

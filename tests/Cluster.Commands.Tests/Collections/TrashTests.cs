@@ -1,5 +1,4 @@
 using Cluster.Commands.Tests.Support;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -71,7 +70,7 @@ public sealed class TrashTests
 
     private static TestKeys AtOnce(TestKeys keys)
     {
-        keys.Keyspace.Features = Features.At(6);
+        keys.Keyspace.RemovedAtOnceMax = int.MaxValue;
         return keys;
     }
 

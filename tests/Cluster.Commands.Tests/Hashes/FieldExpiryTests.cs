@@ -1,5 +1,4 @@
 using Cluster.Storage.Keys;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests;
 
@@ -144,13 +143,6 @@ public sealed class FieldExpiryTests
         _keys.TimeOfDay += 100 * Second;
         Assert.Equal(":1", _keys.Run("HDEL h stays"));
         Assert.Equal(0, _keys.Count);
-    }
-
-    [Fact]
-    public void Below_level_7_no_field_gets_a_time()
-    {
-        _keys.Keyspace.Features = Features.At(6);
-        Assert.Contains("feature level 7", Assert.Throws<CommandLimitException>(() => _keys.Run("HEXPIRE h 9 FIELDS 1 stays")).Message);
     }
 
     private void Fill(int fields, int seconds) =>

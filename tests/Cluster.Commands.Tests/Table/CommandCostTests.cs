@@ -1,5 +1,5 @@
+using System.Runtime.CompilerServices;
 using Cluster.Commands.Tests.Support;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Tests.Table;
 
@@ -65,18 +65,30 @@ public sealed class CommandCostTests
     [Fact]
     public void A_search_passes_long_elements_unread_unless_an_earlier_level_wrote_them()
     {
-        var features = new CurrentFeatures();
-        var keys = new TestKeys(features: features);
-        for (int pushed = 0; pushed < 2000; pushed++)
+        var keys = new TestKeys();
+        var list = keys.Keyspace.Create(KeyType.List);
+        for (int pushed = 0; pushed < 100; pushed++)
         {
-            features.Adopt(Features.At(pushed < 100 ? 6 : 7));
-            keys.Run($"RPUSH k {pushed:D300}");
+            // Below feature level 7 an element had no checksum as its key.
+            SeekRank(list.Tree, pushed, pushed);
+            Write(list.Tree, key: default, TestKeys.Bytes($"{pushed:D300}"), replaces: false);
         }
+
+        keys.Keyspace.Store("k"u8, list);
+        keys.Keyspace.EndCommand();
+        keys.NoteStored();
+        for (int pushed = 100; pushed < 2000; pushed++) keys.Run($"RPUSH k {pushed:D300}");
 
         keys.Run($"LSET k 1500 {7:D300}");
         Assert.Equal("*2 :7 :1500", (keys = keys.Copy()).Run($"LPOS k {7:D300} COUNT 0"));
         Assert.InRange(keys.PagesRead, 100, 150);
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern void SeekRank(Tree tree, long rank, long rankMax);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern void Write(Tree tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool replaces);
 
     private static (long Pages, long Bytes, int Checkpoints, long Allocated) Measure(TestKeys from, string command, int size)
     {

@@ -217,7 +217,7 @@ public sealed class StartRequestTests : IDisposable
     private void StoreTopology(SharedConfig? stored)
     {
         var node = new NodeEntry(Guid.NewGuid(), "a", "", "", "", "");
-        var topology = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [node], FeatureLevels.StoredSettings);
+        var topology = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [node]);
         var state = BootstrapState.Empty with { Committed = topology with { SharedConfig = stored } };
         new BootstrapFile(CurrentPlatform.Files, _folder.Path).Save(state);
     }

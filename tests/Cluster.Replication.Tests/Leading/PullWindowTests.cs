@@ -1,6 +1,5 @@
 using Cluster.Actors.Shards.Core;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Replication.Tests.Leading;
@@ -86,18 +85,6 @@ public sealed class PullWindowTests
 
         Assert.Equal(0, _repliesAhead);
         Assert.InRange(_leader.Core.Last - _leader.Core.Commit, 0, 100);
-    }
-
-    [Fact]
-    public void Below_level_7_a_follower_gets_one_reply_per_pull()
-    {
-        Start(50_000, 12_500_000, Defaults with { Features = Features.At(6) });
-        Lead(core => core.LeaderAppended(core.Last + 5_000, _leader.Now));
-
-        Run(2_000_000);
-
-        Assert.Equal(0, _repliesAhead);
-        Assert.Equal(_leader.Core.Last, _follower.Core.Last);
     }
 
     [Theory, InlineData(0), InlineData(2)]

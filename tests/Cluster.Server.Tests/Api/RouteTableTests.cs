@@ -27,7 +27,7 @@ public sealed class RouteTableTests
     {
         var settings = SettingsLoader.Load([], ["cluster.http.host=0.0.0.0", $"cluster.secret={Secret}"], null).Settings;
         var resp = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
-        var api = ApiWiring.Create(resp, new NodeHealth(), new PeerClient(settings.Secret));
+        var api = ApiWiring.Create(resp, new NodeHealth(), new PeerClient());
         (_routes, _serve) = (api.Routes(), api.Build(settings));
     }
 

@@ -5,7 +5,6 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.Shards.Batches;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Time;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -25,7 +24,6 @@ public class HostedShardsTests
         var topology = TopologyContent.Initial(Guid.NewGuid(), 2, 1, [new NodeEntry(storage.State.NodeId, "n", "", "", "", "")]);
         using var shards = new HostedShards(storage, settings, topology.Lineage, 2, new NodeClocks(new HybridClock(time), 1), time)
         {
-            Features = topology.Features,
         };
         var peers = new NodePeers(time, new LinkDirectory());
 

@@ -11,6 +11,6 @@ internal static class TestHost
     public static PageLogWatch Watch()
     {
         var self = new NodeHandle(Guid.NewGuid(), "node", new FixedTopology(), TimeSpan.FromSeconds(30), () => null, () => "LOADING");
-        return new PageLogWatch(new RemoteCommits(self, new PeerClient(new("")), CancellationToken.None));
+        return new PageLogWatch(new RemoteCommits(self, new PeerClient(), CancellationToken.None));
     }
 }

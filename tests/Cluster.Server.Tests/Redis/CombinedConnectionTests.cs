@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
@@ -18,7 +17,7 @@ public sealed class CombinedConnectionTests : IDisposable
 
     public CombinedConnectionTests()
     {
-        var topology = new FixedTopology { Current = TopologyView.Empty with { Level = FeatureLevels.Collections } };
+        var topology = new FixedTopology();
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, topology, new RespMetrics())
         {
             Backend = new RespBackend(_shards.Router, _shards.Directory),

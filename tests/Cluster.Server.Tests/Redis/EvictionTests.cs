@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Table;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Status;
@@ -119,7 +118,6 @@ public sealed class EvictionTests() : NodeClients(new MemoryBudget(new MemoryPla
         await using var shards = new LiveShards(3);
         await using var client = shards.Connect();
         var directory = shards.Backend.Directory;
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.PeerRequests };
         await RunAsync(client, "CONFIG SET maxmemory 90000 maxmemory-policy allkeys-random");
         foreach (var (database, share) in new[] { (1, 90_000), (0, 30_000) })
         {
@@ -201,7 +199,6 @@ public sealed class EvictionTests() : NodeClients(new MemoryBudget(new MemoryPla
 
     private Task<string[]> SendAsync(string commands)
     {
-        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.PeerRequests };
         return RunAsync(Main, commands.Split(';'));
     }
 

@@ -1,4 +1,3 @@
-using Cluster.Actors.Topology;
 using Cluster.Server.Tests.Support;
 using Xunit;
 
@@ -34,12 +33,9 @@ public sealed class FullMemoryTests() : NodeClients(new MemoryBudget(new MemoryP
     }
 
     [Fact, Trait("Tier", "2")]
-    public async Task A_journal_needs_its_level_and_on_a_full_shard_adds_no_key_but_keeps_its_leases_queries_and_deletions()
+    public async Task A_journal_on_a_full_shard_adds_no_key_but_keeps_its_leases_queries_and_deletions()
     {
         const string append = "JOURNAL.APPEND p 0 old 1 1 0 x";
-        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.EndBuffers };
-        Assert.Contains("needs feature level 7", (await RunAsync(Main, append))[0]);
-        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.PeerRequests };
         Assert.StartsWith("-EXECABORT", (await RunAsync(Main, "MULTI", append, "EXEC"))[2]);
         await RunAsync(Main, append);
         await FillAsync();

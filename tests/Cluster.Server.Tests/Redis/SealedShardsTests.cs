@@ -138,7 +138,6 @@ public sealed class SealedShardsTests : IAsyncLifetime
         var (map, next) = (ShardMap.Initial(1), ShardMap.Initial(16));
         var shards = new FakeShards(map.WithMoveTo(RangePlanner.Plan(map, 1, new(MoveGoal.Split, 0)).Ranges));
         await using var client = new RespClient(shards);
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
         for (int shard = 0; shard < 3; shard++) shards.Hold(shard);
         await client.SendAsync($"{command} a b\r\n");
         Assert.True(await shards.ArrivedAsync());
@@ -155,7 +154,6 @@ public sealed class SealedShardsTests : IAsyncLifetime
     {
         var shards = new FakeShards(ShardMap.Initial(1));
         await using var client = new RespClient(shards);
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
         shards.Hold(0);
         await client.SendAsync($"MULTI\r\n{command} \"\"\r\nEXISTS a\r\nEXEC\r\n");
         Assert.True(await shards.ArrivedAsync());

@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Cluster.TestSupport.Storage;
@@ -20,7 +19,6 @@ public class SpareSessionsTests
     {
         var shards = new FakeShards(1);
         await using var first = new RespClient(shards);
-        ((FixedTopology)first.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
         var session = await SessionOfAsync(first, shards);
         await using var meanwhile = new RespClient(first.Services);
         Assert.NotSame(session, await SessionOfAsync(meanwhile, shards));

@@ -28,13 +28,9 @@ public sealed class WriteTraceTests : IDisposable
     }
 
     [Fact]
-    public void The_context_survives_the_wire_and_is_left_out_for_older_nodes()
+    public void The_context_survives_the_wire()
     {
-        byte[] plain = Encode();
-        _batch.Trace = Begin(travels: false);
-        Assert.Equal(plain, Encode());
-
-        _batch.Trace = Begin(travels: true);
+        _batch.Trace = Begin();
         var copy = CommandBatch.Rent();
         copy.ReadCommands(Encode());
         byte[] sent = new byte[WriteTrace.ContextBytes], received = new byte[WriteTrace.ContextBytes];
@@ -50,7 +46,7 @@ public sealed class WriteTraceTests : IDisposable
     {
         using var ambient = new Activity("application").Start();
         _batch.SetError(0, "TRYAGAIN some text"u8);
-        Begin(travels: true).End(_batch);
+        Begin().End(_batch);
         Assert.Same(ambient, Activity.Current);
 
         var root = await _root.Task;
@@ -58,7 +54,7 @@ public sealed class WriteTraceTests : IDisposable
     }
 
     [Fact]
-    public void A_write_that_the_listener_declines_has_no_trace() => Assert.Null(WriteTrace.Begin("SET", 0, 1, Guid.Empty, travels: true));
+    public void A_write_that_the_listener_declines_has_no_trace() => Assert.Null(WriteTrace.Begin("SET", 0, 1, Guid.Empty));
 
     [Fact]
     public void A_write_that_is_not_sampled_allocates_nothing_while_a_listener_waits()
@@ -74,7 +70,7 @@ public sealed class WriteTraceTests : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    private static WriteTrace Begin(bool travels) => WriteTrace.Begin("SAMPLED", 0, 1, Guid.NewGuid(), travels)!;
+    private static WriteTrace Begin() => WriteTrace.Begin("SAMPLED", 0, 1, Guid.NewGuid())!;
 
     private byte[] Encode()
     {

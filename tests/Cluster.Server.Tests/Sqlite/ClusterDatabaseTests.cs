@@ -1,5 +1,4 @@
 using Cluster.Actors.PageLogs;
-using Cluster.Actors.Topology;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.Support;
 using Cluster.Sqlite;
@@ -357,7 +356,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_cluster_below_the_feature_level_gets_an_alarm_that_names_the_remedy()
     {
-        await using var node = new TestDatabase(Log, level: FeatureLevels.ClockRecords);
+        await using var node = new TestDatabase(Log, level: 3);
         await node.UntilAsync(() => node.Database.Problem!.Contains("cluster level raise", StringComparison.Ordinal));
         Assert.Equal(0, (await Log.ReadHeadAsync(default)).Revision);
     }

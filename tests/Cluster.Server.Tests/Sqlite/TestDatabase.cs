@@ -1,6 +1,5 @@
 using Cluster.Actors.PageLogs;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Node.SqliteCluster;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.PageLogHosting;
@@ -25,7 +24,7 @@ internal sealed class TestDatabase : IAsyncDisposable
     private readonly ShardCell _cell = new(0);
 
     public TestDatabase(
-        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = FeatureLevels.SystemKeys,
+        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = 4,
         TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null)
     {
         Root = root ?? Path.Combine(_folder.Path, "app");

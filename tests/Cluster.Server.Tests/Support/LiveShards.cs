@@ -4,7 +4,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Node.Resp;
 using Cluster.Shards.Batches;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Memory;
 using Cluster.Storage.State;
@@ -25,10 +24,10 @@ internal sealed class LiveShards : IAsyncDisposable
     private readonly List<LocalShard> _locals = [];
     private readonly ShardServices _services;
 
-    public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null, bool copiesCode = false)
+    public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null)
     {
         var settings = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(200), WriteTimeout = TimeSpan.FromSeconds(30) };
-        _services = new ShardServices(new Features(Features.HighestLevel, RequiredLevel: copiesCode ? 7 : Features.HighestLevel))
+        _services = new ShardServices
         {
             NodeId = Guid.NewGuid(),
             Settings = settings,

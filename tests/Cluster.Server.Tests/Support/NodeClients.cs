@@ -1,4 +1,3 @@
-using Cluster.Actors.Topology;
 using Xunit;
 
 namespace Cluster.Server.Tests.Support;
@@ -12,15 +11,12 @@ public abstract class NodeClients : IAsyncLifetime
 
     private protected LiveShards Shards { get; }
 
-    private protected virtual int Level => FeatureLevels.Collections;
-
     /// <summary>The first client.</summary>
     private protected RespClient Main => _clients[0];
 
     public Task InitializeAsync()
     {
         _clients.Add(Shards.Connect());
-        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = Level };
         return Task.CompletedTask;
     }
 

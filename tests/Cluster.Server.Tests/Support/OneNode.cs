@@ -1,4 +1,3 @@
-using Cluster.Actors.Topology;
 using Cluster.Node.Resp;
 using Xunit;
 
@@ -12,7 +11,7 @@ internal sealed class OneNode : IAsyncDisposable
 
     public OneNode(Identity identity = Identity.Cluster)
     {
-        var topology = new FixedTopology { Current = TopologyView.Empty with { Level = FeatureLevels.Collections } };
+        var topology = new FixedTopology();
         Services = new RespServices(_live.NodeId, "node-1", "1", Routing.Forward, topology, new RespMetrics())
         {
             Backend = _live.Backend,

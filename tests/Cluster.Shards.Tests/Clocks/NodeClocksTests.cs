@@ -119,20 +119,6 @@ public sealed class NodeClocksTests
     }
 
     [Fact]
-    public void Late_frames_of_older_builds_are_no_leap()
-    {
-        var nodes = Form(3);
-        nodes[1..].ForEach(Stop);
-        for (int i = 0; i < 10; i++)
-        {
-            nodes[1..].ForEach(older => nodes[0].Clocks!.HeardWall(older.Id, _true - 5 * Second));
-            Run(1);
-        }
-
-        Assert.Equal(ClockLeaps.None, nodes[0].Clocks!.Hybrid.Leaps);
-    }
-
-    [Fact]
     public void A_clock_is_wrong_only_if_a_majority_differs_from_it()
     {
         var nodes = Form(4);
@@ -228,7 +214,7 @@ public sealed class NodeClocksTests
         node.Clocks = new NodeClocks(new HybridClock(node.Time), ++_processes) { TrustsOwnClock = trusts };
         if (node.Saved is { } saved) node.Clocks.Restore(saved, node.Boot);
         ImmutableArray<Guid> all = [.. _machines.Select(machine => machine.Id)];
-        node.Clocks.SetNodes(node.Id, all, [.. all.Take(3)], recordsAllowed: true);
+        node.Clocks.SetNodes(node.Id, all, [.. all.Take(3)]);
     }
 
     private void Run(int seconds)

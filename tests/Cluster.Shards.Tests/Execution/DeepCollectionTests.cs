@@ -3,7 +3,6 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -127,7 +126,7 @@ public sealed class DeepCollectionTests : PartTestKit
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private BatchAppender NewEvaluator() => new(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
+    private BatchAppender NewEvaluator() => new(Store, Node.Services.Hybrid, WritePolicy.Quorum);
 
     /// <summary>Three of them fill a leaf.</summary>
     private string NewElement() => $"<{++_elements}{new string('x', 140)}>";

@@ -2,7 +2,6 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Execution;
@@ -26,7 +25,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Theory, InlineData("hget"), InlineData("hdel")]
     public void The_reply_waits_for_the_commit_of_the_delete_even_under_the_local_policy(string command)
     {
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Local);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Local);
         var dependency = appender.Evaluate(Call(command, "h", "f"), Core.Term).Dependency;
         Assert.False(Store.Find("h"u8).Found);
         Assert.Equal(Store.LastLsn, dependency.Commit);
@@ -35,7 +34,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Fact]
     public void A_read_does_not_wait_for_the_commit_policy()
     {
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.All);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.All);
         var dependency = appender.Evaluate(Call("hget", "h", "f"), Core.Term).Dependency;
         Assert.Equal(ReplyDependency.Look(Store.LastLsn), dependency);
     }
@@ -52,7 +51,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
     public void A_command_that_meets_an_expired_field_waits_for_the_record_that_hides_it(string command)
     {
         Node.Advance(seconds: 1);
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Local);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Local);
         Assert.Equal(Store.LastLsn.Next, appender.Evaluate(Call(command, "mixed", "f"), Core.Term).Dependency.Commit);
     }
 
@@ -62,7 +61,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
         Node.Advance(seconds: 1);
         var (batch, last) = (Call("hlen", "mixed"), Store.LastLsn);
         batch.Add(CommandKind.Exists, "last"u8);
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         Assert.True(CommittedReader.TryEvaluate(Store, appender, batch, Node.Services.Hybrid.Now, out _));
         Assert.Equal((":1", "0", last), (TestClient.Text(batch, 0), TestClient.Text(batch, 1), Store.LastLsn));
     }
@@ -70,7 +69,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
     [Theory, InlineData(0.5, ReplyKind.Array), InlineData(1, ReplyKind.Nil)]
     public void EXEC_fails_once_a_field_of_a_watched_hash_has_expired(double seconds, ReplyKind reply)
     {
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         var (watch, exec) = (Batch(CommandKind.Watch, "mixed"u8), Batch(CommandKind.Count));
         appender.Evaluate(watch, Core.Term);
         Node.Advance(seconds);

@@ -2,7 +2,6 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Execution;
@@ -59,7 +58,7 @@ public sealed class KeyRequestTests : PartTestKit
     {
         var cell = Node.Services.Directory[0];
         cell.OtherReplicas = new ReplicaMemory("small", keyBytesMax, graceBytes, RecordBytesMax: 4 << 20);
-        return new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum, cell: cell);
+        return new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum, cell: cell);
     }
 
     private static CommandBatch BatchOf(string command)

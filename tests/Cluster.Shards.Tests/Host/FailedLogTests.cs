@@ -37,7 +37,7 @@ public sealed class FailedLogTests : PartTestKit
     [Fact]
     public void A_topology_proposal_gets_a_reply_when_the_log_has_just_failed()
     {
-        var meta = new MetaRequests(Node.Services.Hybrid, Node.Services.Settings, Node.Services.Features);
+        var meta = new MetaRequests(Node.Services.Hybrid, Node.Services.Settings);
         meta.Attach(Store, Core);
         meta.BeginLeading(Core.Term, Now);
         FailLog();

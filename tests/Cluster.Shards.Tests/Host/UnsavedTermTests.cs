@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host;
@@ -14,7 +13,7 @@ public sealed class UnsavedTermTests : IShardPeers
     {
         var leader = Guid.NewGuid();
         var sender = new ForwardSender(
-            shard: 0, Guid.NewGuid(), this, new ShardSettings(), Features.At(8), firstStream: 1, TimeProvider.System);
+            shard: 0, Guid.NewGuid(), this, new ShardSettings(), firstStream: 1, TimeProvider.System);
         sender.LeaderIs(leader, term: 2, now: 0);
         sender.NoLeader(term: 3);
         sender.ForgetElections();

@@ -79,7 +79,7 @@ public sealed class MoveDriverTests
             });
         }
 
-        var settings = MoveSettings.Default with { Resumes = true };
+        var settings = MoveSettings.Default;
         var copy = new MoveCopy(client, layout.Map, () => layout, settings, new MoveMark(MovePhase.Moving, Move: 1, Attempt: 90));
 
         await Assert.ThrowsAsync<MoveRefusedException>(() => copy.RunAsync(resumes: true));
@@ -123,7 +123,7 @@ public sealed class MoveDriverTests
             });
         }
 
-        var settings = MoveSettings.Default with { Resumes = true, Observation = TimeSpan.Zero };
+        var settings = MoveSettings.Default with { Observation = TimeSpan.Zero };
         var client = new MoveClient(router, TimeProvider.System, static next => next());
         var copy = new MoveCopy(client, layout.Map, () => layout, settings, begun);
 

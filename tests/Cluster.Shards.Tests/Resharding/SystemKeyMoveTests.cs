@@ -7,7 +7,6 @@ using Cluster.Server.Sqlite;
 using Cluster.Shards.PageLogs;
 using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
-using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Resharding;
@@ -18,15 +17,14 @@ public sealed class SystemKeyMoveTests : IChildWrites
     private readonly Dictionary<(int Child, string Key), byte[]> _stored = [];
     private readonly SystemKeyMove _move;
 
-    public SystemKeyMoveTests() => _move = new(Map, this, copiesCode: true);
+    public SystemKeyMoveTests() => _move = new(Map, this);
 
     private static ShardMap Map => ShardMap.Initial(2).WithMoveTo([.. Enumerable.Range(0, 3).Select(shard => KeyRange.Initial(shard, 3))]);
 
     [Theory, InlineData("fn/catalog"), InlineData("sc/state")]
     public void The_one_copy_of_the_code_goes_from_the_first_parent_to_the_first_child(string key)
     {
-        var move = new SystemKeyMove(Map, this, copiesCode: false);
-        foreach (int parent in Map.Parents) move.Change(parent, ScriptKeys.Of(key), [(byte)parent], isPut: true);
+        foreach (int parent in Map.Parents) _move.Change(parent, ScriptKeys.Of(key), [(byte)parent], isPut: true);
         Assert.Equal([(2, 0)], _stored.Select(pair => (pair.Key.Child, (int)pair.Value[0])));
     }
 
@@ -62,47 +60,16 @@ public sealed class SystemKeyMoveTests : IChildWrites
     }
 
     [Fact]
-    public void Children_have_each_script_that_a_parent_has_under_numbers_without_a_gap()
-    {
-        var (random, held) = (new Random(1), new HashSet<(int Parent, string Hash)>());
-        for (int step = 0; step < Loops.Of(2000); step++)
-        {
-            var (parent, hash, isPut) = (random.Next(2), $"h{random.Next(30)}", random.Next(3) == 0);
-            _ = isPut ? held.Add((parent, hash)) : held.Remove((parent, hash));
-            Change(parent, "sc/source/" + hash, isPut ? "source of " + hash : null);
-            Change(parent, $"sc/order/{step}", hash);
-            Change(parent, "sc/state", "of the parent");
-            Assert.Equal(held.Select(script => script.Hash).Distinct().Order(), ScriptsOf(2 + step % 3).Order());
-        }
-    }
-
-    [Fact]
-    public void Scripts_far_beyond_the_limit_are_evicted()
-    {
-        for (int i = 0; i < 3 * StoredScripts.CountMax; i++) Change(i % 2, $"sc/source/{i}", "return");
-        Assert.Equal(2 * StoredScripts.CountMax, ScriptsOf(4).Count);
-    }
-
-    [Fact]
-    public void All_children_get_the_functions_of_the_first_parent()
-    {
-        Change(0, "fn/catalog", "first");
-        Change(1, "fn/catalog", "second");
-        Assert.All([2, 3, 4], child => Assert.Equal("first"u8.ToArray(), Stored(child, "fn/catalog")));
-    }
-
-    [Fact]
     public void Children_get_the_functions_of_the_shard_that_orders_their_changes_also_if_its_number_is_not_the_lowest()
     {
         var split = ShardMap.Initial(2).WithMoveTo([KeyRange.Initial(0, 4), KeyRange.Initial(1, 4), KeyRange.Initial(1, 2)]).Finished;
-        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this, copiesCode: true);
+        var move = new SystemKeyMove(split.WithMoveTo([KeyRange.Initial(0, 1)]), this);
         foreach (int parent in split.Serving) move.Change(parent, ScriptKeys.Of("fn/catalog"), [(byte)parent], isPut: true);
         Assert.Equal([2], Stored(4, "fn/catalog"));
     }
 
     [Theory]
     [InlineData("new-kind", "unknown kind")]
-    [InlineData("sc/new-kind", "unknown kind")]
     [InlineData("pl/sqlite/a/head", "belongs to another shard")]
     [InlineData("sqlite-catalog", "cannot be read")]
     [InlineData("import", "cluster import --finish")]
@@ -127,16 +94,4 @@ public sealed class SystemKeyMoveTests : IChildWrites
 
     private void Change(int parent, string key, string? value) =>
         _move.Change(parent, ScriptKeys.Of(key), Encoding.UTF8.GetBytes(value ?? ""), isPut: value is not null);
-
-    /// <summary>In their order. It also checks the state, and that the child has no other key.</summary>
-    private List<string> ScriptsOf(int child)
-    {
-        if (Stored(child, "sc/state") is not { } state) return [];
-        int at = 0;
-        var (first, next, bytes) = ((int)Varint.Read(state, ref at), (int)Varint.Read(state, ref at), Varint.Read(state, ref at));
-        var hashes = Enumerable.Range(first, next - first).Select(n => Encoding.UTF8.GetString(Stored(child, $"sc/order/{n}")!)).ToList();
-        Assert.Equal(bytes, hashes.Sum(hash => Stored(child, "sc/source/" + hash)!.Length));
-        Assert.Equal(1 + 2 * hashes.Count, _stored.Keys.Count(key => key.Child == child));
-        return hashes;
-    }
 }

@@ -3,7 +3,6 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Contracts;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -41,7 +40,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
             BufferBytes = 64 << 10,
             RunBlocking = _diskWork.Enqueue,
         });
-        Services = new ShardServices(Features.All)
+        Services = new ShardServices
         {
             NodeId = Self,
             Settings = settings,

@@ -6,7 +6,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Time;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -88,8 +87,8 @@ internal sealed class TestShardNode : IDisposable
             BufferBytes = _owner.BufferBytes,
         }));
         Clocks = new NodeClocks(new HybridClock(TimeProvider.System), process: 1);
-        Clocks.SetNodes(Id, [Id], [Id], recordsAllowed: true);
-        _services = new ShardServices(Features.All)
+        Clocks.SetNodes(Id, [Id], [Id]);
+        _services = new ShardServices
         {
             NodeId = Id,
             Settings = _owner.Settings,
@@ -148,6 +147,13 @@ internal sealed class TestShardNode : IDisposable
     public bool HasFile(string name) => File.Exists(Path.Combine(_folder, "shards", "0", name));
 
     public TestClient Client() => new(Router);
+
+    /// <summary>As if that peer had answered at once, with a wall clock that is ten seconds ahead.</summary>
+    public void HearClockAhead(Guid peer)
+    {
+        var own = Clocks!.ReadingFor(peer);
+        Clocks.Heard(peer, own with { Wall = own.Wall + 10_000_000, EchoProcess = own.Process, EchoSteady = own.Steady, Held = 0 });
+    }
 
     public void Dispose() => Kill().GetAwaiter().GetResult();
 

@@ -78,5 +78,5 @@ public sealed class ClusterStateTests
 
     private static TopologyContent ClusterOf(int nodes) => TopologyContent.Initial(
         IdOf(9), 1, 3, Enumerable.Range(0, nodes).Select(i => new NodeEntry(IdOf(i + 1), $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")),
-        FeatureLevels.ClusterState);
+        level: 8);
 }

@@ -10,7 +10,7 @@ namespace Cluster.Shards.Tests.Topology;
 /// </summary>
 internal sealed class LevelRaiseModel
 {
-    private static readonly FeatureRange[] Builds = [new(1, 1), new(1, 2), new(1, 3)];
+    private static readonly FeatureRange[] Builds = [new(1, 10), new(10, 11), new(10, 12)];
 
     private readonly Random _random;
     private readonly int _seed;
@@ -83,7 +83,7 @@ internal sealed class LevelRaiseModel
 
         foreach (var node in _nodes) TakeUp(node, storesIt: true);
         Assert.True(
-            _newest.Level == 3 && _nodes.All(node => node.Runs), $"seed {_seed}: level {_newest.Level}, required {_newest.RequiredLevel}");
+            _newest.Level == 12 && _nodes.All(node => node.Runs), $"seed {_seed}: level {_newest.Level}, required {_newest.RequiredLevel}");
     }
 
     private static NodeEntry EntryOf(int number) =>
@@ -91,7 +91,7 @@ internal sealed class LevelRaiseModel
 
     private void Check()
     {
-        int used = _nodes.Where(node => node.Runs).Max(node => (int?)node.Content.Level) ?? 1;
+        int used = _nodes.Where(node => node.Runs).Max(node => (int?)node.Content.Level) ?? 10;
         foreach (var node in _nodes)
         {
             // M9

@@ -8,42 +8,42 @@ namespace Cluster.Shards.Tests.Topology;
 
 public sealed class LevelRaiseTests
 {
-    private static readonly FeatureRange Old = new(1, 1);
-    private static readonly FeatureRange New = new(1, 2);
+    private static readonly FeatureRange Old = new(1, 10);
+    private static readonly FeatureRange New = new(10, 11);
     private static readonly NodeEntry[] Nodes = [.. Enumerable.Range(1,
         3).Select(i => new NodeEntry(new Guid(i, 0, 0, new byte[8]), $"node-{i}", $"akka.tcp://c@h:{i}", "", "", ""))];
     private static readonly TopologyContent Content = TopologyContent.Initial(Guid.NewGuid(), 2, 3, Nodes);
 
-    [Fact]
-    public void A_topology_is_written_in_the_oldest_format_that_can_represent_it()
+    [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    public void A_topology_from_before_levels_is_read_as_level_1(byte format)
     {
-        var marked = Content.WithMark(new NodeMark(Nodes[0].Id, NodeDuty.Draining, 0))!;
-        Assert.Equal(1, Content.Encode()[0]);
-        Assert.Equal(3, marked.Encode()[0]);
-        foreach (var content in new[] { Content, marked })
-        {
-            var raised = content with { Level = 2, RequiredLevel = 3 };
-            Assert.Equal(4, raised.Encode()[0]);
-            var read = TopologyContent.Decode(raised.Encode());
-            Assert.Equal((2, 3, content.Life is null), (read.Level, read.RequiredLevel, read.Life is null));
-            Assert.Equal(raised.Encode(), read.Encode());
-        }
+        var content = Content with { Level = 1, RequiredLevel = 1, RecoveryGeneration = format == 1 ? 0 : 5 };
+        if (format == 3) content = content.WithMark(new NodeMark(Nodes[0].Id, NodeDuty.Draining, 0))!;
 
-        Assert.Throws<WireFormatException>(() => TopologyContent.Decode((Content with { Level = 3, RequiredLevel = 2 }).Encode()));
+        // Format 4 adds 9 bytes after the 24 of the recovery, which format 1 lacks too.
+        byte[] newer = content.Encode();
+        int levelsAt = Content.Encode().Length - 9;
+        byte[] older = [format, .. newer[1..(format == 1 ? levelsAt - 24 : levelsAt)], .. newer[(levelsAt + 9)..]];
+        Assert.Equal(4, newer[0]);
+        Assert.Equal(newer, TopologyContent.Decode(older).Encode());
     }
+
+    [Fact]
+    public void A_topology_that_requires_less_than_its_level_is_rejected() =>
+        Assert.Throws<WireFormatException>(() => TopologyContent.Decode((Content with { Level = 11, RequiredLevel = 10 }).Encode()));
 
     [Fact]
     public void A_level_is_used_only_after_every_node_has_stored_the_requirement()
     {
-        int[] stored = [1, 1, 1];
+        int[] stored = [10, 10, 10];
         var (error, required) = LevelRules.Begin(Content, Levels);
-        Assert.Equal(("", 1, 2), (error, required!.Level, required.RequiredLevel));
-        stored = [2, 2, 1];
+        Assert.Equal(("", 10, 11), (error, required!.Level, required.RequiredLevel));
+        stored = [11, 11, 10];
         Assert.Null(LevelRules.Finish(required, Levels));
         Assert.Contains("waiting for node-3 to store it", LevelRules.Begin(required, Levels).Error);
-        stored = [2, 2, 2];
+        stored = [11, 11, 11];
         var raised = LevelRules.Finish(required, Levels)!;
-        Assert.Equal((2, 2), (raised.Level, raised.RequiredLevel));
+        Assert.Equal((11, 11), (raised.Level, raised.RequiredLevel));
         Assert.Equal(("", null), LevelRules.Begin(raised, Levels));
         Assert.Null(LevelRules.Finish(raised, Levels));
 
@@ -54,16 +54,16 @@ public sealed class LevelRaiseTests
     public void A_raise_is_rejected_while_a_node_is_older_or_unreachable()
     {
         Assert.Contains(
-            "node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 1)).Error);
+            "node-2 runs an older build", LevelRules.Begin(Content, node => new NodeLevels(node == Nodes[1].Id ? Old : New, 10)).Error);
         Assert.Contains(
-            "node-2 is unreachable", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 1)).Error);
-        Assert.Equal(("", null), LevelRules.Begin(Content, _ => new NodeLevels(Old, 1)));
+            "node-2 is unreachable", LevelRules.Begin(Content, node => node == Nodes[1].Id ? null : new NodeLevels(New, 10)).Error);
+        Assert.Equal(("", null), LevelRules.Begin(Content, _ => new NodeLevels(Old, 10)));
     }
 
     [Fact]
-    public void A_topology_stripped_of_its_levels_by_an_older_build_does_not_lower_them()
+    public void A_later_epoch_does_not_lower_the_required_level()
     {
-        var own = Content with { Epoch = 7, Level = 2, RequiredLevel = 2 };
+        var own = Content with { Epoch = 7, Level = 11, RequiredLevel = 11 };
         Assert.False((Content with { Epoch = 8 }).IsNewerThan(own));
         Assert.True(own.IsNewerThan(Content with { Epoch = 7 }));
     }
@@ -71,11 +71,10 @@ public sealed class LevelRaiseTests
     [Fact]
     public void A_node_refuses_a_folder_whose_level_it_does_not_support()
     {
-        var state = new BootstrapState(null, [], Content with { RequiredLevel = 2 });
+        var state = new BootstrapState(null, [], Content with { RequiredLevel = 11 });
         Assert.Null(state.Refusal("data", Content.ClusterId, New));
         Assert.Contains(
-            "start this node with a build that supports level 2 (see `cluster version`)", state.Refusal("data", Content.ClusterId, Old));
-        Assert.Contains("`cluster level raise`", state.Refusal("data", Content.ClusterId, new FeatureRange(3, 4)));
+            "start this node with a build that supports level 11 (see `cluster version`)", state.Refusal("data", Content.ClusterId, Old));
     }
 
     /// <summary>M9 and M10 hold after every step, under any loss, failover or restart. The raise completes once the faults end.</summary>

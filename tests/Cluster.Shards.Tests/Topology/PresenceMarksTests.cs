@@ -10,7 +10,7 @@ public sealed class PresenceMarksTests
         [.. Enumerable.Range(1, 2).Select(i => new NodeEntry(new Guid($"{i:x32}"), $"n{i}", $"akka.tcp://c@h:{i}", "", "", ""))];
 
     private readonly PresenceMarks _marks = new();
-    private TopologyContent _content = TopologyContent.Initial(new Guid($"{9:x32}"), 1, 2, Nodes, FeatureLevels.PeerRequests);
+    private TopologyContent _content = TopologyContent.Initial(new Guid($"{9:x32}"), 1, 2, Nodes, level: 7);
     private long _now;
 
     [Fact]
@@ -26,13 +26,6 @@ public sealed class PresenceMarksTests
     [Fact]
     public void A_node_that_only_others_cannot_reach_is_not_marked() =>
         Assert.Equal(NodePresence.Up, After(MemberChange.Unreachable, isHeard: true));
-
-    [Fact]
-    public void Nothing_is_marked_while_older_builds_may_run()
-    {
-        _content = _content with { Level = FeatureLevels.EndBuffers };
-        Assert.Equal(NodePresence.Up, After(MemberChange.Removed, isHeard: false));
-    }
 
     [Fact]
     public void A_node_that_flaps_for_ten_minutes_takes_few_epochs_and_its_end_is_still_marked()

@@ -103,6 +103,6 @@ public sealed class ReaderTopologyTests
         MoveRules.Begin(content, 1, new(MoveGoal.Count, 2), _ => true).Changed!;
 
     private static TopologyContent WithReader(int voters, int databases = Reader.AllDatabases) =>
-        TopologyContent.Initial(IdOf(9), 1, 3, Enumerable.Range(0, voters).Select(EntryOf), FeatureLevels.ClusterState)
+        TopologyContent.Initial(IdOf(9), 1, 3, Enumerable.Range(0, voters).Select(EntryOf), level: 8)
             .WithAnnounced(EntryOf(voters))!.WithRole(IdOf(voters + 1), databases)!;
 }

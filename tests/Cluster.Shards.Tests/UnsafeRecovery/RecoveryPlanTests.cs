@@ -29,16 +29,29 @@ public sealed class RecoveryPlanTests
         Assert.True(plan.Content.Epoch > Topology.Epoch);
     }
 
+    [Theory, InlineData(0, 1), InlineData(1, 0)]
+    public void Survivors_of_an_older_cluster_plan_alike_although_only_one_has_begun_the_upgrade(int first, int second)
+    {
+        var older = Topology with { Level = 7, RequiredLevel = 7 };
+        SurvivorReport[] reports =
+        [
+            Report(0) with { Topology = older with { RequiredLevel = 10 } },
+            Report(1) with { Topology = older with { Epoch = older.Epoch + 1, Replicas = 4 } },
+        ];
+        var plan = RecoveryPlan.Make([reports[first], reports[second]], ["node-3", "node-4", "node-5"]);
+        Assert.Equal((7, 10, 4), (plan.Content.Level, plan.Content.RequiredLevel, plan.Content.Replicas));
+    }
+
     /// <summary>The lost nodes may already have used the level, and their records are in the survivors' logs.</summary>
     [Fact]
     public void A_recovery_during_a_raise_keeps_the_required_level()
     {
         string[] givenUp = ["node-3", "node-4", "node-5"];
-        var required = Topology with { Epoch = Topology.Epoch + 1, RequiredLevel = 2 };
+        var required = Topology with { Epoch = Topology.Epoch + 1, RequiredLevel = 11 };
         var plan = RecoveryPlan.Make([Report(0), Report(1) with { Topology = required }], givenUp);
-        Assert.Equal((1, 2), (plan.Content.Level, plan.Content.RequiredLevel));
+        Assert.Equal((10, 11), (plan.Content.Level, plan.Content.RequiredLevel));
         Assert.Equal(
-            (1, 2), (TopologyContent.Decode(plan.Content.Encode()).Level, TopologyContent.Decode(plan.Content.Encode()).RequiredLevel));
+            (10, 11), (TopologyContent.Decode(plan.Content.Encode()).Level, TopologyContent.Decode(plan.Content.Encode()).RequiredLevel));
     }
 
     [Fact]

@@ -29,7 +29,7 @@ internal static class BugHunt
         options =
             Enum.TryParse(bug, out SeamBug seam) ? options with { SeamBug = seam } : options with { CoreBug = Enum.Parse<PlantedBug>(bug) };
         options = options with { DamagesFiles = options.SeamBug == SeamBug.ChecksumSkipped, HasSmallPages = false };
-        options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false, ResumesCopies = false };
+        options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
         options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
         options = options with { HasReaders = options.CoreBug == PlantedBug.ReaderCountsForQuorum };
         options = options with { HasUnequalTimeouts = false, FreezesClocks = false };

@@ -24,7 +24,7 @@ internal sealed partial class FaultPlan
 
     private void Narrow(SimulatedNode node)
     {
-        if (world.Options.ElectsEarly && random.Chance(0.5))
+        if (random.Chance(0.5))
             Lengthen(node);
         long rate = random.Between(1_000, 4_000) << random.Below(6);
         world.Coverage.NarrowLinks++;
@@ -51,7 +51,7 @@ internal sealed partial class FaultPlan
     private void Block(long duration, Func<int, int, bool> isAffected)
     {
         // A firewall may reset connections, which makes live nodes look dead. Some resets are all that happens.
-        bool resets = world.Options.ElectsEarly && random.Chance(0.4);
+        bool resets = random.Chance(0.4);
         if (resets && random.Chance(0.2))
             duration = random.Between(1, 5_000);
         foreach (var from in Nodes)

@@ -7,7 +7,6 @@ using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage.Integrity.Scrubbing;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -90,7 +89,7 @@ internal sealed class NodeProcess
         Links = new SimulatedLinks(_world, this);
         Gossip = new SimulatedGossip(_world, Node);
         _slots = new SimulatedSlotManager(_world, this, _directory);
-        _services = new ShardServices(Features.All)
+        _services = new ShardServices
         {
             NodeId = Node.Id,
             Settings = _world.Settings.Shards,
@@ -231,7 +230,6 @@ internal sealed class NodeProcess
     private SharedWal NewSharedWal(StorageEnvironment environment) =>
         new(environment, SimulatedDisk.Folder, StateFile, SimulatedDisk.FolderOf)
         {
-            Features = Features.All,
             FileBytes = 1 << (int)_world.Random.Between(9, 13),
             FilesMax = (int)_world.Random.Between(2, 8),
             LogsMin = _world.Random.Chance(0.7) ? 1 : 2,
@@ -263,7 +261,7 @@ internal sealed class NodeProcess
 
         // An unsafe recovery removes the excluded nodes from the topology.
         ImmutableArray<Guid> nodes = [.. _world.Nodes.Where(other => !Node.IsCurrent || other.IsCurrent).Select(other => other.Id)];
-        clocks.SetNodes(Node.Id, nodes, nodes, recordsAllowed: true);
+        clocks.SetNodes(Node.Id, nodes, nodes);
         _world.Bugs?.Clocks.Started(clocks);
         _world.Clocks.Starts(Node, nodes);
         return clocks;

@@ -11,7 +11,6 @@ using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -71,7 +70,7 @@ internal sealed class ScaleNode(ScaleWorld world, int index) : IShardPeers, IDis
         _state = NodeStateFile.Open(SimulatedDisk.Folder, _storage, Id);
         var (settings, hybrid) = (new ShardSettings(), new HybridClock(Machine));
         Parking = new NodeParking(Machine);
-        _services = new ShardServices(Features.All)
+        _services = new ShardServices
         {
             NodeId = Id,
             Settings = settings,
@@ -97,7 +96,7 @@ internal sealed class ScaleNode(ScaleWorld world, int index) : IShardPeers, IDis
     {
         Directory.Adopt(content.Map);
         _services.Router.Adopt(content.Map);
-        Clocks.SetNodes(Id, [.. content.Nodes.Select(static node => node.Id)], content.MetaVoters, recordsAllowed: true);
+        Clocks.SetNodes(Id, [.. content.Nodes.Select(static node => node.Id)], content.MetaVoters);
         foreach (var peer in content.Nodes.Select(node => world.NodeOf(node.Id)).Where(peer => peer != this && !_links.ContainsKey(peer)))
             _links[peer] = new LinkModel(world.Network, this, peer);
         foreach (int shard in content.RunningShards.Where(shard => content.BirthOf(shard).Contains(Id)))

@@ -31,7 +31,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
     public void A_topology_keeps_the_map_of_a_move_in_a_control_message()
     {
         var node = new NodeEntry(SimulatedWorld.NodeId(0), "n0", "", "", "", "");
-        var first = TopologyContent.Initial(SimulatedWorld.FirstLineage.ClusterId, 3, 1, [node], FeatureLevels.PeerRequests);
+        var first = TopologyContent.Initial(SimulatedWorld.FirstLineage.ClusterId, 3, 1, [node]);
         var moving = MoveRules.Begin(first, 1, new MoveWish(MoveGoal.Count, 4), static _ => true).Changed!;
         using var network = new MeteredNetwork(new EventLoop());
 

@@ -27,7 +27,7 @@ internal sealed class ScaleWorld : IDisposable
         Network = new MeteredNetwork(Loop);
         _nodes.AddRange(Enumerable.Range(0, nodes).Select(index => new ScaleNode(this, index)));
         var first = TopologyContent.Initial(
-            SimulatedWorld.FirstLineage.ClusterId, shards, Replicas, _nodes.Select(static node => node.Entry), FeatureLevels.PeerRequests);
+            SimulatedWorld.FirstLineage.ClusterId, shards, Replicas, _nodes.Select(static node => node.Entry));
         foreach (var node in _nodes)
             Loop.After(Random.Between(0, 500_000), () => node.Start(first));
     }

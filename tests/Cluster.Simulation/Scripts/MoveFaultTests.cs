@@ -53,7 +53,7 @@ public sealed class MoveFaultTests
 
     [Fact]
     public void The_next_driver_writes_only_the_keys_that_the_children_lack() =>
-        Script.Run(WithMoves with { ResumesCopies = true }, script =>
+        Script.Run(WithMoves, script =>
         {
             BeginSplit(script, bytesPerSecond: 3000);
             var (world, driver) = (script.World, script.Leader.Node);

@@ -9,7 +9,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Simulation.Scripts;
 
-/// <summary>Writes with deferred pulls (R26) and without. Three nodes are 1 ms apart, there and back. Times are virtual.</summary>
+/// <summary>Writes with deferred pulls (R26). Three nodes are 1 ms apart, there and back. Times are virtual.</summary>
 public sealed class WriteCostTests(ITestOutputHelper output)
 {
     private const long OneWayMicros = 500, FastSync = 300, SlowSync = 8_000, HungSync = 200_000;
@@ -20,36 +20,37 @@ public sealed class WriteCostTests(ITestOutputHelper output)
     };
 
     /// <summary>A few more messages report commits while a disk saves the shard's state.</summary>
-    [Theory, InlineData(FastSync), InlineData(SlowSync)]
-    public void A_lone_write_takes_four_messages_instead_of_six_and_the_same_three_syncs(long syncMicros)
+    [Theory, InlineData(FastSync, 1_330, 1_330), InlineData(SlowSync, 9_030, 16_019)]
+    public void A_lone_write_takes_four_messages_and_three_syncs(long syncMicros, long median, long slowest)
     {
-        var (before, after) = Compare(script => Write(script, syncMicros, syncMicros, clients: 1, pauseMicros: 0));
+        var cost = CostOf(script => Write(script, syncMicros, syncMicros, clients: 1, pauseMicros: 0));
 
-        Assert.InRange(before.Messages, 5.95, 6.2);
-        Assert.InRange(after.Messages, 3.95, 4.2);
-        Assert.InRange(before.Syncs, 2.95, 3.05);
-        Assert.InRange(after.Syncs, 2.95, 3.05);
-        Assert.InRange(after.Median, 0, before.Median);
-        Assert.InRange(after.Slowest, 0, before.Slowest);
+        Assert.InRange(cost.Messages, 3.95, 4.2);
+        Assert.InRange(cost.Syncs, 2.95, 3.05);
+        Assert.InRange(cost.Median, 0, median);
+        Assert.InRange(cost.Slowest, 0, slowest);
     }
 
-    /// <summary>Clients pause at random, so two runs differ by chance. That is what the margin of 3 % is for.</summary>
+    /// <summary>
+    /// The last two numbers were measured with followers that pull at once. Clients pause at random, so two runs differ by chance. That is
+    /// what the margin of 3 % is for.
+    /// </summary>
     [Theory, Trait("Tier", "2")]
-    [InlineData(FastSync, FastSync, 1)]
-    [InlineData(FastSync, FastSync, 4)]
-    [InlineData(FastSync, FastSync, 32)]
-    [InlineData(SlowSync, SlowSync, 1)]
-    [InlineData(SlowSync, SlowSync, 4)]
-    [InlineData(SlowSync, SlowSync, 32)]
-    [InlineData(FastSync, 40_000, 1)]
-    [InlineData(FastSync, 40_000, 4)]
-    [InlineData(FastSync, 40_000, 32)]
-    public void Writes_wait_no_longer_with_deferred_pulls(long syncMicros, long lastFollowerSyncMicros, int clients)
+    [InlineData(FastSync, FastSync, 1, 1_285, 1_418)]
+    [InlineData(FastSync, FastSync, 4, 1_653, 2_130)]
+    [InlineData(FastSync, FastSync, 32, 1_655, 2_141)]
+    [InlineData(SlowSync, SlowSync, 1, 8_987, 9_975)]
+    [InlineData(SlowSync, SlowSync, 4, 12_665, 16_904)]
+    [InlineData(SlowSync, SlowSync, 32, 13_307, 17_438)]
+    [InlineData(FastSync, 40_000, 1, 1_315, 1_570)]
+    [InlineData(FastSync, 40_000, 4, 1_723, 2_229)]
+    [InlineData(FastSync, 40_000, 32, 1_736, 2_291)]
+    public void Writes_wait_no_longer_with_deferred_pulls(long syncMicros, long lastSyncMicros, int clients, long median, long slowest)
     {
-        var (before, after) = Compare(script => Write(script, syncMicros, lastFollowerSyncMicros, clients, pauseMicros: 2 * syncMicros));
+        var cost = CostOf(script => Write(script, syncMicros, lastSyncMicros, clients, pauseMicros: 2 * syncMicros));
 
-        Assert.InRange(after.Median, 0, before.Median * 1.03);
-        Assert.InRange(after.Slowest, 0, before.Slowest * 1.03);
+        Assert.InRange(cost.Median, 0, median * 1.03);
+        Assert.InRange(cost.Slowest, 0, slowest * 1.03);
     }
 
     [Fact]
@@ -99,18 +100,14 @@ public sealed class WriteCostTests(ITestOutputHelper output)
         Assert.Equal(2, links.Count);
     });
 
-    [Theory, InlineData(FastSync), InlineData(SlowSync), Trait("Tier", "2")]
-    public void A_failover_during_writes_takes_no_longer_with_deferred_pulls(long syncMicros)
-    {
-        var (before, after) = (MedianFailover(defersPulls: false, syncMicros), MedianFailover(defersPulls: true, syncMicros));
-
-        output.WriteLine($"before {before} µs, after {after} µs");
-        Assert.InRange(after, 0, before * 1.1);
-    }
+    /// <summary>The second number was measured with followers that pull at once.</summary>
+    [Theory, InlineData(FastSync, 103_135), InlineData(SlowSync, 28_090), Trait("Tier", "2")]
+    public void A_failover_during_writes_takes_no_longer_with_deferred_pulls(long syncMicros, long median) =>
+        Assert.InRange(MedianFailover(syncMicros), 0, median * 1.1);
 
     /// <summary>From the leader's crash, at any moment of a write, to the reply to the next write.</summary>
-    private static long MedianFailover(bool defersPulls, long syncMicros) => Enumerable.Range(1, 21).Select(seed => Measure(
-        Quiet with { Seed = (ulong)seed, DefersPulls = defersPulls }, script =>
+    private static long MedianFailover(long syncMicros) => Enumerable.Range(1, 21).Select(seed => Measure(
+        Quiet with { Seed = (ulong)seed }, script =>
         {
             var (leader, followers) = (script.Leader.Node, script.Followers);
             Prepare(script, syncMicros, syncMicros);
@@ -210,11 +207,11 @@ public sealed class WriteCostTests(ITestOutputHelper output)
         }
     }
 
-    private (Cost Before, Cost After) Compare(Func<Script, Cost> steps)
+    private Cost CostOf(Func<Script, Cost> steps)
     {
-        var (before, after) = (Measure(Quiet with { DefersPulls = false }, steps), Measure(Quiet, steps));
-        output.WriteLine($"before {before}\nafter  {after}");
-        return (before, after);
+        var cost = Measure(Quiet, steps);
+        output.WriteLine($"{cost}");
+        return cost;
     }
 
     /// <param name="Messages">For each write, as are the syncs.</param>

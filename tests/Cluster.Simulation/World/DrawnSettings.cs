@@ -6,7 +6,6 @@ using Cluster.Commands.Strings;
 using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.World;
@@ -28,27 +27,16 @@ internal sealed class DrawnSettings
     private readonly int _timelineEntriesMax;
     private readonly long _segmentBytes;
     private readonly bool _hasTightLimits;
-    private readonly bool _electsEarly;
     private readonly bool _mixesReads;
     private readonly bool _hasUnequalTimeouts;
-    private readonly bool _defersPulls;
-
-    /// <summary>Some replicas have not learned of feature level 10, or of 9.</summary>
-    private readonly bool _mixesLevels;
-
-    private readonly int _lowerLevel;
 
     public DrawnSettings(SimulationOptions options, SimulationRandom random)
     {
         _random = random;
         bool isWild = options.Scenario == Scenario.AllFaults;
-        _electsEarly = options.ElectsEarly;
         SharesSyncs = options.SharesSyncs ?? options.Seed / 2 % 8 != 7;
-        _mixesReads = _electsEarly && isWild && options.Reads is null && options.Seed % 5 < 2;
+        _mixesReads = isWild && options.Reads is null && options.Seed % 5 < 2;
         _hasUnequalTimeouts = options.HasUnequalTimeouts ?? (isWild && options.Seed % 19 < 5);
-        _defersPulls = options.DefersPulls && !(isWild && options.Seed % 29 == 8);
-        _mixesLevels = isWild && options.Seed % 29 < 8;
-        _lowerLevel = options.Seed % 29 < 4 ? 8 : 9;
         FreezesClocks = options.FreezesClocks ?? (isWild && options.Seed % 23 < 6);
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
@@ -78,7 +66,7 @@ internal sealed class DrawnSettings
             BalanceLeadersAfter = TimeSpan.FromSeconds(random.Between(2, 10)),
             TimeRecordInterval = TimeSpan.FromSeconds(isWild && random.Chance(0.2) ? 1 : 0),
         };
-        ArchivesRests = options.Rests ?? (_electsEarly && isWild && options.Seed % 3 != 1);
+        ArchivesRests = options.Rests ?? (isWild && options.Seed % 3 != 1);
         if (ArchivesRests)
             Shards = Shards with { TimeRecordInterval = TimeSpan.FromMilliseconds(300) };
         Limit = options.Limit;
@@ -127,10 +115,6 @@ internal sealed class DrawnSettings
             : Timeouts.GetValueOrDefault(node, core.ElectionTimeoutMicros),
         TimelineEntriesMax = _timelineEntriesMax,
         Reads = !_mixesReads ? core.Reads : _random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum,
-        Features = !_electsEarly ? Features.At(6)
-            : !_defersPulls ? Features.At(9)
-            : _mixesLevels && _random.Chance(0.5) ? Features.At(_lowerLevel) : core.Features,
-        PrefersFirstVoter = _electsEarly && core.PrefersFirstVoter,
     };
 
     public ShardStoreOptions Adjust(ShardStoreOptions store) => store with

@@ -5,6 +5,7 @@ using Cluster.Actors.Topology;
 using Cluster.Actors.Topology.Placement;
 using Cluster.Simulation.Nodes;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Simulation.World;
 
@@ -30,7 +31,7 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         var voters = Array.ConvertAll(world.Shards, static shard => NodesOf(shard.FirstConfiguration.Voters));
         var first = new TopologyContent(
             SimulatedWorld.FirstLineage.ClusterId, 1, world.Replicas, [.. nodes], voters[^1], [.. voters[..^1]],
-            Level: FeatureLevels.PeerRequests, RequiredLevel: FeatureLevels.PeerRequests)
+            Level: Features.BaseLevel, RequiredLevel: Features.BaseLevel)
         {
             Readers = [.. world.FirstReaders.Select(static node => new Reader(node, Reader.AllDatabases))],
         };

@@ -18,7 +18,7 @@ internal sealed class SimulatedMoves(SimulatedWorld world, SimulationRandom rand
 
     public MoveSettings Settings { get; } = new(
         (int)random.Between(200, 4000), TimeSpan.FromMilliseconds(random.Between(0, random.Chance(0.5) ? 300 : 3000)),
-        TimeSpan.FromMilliseconds(50)) { Resumes = world.Options.ResumesCopies ?? world.Options.Seed % 7 != 0 };
+        TimeSpan.FromMilliseconds(50));
 
     public MoveChecker Checker => field ??= new MoveChecker(world);
 

@@ -37,12 +37,6 @@ internal sealed record SimulationOptions
 
     public int? Replicas { get; init; }
 
-    /// <summary>Off, as in 0.2.0: no closed connection releases a voter, no voter has a head start, and pulls have no window.</summary>
-    public bool ElectsEarly { get; init; } = true;
-
-    /// <summary>Off, as in 0.5.0: a follower pulls and acknowledges by separate messages.</summary>
-    public bool DefersPulls { get; init; } = true;
-
     /// <summary>The logs of a node share their syncs. Null: in seven of eight seeds.</summary>
     public bool? SharesSyncs { get; init; }
 
@@ -111,9 +105,6 @@ internal sealed record SimulationOptions
 
     /// <summary>A list with pages is renamed while a move scans its shard. Null: in half of the runs with moves.</summary>
     public bool? Renames { get; init; }
-
-    /// <summary>An attempt of a move keeps what earlier ones have copied, as from feature level 8. Null: in six of seven runs.</summary>
-    public bool? ResumesCopies { get; init; }
 
     /// <summary>Slots of change feeds come and go. Such a run has moves.</summary>
     public bool HasFeeds { get; init; }

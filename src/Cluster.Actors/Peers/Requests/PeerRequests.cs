@@ -14,10 +14,6 @@ internal sealed class PeerRequests(Func<RequestStream, bool> accept)
 
     private readonly ConcurrentDictionary<long, RequestStream> _streams = new();
     private volatile Action<StreamPiece>? _send;
-    private volatile bool _isOlder;
-
-    /// <summary>The last handshake has shown a release that takes no requests over the link.</summary>
-    public bool IsOlder { get => _isOlder; internal set => _isOlder = value; }
 
     /// <summary>Returns once the peer has accepted the stream. After a failure here, it has certainly got no request.</summary>
     public async Task<RequestStream> OpenAsync(CancellationToken cancellation)
@@ -38,7 +34,7 @@ internal sealed class PeerRequests(Func<RequestStream, bool> accept)
         }
     }
 
-    internal void Reached(Action<StreamPiece> send) => _send = IsOlder ? null : send;
+    internal void Reached(Action<StreamPiece> send) => _send = send;
 
     internal void Lost()
     {

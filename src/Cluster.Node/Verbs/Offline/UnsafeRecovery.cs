@@ -141,7 +141,7 @@ internal sealed class UnsafeRecovery(string folder, TextWriter output, StorageEn
         state = new BootstrapFile(environment.Files, folder).Load();
         var topology = state.Committed ?? throw new NodeRefusedException(
             $"{folder} has no {BootstrapFile.FileName} with a topology, so the other nodes are unknown; restore the file");
-        return FeatureRange.OfThisProcess().Refusal("this program", topology.RequiredLevel) is { } otherLevel
+        return FeatureRange.OfThisProcess().RefusalOfOlder("this program", topology.RequiredLevel) is { } otherLevel
             ? throw new NodeRefusedException(otherLevel)
             : topology;
     }

@@ -33,7 +33,7 @@ internal sealed class ArchiveGatherer(NodeHandle self, PeerClient peers)
     /// <summary>So that it outlasts the present leaders. They get it directly too, and need no meta shard. Returns a warning.</summary>
     private async Task<string?> CommitOrderAsync()
     {
-        if (self.Backend is not { Archive: not null } backend || !self.Topology.Features.Allows(Feature.SnapshotOrders)) return null;
+        if (self.Backend is not { Archive: not null } backend) return null;
         return await ArchiveCommands.TryStoreOrderAsync(backend, PeerClient.BusyPatience).ConfigureAwait(false)
             ? null
             : "the meta shard has not confirmed the order, so a change of leader can lose it";

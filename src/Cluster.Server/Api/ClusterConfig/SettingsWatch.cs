@@ -172,7 +172,7 @@ internal sealed class SettingsWatch(
     private async Task<NodeValues[]> AskAsync()
     {
         var others = self.Topology.Current.Nodes
-            .Where(node => node.Id != self.NodeId && peers.Links.RequestsTo(node.Id) is { IsOlder: false });
+            .Where(node => node.Id != self.NodeId && peers.Links.RequestsTo(node.Id) is not null);
         var answers = await Task.WhenAll(others.Select(node =>
             peers.AskAsync<NodeValues>(node, HttpMethod.Get, $"{ConfigEndpoint.Path}?view=local", PeerClient.BusyPatience)))
             .ConfigureAwait(false);

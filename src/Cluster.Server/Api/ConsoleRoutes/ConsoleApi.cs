@@ -93,11 +93,9 @@ internal sealed class ConsoleApi(
             alarms.Find().For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
         if (request.Context.IsLocalView()) return own;
         var topology = new TopologyGatherer(self.NodeId, self.Topology, peers).GatherAsync(PeerClient.BusyPatience);
-        var others = await peers.AskOthersAsync(
-            self, request.Context, ifNoRoute: node => new NodeOverview(node.Id, [StatusGatherer.OlderRelease(node)], null, []))
-            .ConfigureAwait(false);
+        var others = await peers.AskOthersAsync<NodeOverview>(self, request.Context).ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
-        var answers = reports.ToDictionary(one => one.Node, one => one.Findings?.For(caller) ?? NodeFindings.OfOlder(one.Alarms));
+        var answers = reports.ToDictionary(one => one.Node, one => one.Findings!.For(caller));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
         return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))

@@ -90,7 +90,7 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
         NodeView node, IPieceSource source, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var client = peers.CreateClient(source.ReplyTimeout);
-        using var request = new HttpRequestMessage(HttpMethod.Get, peers.UrlOf(node, source.TargetOf(from)));
+        using var request = new HttpRequestMessage(HttpMethod.Get, PeerClient.UrlOf(node, source.TargetOf(from)));
         request.Headers.Accept.Add(new(PieceFrames.MediaType));
         using var reply = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         await foreach (var piece in source.ReceiveAsync(node, reply, from, cancellation).ConfigureAwait(false)) yield return piece;

@@ -32,10 +32,6 @@ internal enum AlarmKind
     /// <remarks>Fix the network or their certificates. See docs/operations/nodes.md.</remarks>
     CutLink,
 
-    /// <summary>A node of an older release has an alarm, or cannot report any.</summary>
-    /// <remarks>Upgrade it.</remarks>
-    OlderRelease,
-
     /// <summary>A node starts, rebuilds its databases, stops or has no cluster.</summary>
     /// <remarks>Wait. Start its seed nodes, and a majority.</remarks>
     NotReady,

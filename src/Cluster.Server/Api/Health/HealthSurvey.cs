@@ -33,11 +33,7 @@ internal sealed record NodeFindings(
             .ToArray(),
     };
 
-    /// <summary>Release 0.3.0 sends only the texts of its alarms.</summary>
-    public static NodeFindings OfOlder(string[] alarms) => new([.. alarms.Select(text => Alarm.Of(
-        AlarmKind.OlderRelease, text, "Upgrade that node. Until then, look its messages up in the manual of its release."))]);
-
-    /// <summary>For such a release.</summary>
+    /// <summary>Release 0.6.0 expects them beside the findings.</summary>
     public string[] Texts() => [.. Alarms.Select(alarm => alarm.Text)];
 }
 

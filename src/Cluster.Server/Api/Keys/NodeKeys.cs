@@ -49,7 +49,7 @@ internal sealed class NodeKeys : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             var view = Stored.Current;
-            if (view?.Topology.Features.Allows(Feature.KeyRotation) == true) await WorkAsync(view, leads()).ConfigureAwait(false);
+            if (view is not null) await WorkAsync(view, leads()).ConfigureAwait(false);
             var interval = view?.State.Unfinished.Any() == true ? BusyInterval : IdleInterval;
             await Task.Delay(interval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -47,11 +47,8 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
     public KeysView Require()
     {
         if (access.IsBehind) throw new RequestRefusedException(Status503ServiceUnavailable, AccessControl.BehindText);
-        var view = Current ?? throw ConsoleRequest.Invalid(
+        return Current ?? throw ConsoleRequest.Invalid(
             "this cluster has no set of defaults, so its keys are changed in each node's files (docs/older-setups.md)");
-        return view.Topology.Features.Allows(Feature.KeyRotation)
-            ? view
-            : throw ConsoleRequest.Invalid($"this needs {Features.Lacking(Feature.KeyRotation)}");
     }
 
     /// <exception cref="RequestRefusedException">It was refused, or its outcome is unknown.</exception>

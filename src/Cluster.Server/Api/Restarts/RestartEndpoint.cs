@@ -76,9 +76,8 @@ internal sealed class RestartEndpoint(NodeHandle self, NodeHealth health, NodeAl
         var node = self.Topology.Current.Nodes.FirstOrDefault(one => one.Name == name) ?? throw (self.Backend is null
             ? new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, self.Loading)
             : Invalid($"there is no node {name}: `cluster nodes` lists them"));
-        var older = new RestartDocument(name) { Refusal = "its release cannot restart itself", NeedsOperator = true };
         var method = process is null ? HttpMethod.Get : HttpMethod.Post;
         string target = process is null ? Path : $"{Path}?process={Uri.EscapeDataString(process)}";
-        return await peers.AskAsync(node, method, target, Patience, older).ConfigureAwait(false) ?? new RestartDocument(name);
+        return await peers.AskAsync<RestartDocument>(node, method, target, Patience).ConfigureAwait(false) ?? new RestartDocument(name);
     }
 }

@@ -57,26 +57,10 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
         ? SetLimitsAsync(records, bytes, idle)
         : InvalidAsync("expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
 
-    /// <summary>Until limits are shared, it sets the limits here and, unless a node sent the request, on all other nodes.</summary>
     private async Task SetLimitsAsync(long records, long bytes, long idle)
     {
-        var limits = new SetSlotLimits(records, bytes, idle * 1_000_000);
-        if (backend.Slots is { AreLimitsShared: true } shared)
-        {
-            string? refusal = await shared.ShareAsync(limits).ConfigureAwait(false);
-            await (refusal is null ? HistoryAsync() : context.FailAsync(Status503ServiceUnavailable, refusal)).ConfigureAwait(false);
-            return;
-        }
-
-        var set = backend.Slots is { } manager ? await manager.SetAsync(limits).ConfigureAwait(false) : null;
-        var others = context.IsLocalView() ? [] : self.Topology.Current.Nodes.Where(node => node.Id != self.NodeId).ToArray();
-        string target = $"{LocalView}&maxRecords={records}&maxBytes={bytes}&maxIdle={idle}";
-        var answers = await Task.WhenAll(others.Select(node => peers.AskAsync<SlotHistoryDocument>(node, HttpMethod.Put, target)))
-            .ConfigureAwait(false);
-        var unreachable = others.Where((_, i) => answers[i] is null).Select(node => node.Name).ToList();
-        if (set is null) unreachable.Insert(0, self.NodeName);
-        string error = $"not set on {string.Join(", ", unreachable)}: repeat the request when these nodes are reachable";
-        await (unreachable.Count > 0 ? context.FailAsync(Status503ServiceUnavailable, error) : HistoryAsync()).ConfigureAwait(false);
+        string? refusal = await backend.Slots!.ShareAsync(new SetSlotLimits(records, bytes, idle * 1_000_000)).ConfigureAwait(false);
+        await (refusal is null ? HistoryAsync() : context.FailAsync(Status503ServiceUnavailable, refusal)).ConfigureAwait(false);
     }
 
     private async Task HistoryAsync()

@@ -27,21 +27,20 @@ internal static class ReshardAdvice
     private static IEnumerable<string> MoreShards(TopologyView topology, Func<int, double> operations)
     {
         ShardView[] shards = [.. topology.Serving];
-        string first = !Features.At(topology.Level).Allows(Feature.Moves) ? "after `cluster level raise`, " : "";
         int nodes = topology.Placement.Nodes.Count(node =>
             node is { Duty: NodeDuty.Serving, IsHeard: true, Away: 0 } && topology.Find(node.Node)?.IsReader != true);
 
         // Clients that see one Redis all use one node, and no leader elsewhere relieves it. Further nodes can only take data.
         if (topology.IsStandalone && shards.All(shard => shard.Replicas.Length >= nodes)) yield break;
         if (Outlier(shards, shard => shard.Bytes, BytesMin) is { } large)
-            yield return $"shard {large.Shard} is much larger than the others: {first}{Remedy(large.Shard, topology.KeysOf(large))}";
+            yield return $"shard {large.Shard} is much larger than the others: {Remedy(large.Shard, topology.KeysOf(large))}";
         if (topology.IsStandalone) yield break;
         if (Outlier(shards, shard => operations(shard.Shard), OperationsMin) is { } hot)
-            yield return $"shard {hot.Shard} is much busier than the others: {first}{Remedy(hot.Shard, topology.KeysOf(hot))}";
+            yield return $"shard {hot.Shard} is much busier than the others: {Remedy(hot.Shard, topology.KeysOf(hot))}";
         if (shards is [] || nodes <= shards.Length) yield break;
         int ranges = shards.Count(shard => topology.KeysOf(shard).Spread != 0), idle = nodes - shards.Length;
         yield return $"{idle} of {nodes} nodes {(idle == 1 ? "leads" : "lead")} nothing: "
-            + $"{first}`cluster reshard {Math.Max(1, ranges) + idle}` gives each a shard"
+            + $"`cluster reshard {Math.Max(1, ranges) + idle}` gives each a shard"
             + (ranges == 0 ? ", but a command in database 0 can then combine only the keys of one shard" : "");
     }
 

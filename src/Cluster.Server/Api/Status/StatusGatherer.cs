@@ -18,8 +18,6 @@ internal sealed class StatusGatherer(
     /// <param name="Operations">Per second, for each shard that is busy here.</param>
     private sealed record LocalView(Guid Node, string[] Alarms, Dictionary<int, double>? Operations = null, NodeFindings? Findings = null);
 
-    public static string OlderRelease(NodeView node) => $"{node.Name}: it runs an older release, which reports no alarms";
-
     public async Task GetAsync(HttpContext context)
     {
         if (health.Settings is { } settings) await settings.RefreshAsync().ConfigureAwait(false);
@@ -31,9 +29,7 @@ internal sealed class StatusGatherer(
 
     /// <summary>Of each other node that answers.</summary>
     public static async Task<Dictionary<Guid, NodeFindings>> AskOthersAsync(NodeHandle self, PeerClient peers) =>
-        (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).ToDictionary(view => view.Node, FindingsOf);
-
-    private static NodeFindings FindingsOf(LocalView view) => view.Findings ?? NodeFindings.OfOlder(view.Alarms);
+        (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).ToDictionary(view => view.Node, view => view.Findings!);
 
     private static async Task<IEnumerable<LocalView>> ViewsOfOthersAsync(NodeHandle self, PeerClient peers)
     {
@@ -44,7 +40,7 @@ internal sealed class StatusGatherer(
     private async Task<ClusterStatus> GatherAsync(LocalView own, Caller caller)
     {
         var views = (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).Append(own).ToList();
-        var answers = views.ToDictionary(view => view.Node, view => FindingsOf(view).For(caller));
+        var answers = views.ToDictionary(view => view.Node, view => view.Findings!.For(caller));
         var gathered = await topology.GatherAsync().ConfigureAwait(false);
         return ClusterStatus.Of(
             health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting, gathered, answers.Values,
@@ -54,8 +50,8 @@ internal sealed class StatusGatherer(
     /// <summary>Null if that node does not answer, which becomes an alarm.</summary>
     private static async Task<LocalView?> AskAsync(NodeView node, PeerClient peers)
     {
-        var older = new LocalView(node.Id, [OlderRelease(node)]);
-        var view = await peers.AskAsync(node, HttpMethod.Get, $"{Path}?view=local", PeerClient.BusyPatience, older).ConfigureAwait(false);
-        return view?.Node == node.Id ? view : null;
+        var view = await peers.AskAsync<LocalView>(node, HttpMethod.Get, $"{Path}?view=local", PeerClient.BusyPatience)
+            .ConfigureAwait(false);
+        return view is { Findings: not null } && view.Node == node.Id ? view : null;
     }
 }

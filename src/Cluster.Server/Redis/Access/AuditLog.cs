@@ -22,8 +22,6 @@ internal sealed class AuditLog(ILogger log)
         "alldbs", "resetdbs", "clearselectors", HttpGrant.ResetRule,
     ];
 
-    private long _quietUntil;
-
     /// <summary>Whether some form of the command or subcommand is logged.</summary>
     public static bool Covers(string name, CommandTraits traits) => name switch
     {
@@ -56,15 +54,6 @@ internal sealed class AuditLog(ILogger log)
 
     /// <summary>It does not block, because a connection's event loop calls it.</summary>
     public void Refused(CrossShardRefusals refusals) => NodePools.PostForClients(() => log.LogWarning("{Refusals}", $"{refusals}"));
-
-    /// <summary>Names a client that a raise would part from its keys. Once a minute, since some connect for each request.</summary>
-    public void RefusedSelect(ClientSession session, long database)
-    {
-        long now = Environment.TickCount64, until = Volatile.Read(ref _quietUntil);
-        if (now < until || Interlocked.CompareExchange(ref _quietUntil, now + TimeSpan.MillisecondsPerMinute, until) != until) return;
-        log.LogWarning("the client at {Client} asked for database {Database} and stays in database 0. "
-            + "Change it to 0 before `cluster level raise`, or it will no longer find its keys", session.Remote, database);
-    }
 
     /// <summary>A word that is no known rule, or the value of an unknown setting, may be a password with a typing error.</summary>
     private static bool MayBeSecret(string command, CommandArguments arguments, int index) => command switch

@@ -31,7 +31,7 @@ internal static class ArchiveCommands
         {
             router.Fail("ERR archiving is off: set cluster.archive.url on all nodes");
         }
-        else if (router.IsCollecting || !router.Services.Topology.Features.Allows(Feature.SnapshotOrders))
+        else if (router.IsCollecting)
         {
             archive.WantSnapshots();
             router.Ok();

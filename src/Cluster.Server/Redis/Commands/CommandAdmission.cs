@@ -29,7 +29,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
         else if (named != spec && !named.Accepts(arguments.Count) && named.Group != CommandGroup.Cluster) FailArity(named);
         else if (!Permits(Session.User, spec, arguments, router.Database)) return false;
         else if (NamesReservedKey(spec, arguments)) router.Fail("ERR the key begins with the reserved prefix of system keys"u8);
-        else if (IsDatabaseMissing(Session.LacksDatabase) && !isQueued && named.NeedsDatabase) FailWithoutDatabase(spec);
+        else if (Session.LacksDatabase && !isQueued && named.NeedsDatabase) FailWithoutDatabase(spec);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (router.Backend is null && !RunsWhileLoading(spec, named)) FailLoading(spec);
         else if (Services.HasReadOnlySetting && RoleReplies.RefusalOfWrite(router, named) is { } refusal) router.Fail(refusal);
@@ -49,16 +49,10 @@ internal readonly struct CommandAdmission(CommandRouter router)
         return false;
     }
 
-    /// <summary>Its SELECT was refused, or was accepted while the node started although the feature level does not allow it.</summary>
-    public bool IsDatabaseMissing(bool wasRefused) =>
-        (wasRefused && !Services.PredatesDatabases) || (router.Database != 0 && router.Database >= Services.Databases);
-
     public void FailWithoutDatabase(CommandSpec spec)
     {
         if (spec.Name == "watch") (router.Transaction ??= new ClientTransaction()).HasFailedWatch = true;
-        router.Fail(Services.Databases == 1
-            ? "ERR this connection has selected a database that does not exist: there is only database 0, so send SELECT 0"u8
-            : "ERR this connection has selected a database that does not exist or is not allowed: SELECT one from 0 to 15"u8);
+        router.Fail("ERR this connection has selected a database that does not exist or is not allowed: SELECT one from 0 to 15"u8);
     }
 
     private void Deny(Denial denial, CommandArguments arguments)
@@ -104,8 +98,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
             $"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
 
     public bool IsOneShardEnough(CommandSpec spec) => (spec.Traits & CommandTraits.AllShards) == 0
-        || ((router.Map.Serving.Length == 1 || (router.OnlyShard is not null && spec.Name != "flushall"))
-            && Services.Topology.Features.Allows(Feature.DataCommands));
+        || router.Map.Serving.Length == 1 || (router.OnlyShard is not null && spec.Name != "flushall");
 
     private void FailWithoutSignIn()
     {

@@ -1,4 +1,5 @@
 using Cluster.Commands.Journals;
+using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
@@ -157,12 +158,12 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
             {
                 var spec = transaction.SpecOf(i);
                 var arguments = transaction.ArgumentsOf(i);
-                Database = QueuedDatabase(transaction, i);
+                Database = transaction.DatabaseOf(i);
                 if (!Admission.Permits(session.User, spec, arguments, Database)) continue;
                 var named = spec.Resolve(arguments)!;
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
-                if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Databases;
-                if (Admission.IsDatabaseMissing(lacksDatabase) && named.NeedsDatabase) Admission.FailWithoutDatabase(spec);
+                if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= Databases.Count;
+                if (lacksDatabase && named.NeedsDatabase) Admission.FailWithoutDatabase(spec);
                 else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones))
                     PostponedCommands.Add(this, i);
                 else spec.Handler(this, arguments);
@@ -271,10 +272,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         batch = BatchFor(ShardOf(key), read);
         return true;
     }
-
-    /// <summary>A queued SELECT that will be refused does not move the commands after it.</summary>
-    public int QueuedDatabase(ClientTransaction transaction, int index) =>
-        services.PredatesDatabases && session.Database == 0 ? 0 : transaction.DatabaseOf(index);
 
     /// <summary>The indexes of the command's keys. Valid until the next call.</summary>
     public List<int> KeysOf(CommandInfo command, CommandArguments arguments)
@@ -406,7 +403,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);
         _round.Batch(batch).Session = session.Repeatable;
-        _round.Batch(batch).NoTouch = session.NoTouch && services.Topology.Features.Allows(Feature.UntouchedReads);
+        _round.Batch(batch).NoTouch = session.NoTouch;
         session.HasUsedShards = true;
         if (readOnly) _round.Batch(batch).MaxStalenessMicros = (long)session.MaxStaleness.TotalMicroseconds;
         return batch;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Keys;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Steering;
@@ -141,7 +142,7 @@ internal static class ConnectionCommands
         output.Bulk("server"u8);
         output.Bulk("redis"u8);
         output.Bulk("version"u8);
-        output.Bulk(InfoCommand.RedisVersion(router.Services));
+        output.Bulk(InfoCommand.RedisVersion);
         output.Bulk("proto"u8);
         output.Integer(protocol);
         output.Bulk("id"u8);
@@ -164,16 +165,13 @@ internal static class ConnectionCommands
             return;
         }
 
-        int count = router.Services.Databases;
-        if (DatabaseOf(arguments) is not null) router.Session.LacksDatabase = database >= count;
-        if (database > 0 && router.Services.PredatesDatabases) router.Services.Audit.RefusedSelect(router.Session, database);
-        if (database >= 0 && database < count)
+        if (DatabaseOf(arguments) is not null) router.Session.LacksDatabase = database >= Databases.Count;
+        if (database is >= 0 and < Databases.Count)
         {
             router.Session.Database = (int)database;
             router.Ok();
         }
-        else if (count > 1 || router.Services.Identity == Identity.Standalone) router.Fail("ERR DB index is out of range"u8);
-        else router.Fail("ERR SELECT is not allowed in cluster mode");
+        else router.Fail("ERR DB index is out of range"u8);
     }
 
     /// <summary>

@@ -14,8 +14,8 @@ internal static class InfoCommand
     private static readonly string[] Sections =
         ["server", "clients", "memory", "persistence", "stats", "replication", "cpu", "commandstats", "errorstats", "cluster", "keyspace"];
 
-    /// <summary>Clients choose their features by it. The expiry of fields came with 7.4 there, and with the databases here.</summary>
-    public static string RedisVersion(RespServices services) => services.Databases > 1 ? "7.4.0" : "7.2.0";
+    /// <summary>Clients choose their features by it, such as the expiry of fields.</summary>
+    public const string RedisVersion = "7.4.0";
 
     public static void Info(CommandRouter router, CommandArguments arguments)
     {
@@ -226,9 +226,9 @@ internal static class InfoCommand
         switch (section)
         {
             case "server":
-                Line("redis_version", RedisVersion(services));
+                Line("redis_version", RedisVersion);
                 // Only Valkey has databases in a cluster, so StackExchange.Redis allows them only after this line.
-                if (services.Databases > 1) Line("valkey_version", "9.0.0");
+                Line("valkey_version", "9.0.0");
                 Line("redis_mode", services.Mode);
                 Line("cluster_version", services.Version);
                 Line("node_name", services.NodeName);

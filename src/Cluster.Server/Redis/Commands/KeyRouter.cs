@@ -49,13 +49,6 @@ internal sealed class KeyRouter(CommandRouter router)
     /// <summary>Sends a data command to the shard of its keys. Without keys it goes to the first shard, or to its transaction's.</summary>
     public void Call(DataCommand command, CommandArguments arguments)
     {
-        var feature = command.Group switch
-        {
-            CommandGroup.Journal => Feature.Journals,
-            CommandGroup.Import => Feature.Imports,
-            _ => Feature.DataCommands,
-        };
-        if (!router.TryUse(feature) || (JournalCommands.IsUpkeep(command) && !router.TryUse(Feature.JournalUpkeep))) return;
         if (command.Group == CommandGroup.Journal && router.Database != 0)
         {
             router.Fail("ERR the journal is reached only through database 0"u8);
@@ -98,7 +91,6 @@ internal sealed class KeyRouter(CommandRouter router)
     /// <param name="needsAll">Whether it fails if any shard fails. Otherwise one success is the reply.</param>
     public bool CallShards(ImmutableArray<int> shards, CommandArguments arguments, bool writes, bool needsAll)
     {
-        if (!router.TryUse(Feature.DataCommands)) return false;
         long bytes = 0;
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
         if (router.IsCollecting || bytes * shards.Length > 4L * RespLimits.CommandBytesMax)
@@ -120,14 +112,10 @@ internal sealed class KeyRouter(CommandRouter router)
         return true;
     }
 
-    /// <summary>The shard to which <see cref="Call"/> would send the command.</summary>
-    public int ShardOfCall(DataCommand command, CommandArguments arguments) =>
-        router.KeysOf(command, arguments) is [var key, ..] ? router.ShardOf(arguments[key]) : KeylessShard();
-
     /// <summary>For a leader that may object to a move because of this batch, or deny a call of its script.</summary>
     public void NameClient(CommandBatch batch, bool withText, bool mayBeDenied)
     {
-        if ((withText || mayBeDenied) && !router.IsCollecting && router.Services.Topology.Features.Allows(Feature.ClientLabels))
+        if ((withText || mayBeDenied) && !router.IsCollecting)
             batch.Client = new ClientLabel(router.Services.NodeId, router.Session.Id, withText ? router.Session.Description : null);
     }
 
@@ -151,8 +139,7 @@ internal sealed class KeyRouter(CommandRouter router)
     {
         bool read = !Command.Writes(kind);
         if (router.RedirectedAll(arguments, read)) return;
-        if (kind != CommandKind.Get && arguments.Count > 2 && !router.IsCollecting && !(read && router.Session.ReadOnly)
-            && router.Services.Topology.Features.Allows(Feature.DataCommands))
+        if (kind != CommandKind.Get && arguments.Count > 2 && !router.IsCollecting && !(read && router.Session.ReadOnly))
         {
             CountAtomically(kind, options, arguments);
             return;
@@ -253,7 +240,7 @@ internal sealed class KeyRouter(CommandRouter router)
         for (int i = 0; i < router.Transaction!.Count; i++)
         {
             if (router.KeysOf(router.Transaction.SpecOf(i), router.Transaction.ArgumentsOf(i)) is [var key, ..])
-                return router.ShardOf(router.QueuedDatabase(router.Transaction, i), router.Transaction.ArgumentsOf(i)[key]);
+                return router.ShardOf(router.Transaction.DatabaseOf(i), router.Transaction.ArgumentsOf(i)[key]);
         }
 
         return router.Transaction.Watches is [var watched, ..] ? router.ShardOf(watched.Database, watched.Key)

@@ -19,7 +19,7 @@ internal static class ReshardCommand
             TopologyCommands.Answer(router, Status(router.Services.Topology.Current, router.Session.User.Restrictions is null));
         else if (Parse(arguments, out var verb, out var wish, out int? move) is { } error) router.Fail(error);
         else if (verb == AdminOperation.CancelMove && move is null && !map.IsMoving) router.Fail("ERR no move is under way"u8);
-        else if (wish.Goal != MoveGoal.Single || router.TryUse(Feature.SingleShardMoves))
+        else
         {
             int batch = router.Round.NewBatch(ShardId.Meta, readOnly: false, router.Session.Policy);
             move ??= map.IsMoving ? map.Moves : map.Moves + 1;

@@ -22,9 +22,7 @@ internal static class ScanCommand
 
         var route = new ScanRoute(router, isClusterWide: arguments.Is(0, "CLUSTERSCAN"u8), scan.Slot);
 
-        // An older node ignores the type, and there are only strings as long as one may be running.
-        if (scan.IsUnknownType || (scan.Type > KeyType.String && !router.Services.Topology.Features.Allows(Feature.DataCommands))
-            || (scan.Cursor == 0 && route.IsLeftToOthers))
+        if (scan.IsUnknownType || (scan.Cursor == 0 && route.IsLeftToOthers))
         {
             router.Local("*2\r\n$1\r\n0\r\n*0\r\n"u8);
             return;

@@ -4,7 +4,7 @@ namespace Cluster.Server.Redis.Commands;
 
 /// <summary>
 /// The node's part of the scripting commands (docs/design/scripts.md). It remembers the sources that pass through it, and sends the
-/// commands that manage scripts and functions to the shards that store them.
+/// commands that manage scripts and functions to the first shard, which stores them.
 /// </summary>
 internal static class ScriptRouting
 {
@@ -31,9 +31,8 @@ internal static class ScriptRouting
 
     private static void EvalSha(CommandRouter router, DataCommand byHash, DataCommand bySource, CommandArguments arguments)
     {
-        if (!router.TryUse(Feature.DataCommands)) return;
         var script = Find(router.Services, arguments[1]);
-        if (script is null || IsStored(router, script, HasOneCopy(router) ? router.Map.First : router.Keys.ShardOfCall(byHash, arguments)))
+        if (script is null || IsStored(router, script))
         {
             router.Keys.Call(byHash, arguments);
             return;
@@ -45,19 +44,13 @@ internal static class ScriptRouting
         CallRewritten(router, bySource);
     }
 
-    private static bool HasOneCopy(CommandRouter router) => router.Services.Topology.Features.Allows(Feature.SharedCode);
+    /// <summary>While the first shard has no leader, the source travels with the call.</summary>
+    private static bool IsStored(CommandRouter router, NodeScript script) =>
+        script.IsStoredIn(router.Map.First, router.Backend!.Router, router.Session.Policy)
+        && router.Backend.Directory[router.Map.First].Leadership.Leader is not null;
 
-    /// <summary>
-    /// While that shard has no leader, the source travels with the call. So it does during a raise of the feature level, when leaders
-    /// differ in where they look.
-    /// </summary>
-    private static bool IsStored(CommandRouter router, NodeScript script, int shard) =>
-        script.IsStoredIn(shard, router.Backend!.Router, router.Session.Policy)
-        && router.Backend.Directory[shard].Leadership.Leader is not null
-        && !router.Services.Topology.Features.IsBeingRaised;
-
-    private static bool Store(CommandRouter router, CommandArguments arguments, bool needsAll) =>
-        router.Keys.CallShards(HasOneCopy(router) ? [router.Map.First] : router.Map.Serving, arguments, writes: true, needsAll);
+    private static bool Store(CommandRouter router, CommandArguments arguments) =>
+        router.Keys.CallShards([router.Map.First], arguments, writes: true, needsAll: true);
 
     private static void Script(CommandRouter router, CommandArguments arguments)
     {
@@ -69,13 +62,12 @@ internal static class ScriptRouting
         else if (arguments.Is(1, "DEBUG"u8) && arguments.Count == 3)
             router.Local(arguments.Is(2, "NO"u8) ? "+OK\r\n"u8 : "-ERR the script debugger is not supported\r\n"u8);
         else if (!arguments.Is(1, "FLUSH"u8)) HelpOrCall(router, ScriptCommands.Script, arguments);
-        else if (Store(router, arguments, needsAll: true) && ScriptCommands.HasFlushMode(arguments)) FlushNodes(router);
+        else if (Store(router, arguments) && ScriptCommands.HasFlushMode(arguments)) FlushNodes(router);
     }
 
     private static void FlushNodes(CommandRouter router)
     {
         router.Services.Scripts.Clear();
-        if (!router.Services.Topology.Features.Allows(Feature.SharedScriptFlush)) return;
         var shards = router.Backend!.Router;
         // After the commit, or a node could read a script again and keep it.
         router.Round.EndWith(() =>
@@ -110,12 +102,11 @@ internal static class ScriptRouting
         router.Round.Plan.EndLocal(from);
     }
 
-    /// <summary>This node can serve the script even for a shard that fails to store it, so one shard's success is enough.</summary>
     private static void Load(CommandRouter router, CommandArguments arguments)
     {
         if (Remember(router, arguments[2]) is not { } script) return;
         if (router.IsCollecting) router.Local([.. "$40\r\n"u8, .. script.Hash, .. "\r\n"u8]);
-        else Store(router, arguments, needsAll: false);
+        else Store(router, arguments);
     }
 
     private static void Exists(CommandRouter router, CommandArguments arguments)

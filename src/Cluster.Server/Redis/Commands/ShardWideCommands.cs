@@ -56,7 +56,7 @@ internal static class ShardWideCommands
 
     public static void RandomKey(CommandRouter router, CommandArguments arguments)
     {
-        if (router.Keys.TryCollect(WholeShardCommands.RandomKey, arguments) || !router.TryUse(Feature.DataCommands)) return;
+        if (router.Keys.TryCollect(WholeShardCommands.RandomKey, arguments)) return;
         var round = router.Round;
         round.Plan.BeginParts();
         foreach (int shard in router.Map.Serving)

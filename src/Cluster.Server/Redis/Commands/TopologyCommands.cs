@@ -76,16 +76,14 @@ internal static class TopologyCommands
         int? databases = arguments.Count == 4 && arguments.Is(3, "VOTER"u8) ? 0
             : arguments.Count >= 4 && arguments.Is(3, "READER"u8) ? Reader.DatabasesOf(listed) : null;
         if (databases is null) router.Fail("ERR expected CLUSTER ROLE node VOTER, or CLUSTER ROLE node READER [database 0 to 15 ...]"u8);
-        else if (TryFind(router, arguments.Text(2), out var node) && router.TryUse(Feature.Readers))
-            Give(router, AdminOperation.Role, node.Id, databases.Value);
+        else if (TryFind(router, arguments.Text(2), out var node)) Give(router, AdminOperation.Role, node.Id, databases.Value);
     }
 
     private static void ChooseIdentity(CommandRouter router, CommandArguments arguments)
     {
         if (arguments.Count != 3 || !(arguments.Is(2, "STANDALONE"u8) || arguments.Is(2, "CLUSTER"u8)))
             router.Fail("ERR expected CLUSTER IDENTITY STANDALONE, or CLUSTER IDENTITY CLUSTER"u8);
-        else if (router.Backend is null || router.TryUse(Feature.SharedIdentity))
-            Give(router, AdminOperation.Identity, Guid.Empty, arguments.Is(2, "STANDALONE"u8) ? 1 : 0);
+        else Give(router, AdminOperation.Identity, Guid.Empty, arguments.Is(2, "STANDALONE"u8) ? 1 : 0);
     }
 
     public static bool TryFind(CommandRouter router, string text, out NodeView node)

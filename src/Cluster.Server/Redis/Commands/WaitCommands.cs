@@ -40,7 +40,6 @@ internal static class WaitCommands
     /// <summary>A connection that has written nothing asks about the first shard.</summary>
     private static void AskLeaders(CommandRouter router, long replicas, long millis, bool withLocal)
     {
-        if (!router.TryUse(Feature.DataCommands)) return;
         var (round, session) = (router.Round, router.Session);
         Span<byte> value = stackalloc byte[2 * sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(value, replicas);

@@ -1,3 +1,4 @@
+using Cluster.Commands.Keys;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using static Cluster.Server.Redis.Config.ConfigSetting;
@@ -22,7 +23,7 @@ internal static class ConfigSettings
         Fixed("proto-max-bulk-len", $"{RespLimits.BulkBytesMax}", "the size limit of a value is fixed"),
         Fixed("client-query-buffer-limit", $"{RespLimits.CommandBytesMax}", "the size limit of a command is fixed"),
         Immutable("cluster-enabled", services => services.Identity == Identity.Cluster ? "yes" : "no"),
-        Immutable("databases", services => $"{services.Databases}"),
+        Immutable("databases", _ => $"{Databases.Count}"),
         Fixed("bind", services => services.Listener().Host, AtStart),
         Fixed("port", services => $"{services.Listener().Port}", AtStart),
         Immutable("daemonize", _ => "no"),

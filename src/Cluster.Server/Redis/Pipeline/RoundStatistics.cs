@@ -56,8 +56,7 @@ internal sealed class RoundStatistics(ReplyRound round)
             if (round.Batch(i) is not { HasWrite: true, IsAdministrative: false, Blocked: null } batch) continue;
             if (Random.Shared.Next(services.TraceOneIn) != 0) continue;
             string operation = OnlyCommand?.Name.ToUpperInvariant() ?? "PIPELINE";
-            bool travels = services.Topology.Features.Allows(Feature.ForwardedTraces);
-            batch.Trace = WriteTrace.Begin(operation, round.ShardOf(i), batch.Count, services.NodeId, travels);
+            batch.Trace = WriteTrace.Begin(operation, round.ShardOf(i), batch.Count, services.NodeId);
         }
     }
 

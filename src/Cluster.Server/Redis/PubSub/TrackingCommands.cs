@@ -64,7 +64,7 @@ internal static class TrackingCommands
         else if (!arguments.Is(2, "ON"u8)) router.Fail("ERR syntax error"u8);
         else if (Conflict(options, router.Session.Tracker) is { } conflict) router.Fail(conflict);
         else if (router.Backend is null) router.Fail(router.Services.Loading);
-        else if (router.TryUse(Feature.Broker)) Start(router, arguments, options);
+        else Start(router, arguments, options);
     }
 
     private static void Start(CommandRouter router, CommandArguments arguments, Options options)

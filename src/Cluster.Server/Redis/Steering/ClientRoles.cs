@@ -22,8 +22,7 @@ internal sealed class ClientRoles(RespServices services)
     /// <summary>The library's handshake ends with an ECHO of the id that all connections of one multiplexer share.</summary>
     private static ReadOnlySpan<byte> EchoOfId => "*2\r\n$4\r\nECHO\r\n$16\r\n"u8;
 
-    private bool Applies => services.Identity == Identity.Standalone && services.Topology.Features.Allows(Feature.ClientTopics)
-        && RoleReplies.OwnReader(services) is null;
+    private bool Applies => services.Identity == Identity.Standalone && RoleReplies.OwnReader(services) is null;
 
     /// <summary>Called for CLIENT ID, which precedes the handshake's INFO. Usually the whole handshake has arrived by then.</summary>
     public void LookAhead(CommandRouter router)

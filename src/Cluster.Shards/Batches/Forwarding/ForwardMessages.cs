@@ -36,8 +36,7 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
     internal long Endorsement { get; init; }
 
     /// <summary>
-    /// C6: the batches of one connection have the same number. That of a combined batch is negative (C29). 0 without
-    /// <see cref="Feature.ForwardedLanes"/>.
+    /// C6: the batches of one connection have the same number. That of a combined batch is negative (C29).
     /// </summary>
     internal int Lane { get; init; }
 
@@ -72,7 +71,7 @@ public enum ForwardOutcome : byte
 
     /// <summary>
     /// The batch of that number waits for a commit that comes closer, or for a long command. Its timeout and those of later ones start
-    /// again. Needs <see cref="Feature.PendingForwards"/>.
+    /// again.
     /// </summary>
     Pending = 5,
 }

@@ -19,11 +19,9 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
 /// long replies, because the session table does not keep them.
 /// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
-/// F6 All batches of a stream name their lanes, or none does. Otherwise a connection could overtake itself.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
-internal sealed class ForwardSender(
-    int shard, Guid self, IShardPeers peers, ShardSettings settings, IFeatures features, long firstStream, TimeProvider time)
+internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, ShardSettings settings, long firstStream, TimeProvider time)
 {
     /// <summary>How long a former leader may still reply before its batches are abandoned.</summary>
     private const long DoubtGraceMicros = 500_000;
@@ -73,7 +71,6 @@ internal sealed class ForwardSender(
     private long _ledTerm;
 
     private bool _selfLeads;
-    private bool _namesLanes;
 
     /// <summary>F4: the leader that the batches in flight were sent to. The target may be the next one already.</summary>
     private Drain? _drain;
@@ -291,12 +288,6 @@ internal sealed class ForwardSender(
     private void Pump()
     {
         if (IsDraining && _inFlight.Count == 0) EndStream();
-        if (!_namesLanes && _inFlight.Count == 0 && features.Allows(Feature.ForwardedLanes))
-        {
-            if (_nextNumber > 1) EndStream();
-            _namesLanes = true;
-        }
-
         while (MaySend)
         {
             var batch = _queued.PopFront();
@@ -339,7 +330,7 @@ internal sealed class ForwardSender(
         bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
         var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
         {
-            Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = _namesLanes ? LaneOf(batch) : 0,
+            Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = LaneOf(batch),
         };
         peers.Send(_leader, shard, request);
     }

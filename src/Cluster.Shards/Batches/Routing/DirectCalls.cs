@@ -22,7 +22,7 @@ internal sealed class DirectCalls : IStagedKeys, IShardCommands
 
     public DirectCalls()
     {
-        _keyspace = new Keyspace(this, this, Features.None);
+        _keyspace = new Keyspace(this, this);
         _reply = new ReplyBuffer(_keyspace);
     }
 

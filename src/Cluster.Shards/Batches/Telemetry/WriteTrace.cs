@@ -42,13 +42,13 @@ internal sealed class WriteTrace
 
     public static bool IsWanted => Source?.HasListeners() == true && Volatile.Read(ref s_unreported) < UnreportedMax;
 
-    /// <summary>Whether a forwarded batch carries the context. Older builds cannot read it.</summary>
+    /// <summary>Whether a forwarded batch carries the context. Only the node that began the trace sends it.</summary>
     public bool Travels { get; private init; }
 
     private DateTime Now => _began + Stopwatch.GetElapsedTime(_beganAt);
 
     /// <summary>On the client's node. Null if the listener's own sampler declines.</summary>
-    public static WriteTrace? Begin(string operation, int shard, int operations, Guid node, bool travels)
+    public static WriteTrace? Begin(string operation, int shard, int operations, Guid node)
     {
         var ambient = Activity.Current;
         Activity.Current = null;
@@ -58,7 +58,7 @@ internal sealed class WriteTrace
         ]));
         if (root is { Recorded: false }) TelemetryListeners.Call(root.Stop);
         Activity.Current = ambient;
-        return root is { Recorded: true } ? new WriteTrace(root.Context, root) { Travels = travels, _node = node } : null;
+        return root is { Recorded: true } ? new WriteTrace(root.Context, root) { Travels = true, _node = node } : null;
     }
 
     /// <summary>On the leader, when a forwarded batch arrives.</summary>

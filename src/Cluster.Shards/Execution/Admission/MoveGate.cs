@@ -29,14 +29,12 @@ internal sealed class MoveGate
 {
     private readonly ShardStore _store;
     private readonly ShardRouter _router;
-    private readonly IFeatures _features;
     private readonly KeyHash _mark;
     private readonly int _shard;
     private bool _hasBegunReview;
 
-    public MoveGate(int shard, ShardStore store, ShardRouter router, IFeatures features)
+    public MoveGate(int shard, ShardStore store, ShardRouter router)
     {
-        _features = features;
         (_shard, _store, _router, _mark) = (shard, store, router, store.HashOf(MoveMark.Key));
         BornIn = shard == ShardId.Meta ? 0 : router.Map[shard].BornIn;
         CommitAdvanced();
@@ -148,9 +146,8 @@ internal sealed class MoveGate
             + Details(batch, index, map, key);
     }
 
-    private string Details(CommandBatch batch, int index, ShardMap map, ReadOnlySpan<byte> key = default) =>
-        !_features.Allows(Feature.KeysInObjections) ? ""
-        : (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}")
+    private static string Details(CommandBatch batch, int index, ShardMap map, ReadOnlySpan<byte> key = default) =>
+        (key.IsEmpty ? "" : $"; that was {new SampleKey(0, key.ToArray())}")
         + (CommandHome.SampleOf(batch, index, map) is [_, ..] keys ? $"; its keys include {string.Join<SampleKey>(", ", keys)}" : "")
         + (batch.Client.Text is { } client ? $"; the client is {client}" : "");
 

@@ -25,7 +25,7 @@ namespace Cluster.Shards.Execution.Sessions;
 /// earlier attempt.
 /// Replies that a stamp cannot hold go into a page (C20), which is never later in the log than the stamp that refers to it.
 /// </summary>
-internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate, IFeatures features)
+internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate)
 {
     private readonly PooledBytes _items = new();
     private readonly ByteBuffer _shortened = new();
@@ -277,7 +277,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     {
         int bytes = 0;
         for (int i = batch.Attempt.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
-        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes) || (keys is null && !features.Allows(Feature.Pages))) return;
+        if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes)) return;
         var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
         // The client repeats a named write whenever it likes, so that reply must not depend on old values.
@@ -294,7 +294,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
     private bool TryQuote(StagedKeys? keys)
     {
-        if (keys is null || !features.Allows(Feature.ReplyQuotes) || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
+        if (keys is null || !keys.Quotes.TryShorten(_items.Written, _shortened)) return false;
         _items.Truncate(0);
         _items.Append(_shortened.Span);
         _shortened.Reset();

@@ -55,7 +55,7 @@ internal sealed class StagedKeys : IStagedKeys
     private long _openedAt;
     private long _expiryBase;
 
-    public StagedKeys(ShardStore store, HybridClock clock, IFeatures features)
+    public StagedKeys(ShardStore store, HybridClock clock)
     {
         (_store, _clock) = (store, clock);
         Writes = new StagedWrites(store);
@@ -63,7 +63,7 @@ internal sealed class StagedKeys : IStagedKeys
         Table = new StagedDatabases(store.Databases, Writes);
         Nested = new NestedCommands(this);
         Quotes = new ReplyQuotes(store, this);
-        Keyspace = new Keyspace(this, Nested, features);
+        Keyspace = new Keyspace(this, Nested);
     }
 
     public StagedWrites Writes { get; }
@@ -486,8 +486,8 @@ internal sealed class StagedKeys : IStagedKeys
     private static InvalidDataException AnotherKey() => new("another key is stored in the place of this one");
 
     /// <summary>
-    /// Before the first clock record the next leader may be an older build. It judges expiry by the log's future time, and would delete
-    /// the key at once. ExpiryRepair corrects this time with the others.
+    /// ExpiryRepair takes every expiry before the first clock record to count from the log's future time, and corrects it. So a write
+    /// that precedes that record must count in the same way.
     /// </summary>
     private long ExpiryBase(long now) => _store.IsAheadOf(_clock, now) && _store.LastClock is null ? _store.Log.LastTimestamp : now;
 

@@ -110,7 +110,7 @@ internal sealed class PlacementDriver(
         var store = context.Store;
         store.Appender.IsMajorityFull = registry.IsMajorityFull(_core.Configuration);
         bool isFull = store.Appender.IsShortOfSpace;
-        bool lacksHeadroom = !store.Appender.HasOwnHeadroom && context.Features.Allows(Feature.HeadroomReports);
+        bool lacksHeadroom = !store.Appender.HasOwnHeadroom;
         if (isFull == context.Cell.IsDiskFull && lacksHeadroom == registry.LacksOwnHeadroom) return false;
         (context.Cell.IsDiskFull, registry.LacksOwnHeadroom, _dueAt) = (isFull, lacksHeadroom, now);
         return true;

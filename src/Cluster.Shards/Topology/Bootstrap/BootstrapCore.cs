@@ -160,9 +160,6 @@ public sealed class BootstrapCore
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
-        else if (Founding is not null && level < Features.LevelOf(Feature.StoredSettings)) Waiting =
-            $"cluster.defaults needs feature level {Features.LevelOf(Feature.StoredSettings)}, "
-            + $"which one of {Names(seen)} lacks: upgrade that node";
         else if (unreachableSeed is not null) Waiting =
             $"waiting for the seed node {unreachableSeed}; if it stays unreachable, a new cluster is formed";
         else ProposeTo(seen, level);

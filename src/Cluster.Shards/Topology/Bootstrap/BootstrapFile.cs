@@ -3,7 +3,6 @@ using Cluster.Actors.Wire;
 using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.Files;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Records;
 using Cluster.Storage.State;
 
@@ -122,7 +121,7 @@ public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapS
     private byte[]? DeltaTo(BootstrapState state, byte[] body)
     {
         if (_written?.Committed is not { } before || state.Committed is not { } after) return null;
-        if (!before.Features.Allows(Feature.TopologyDeltas) || _deltas.Bytes >= body.Length || !files.FileExists(_path)) return null;
+        if (_deltas.Bytes >= body.Length || !files.FileExists(_path)) return null;
         var expected = _written with { Committed = before with { Epoch = after.Epoch, SharedConfig = after.SharedConfig } };
         return expected.Encode().AsSpan().SequenceEqual(body) ? ByteDelta.Between(_written.Encode(), body) : null;
     }

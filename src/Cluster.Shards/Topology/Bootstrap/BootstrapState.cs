@@ -44,7 +44,7 @@ public sealed record BootstrapState(
         if (ownCluster is not null && Committed is null)
             return $"{folder} belongs to cluster {ownCluster}, but its {BootstrapFile.FileName} is missing: restore it, "
                 + $"or move the folder away and start with an empty one, as a new node";
-        return Committed is null ? null : levels.Refusal("this node", Committed.RequiredLevel);
+        return Committed is null ? null : levels.RefusalOfOlder("this node", Committed.RequiredLevel);
     }
 
     /// <summary>One line for a node that an unsafe recovery has given up.</summary>

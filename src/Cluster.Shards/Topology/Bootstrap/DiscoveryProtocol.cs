@@ -96,7 +96,7 @@ public sealed record TopologyCommitted(TopologyContent Content) : IControlMessag
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage
 {
-    /// <summary>A new node asks to be a <see cref="Reader"/> of these. Needs <see cref="Feature.Readers"/>.</summary>
+    /// <summary>A new node asks to be a <see cref="Reader"/> of these.</summary>
     [AddedField]
     internal int? ReadDatabases { get; init; }
 }

@@ -44,8 +44,6 @@ internal static class MoveRules
     public static (string Error, TopologyContent? Changed) Begin(TopologyContent content, int move, MoveWish wish, Func<Guid, bool> isHere)
     {
         var map = content.Map;
-        if (!content.Features.Allows(Feature.Moves))
-            return ($"ERR a move needs {Features.Lacking(Feature.Moves)}", null);
         if (move >= 1 && move <= map.Moves) return Join(content, move, wish);
         if (map.IsMoving) return (Busy(map.Moves), null);
         if (move != map.Moves + 1) return ($"ERR the next move has number {map.Moves + 1}, not {move}", null);

@@ -27,7 +27,7 @@ public enum MoveGoal : byte
     /// <summary>That database is spread over all ranges.</summary>
     Spread = 6,
 
-    /// <summary>One shard has all databases. Needs <see cref="Feature.SingleShardMoves"/>.</summary>
+    /// <summary>One shard has all databases.</summary>
     Single = 7,
 }
 

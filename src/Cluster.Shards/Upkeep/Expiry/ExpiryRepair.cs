@@ -89,7 +89,7 @@ internal sealed class ExpiryRepair(ReplicaContext context, Term term, WatchedKey
     /// <summary>A hash that ends with its fields is stored with their time, which is not the key's own.</summary>
     private AppendResult AppendNoted(FutureExpiry found, byte[] head, byte tag)
     {
-        var keys = new StagedKeys(_store, context.Hybrid, Features.None);
+        var keys = new StagedKeys(_store, context.Hybrid);
         keys.Open(KeyView.Newest, shard: 0, context.Hybrid.Now);
         keys.Writes.IsAccepted = true;
         // The keys of one space have no header, and would count as names in the selected database.

@@ -14,7 +14,7 @@ internal static class RestoredFields
     /// <summary>Removes the expiry from the fields that were live at that cluster time. Can be repeated after a crash. Blocks.</summary>
     public static void Persist(ShardStore store, long moment, Action<ReadOnlySpan<byte>, ReadOnlySpan<KeyOperation>> commit)
     {
-        var keys = new StagedKeys(store, new HybridClock(TimeProvider.System), Features.None);
+        var keys = new StagedKeys(store, new HybridClock(TimeProvider.System));
         var (cursor, timers) = (default(ExpiryCursor), new List<ExpiredKey>());
         keys.Open(KeyView.Frozen, shard: 0, moment);
         do

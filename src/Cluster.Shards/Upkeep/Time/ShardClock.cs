@@ -41,9 +41,7 @@ internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClock
     public Lsn? AppendIfDue(Term term)
     {
         if (clocks is null || DueRecord() is not { } record || !store.Log.HasRoom) return null;
-        if (clocks.RecordsAllowed) return store.AppendClock(term, hybrid.Next() - record.ExpiryOffset, record);
-        clocks.NeedRecords();
-        return null;
+        return store.AppendClock(term, hybrid.Next() - record.ExpiryOffset, record);
     }
 
     /// <summary>The cluster time of the newest record.</summary>
@@ -55,9 +53,7 @@ internal sealed class ShardClock(ShardStore store, HybridClock hybrid, NodeClock
         var last = store.LastClock ?? default;
         long now = hybrid.Now;
         bool isAhead = store.IsAheadOf(hybrid, now);
-        // What remains of a leap and its return is no reason to raise the feature level.
-        long negligible = clocks is { RecordsAllowed: true } ? 0 : hybrid.SkewMax;
-        bool hasLeapt = leaps.Epoch >= last.Epoch && Math.Abs(leaps.Sum + last.ExpiryOffset) > negligible;
+        bool hasLeapt = leaps.Epoch >= last.Epoch && leaps.Sum + last.ExpiryOffset != 0;
         if (!isAhead && !hasLeapt) return null;
         var record = hasLeapt
             ? last with { Epoch = leaps.Epoch, ExpiryOffset = -leaps.Sum, Leap = leaps.Sum + last.ExpiryOffset }

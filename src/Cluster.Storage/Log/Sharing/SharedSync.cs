@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Files;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log.Writing;
 
 namespace Cluster.Storage.Log.Sharing;
@@ -149,7 +148,7 @@ internal sealed class SharedSync(SharedWal wal, StorageEnvironment environment, 
     }
 
     private bool Accepts() =>
-        _used.Count <= wal.FilesMax && environment.Space?.Shortage is null && wal.Features.Allows(Feature.SharedWal)
+        _used.Count <= wal.FilesMax && environment.Space?.Shortage is null
         && (_failedAt is not { } failed || environment.Time.GetElapsedTime(failed) >= PauseAfterFailure);
 
     private Span<byte> Take(int bytes)

@@ -1,5 +1,4 @@
 using Cluster.Storage.Files;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Memory;
 using Cluster.Storage.State;
 
@@ -42,9 +41,6 @@ internal sealed class SharedWal : IDisposable
         foreach (var path in _marker.Found)
             _kept.Add(path, new KeptFile([.. waiting]));
     }
-
-    /// <summary>The files are opened before the topology is known, and nothing is written to them until it is.</summary>
-    public IFeatures Features { get; set; } = Levels.Features.None;
 
     /// <summary>A lane begins another file when one has this size.</summary>
     public int FileBytes { get; init; } = 4 << 20;

@@ -1,7 +1,6 @@
 using Cluster.Node.Start;
 using Cluster.Node.Tests.Start;
 using Cluster.Scenarios.Harness;
-using Cluster.Server.Api.Status;
 using Cluster.Server.Resources;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -153,25 +152,6 @@ public sealed class RotateVerbTests : IDisposable
         Assert.EndsWith("the-operator-made", Read(_second, "secret"));
     }
 
-    [Fact]
-    public async Task The_status_asks_for_the_archives_key_if_the_first_node_has_left_before_the_cluster_could_store_its_place()
-    {
-        _first.More = ["--archive", In("archive")];
-        await _first.StartAsync(("CLUSTER_FEATURE_LEVELS", "1-9"));
-        await JoinAsync();
-        await _second.VerbAsync("drain", "first", "--lose-copies");
-        await _first.StopAsync();
-        await Poll.UntilAsync("first is forgotten", async () =>
-            await _second.TryVerbAsync("forget", "first") is (not 0, var why) ? why : null);
-        await _second.VerbAsync("level", "raise");
-
-        await _second.StatusAsync(AsksForKey);
-        await _second.VerbAsync("dismiss", "archive-key");
-        await _second.StatusAsync(status => !AsksForKey(status));
-
-        static bool AsksForKey(ClusterStatus status) => status.Advice?.Any(line => line.Contains("the archive's private key")) == true;
-    }
-
     [Fact, Trait("Needs", "minio")]
     public async Task New_credentials_reach_the_running_archiver_and_a_later_node_and_hold_until_the_environments_take_over()
     {
@@ -220,46 +200,6 @@ public sealed class RotateVerbTests : IDisposable
                 return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.Errors;
             }, Poll.ByProcess);
         }
-    }
-
-    [Fact]
-    public async Task A_cluster_with_a_node_of_an_older_release_refuses_and_its_files_can_still_be_changed_by_hand()
-    {
-        (string, string) older = ("CLUSTER_FEATURE_LEVELS", "1-9");
-        await _first.StartAsync(older);
-        await JoinAsync();
-        await _second.VerbRefusesAsync("upgrade all nodes and run `cluster level raise`", "rotate", "secret");
-        await _second.VerbAsync("keep", "--keep", Keep.Folder);
-
-        var (old, secret) = (Read(_first, "secret"), "a-secret-that-the-operator-made");
-        foreach (string text in (string[])[$"{old}\n{secret}", $"{secret}\n{old}", secret])
-        {
-            foreach (var node in (StartedNode[])[_first, _second])
-            {
-                int reloads = node.Log.Split("reloaded the shared secrets").Length;
-                File.WriteAllText(PathOf(node, "secret.new"), text);
-                File.Move(PathOf(node, "secret.new"), PathOf(node, "secret"), overwrite: true);
-                await Poll.UntilAsync("the file is reloaded", () => node.Log.Split("reloaded the shared secrets").Length > reloads);
-            }
-        }
-
-        var (was, next) = (OwnAuthority.Read(Keep.Folder), NodeAuthority.Create(DateTimeOffset.UtcNow));
-        NodeAuthority[] steps =
-            [new(was.Certificates + next.Certificates, was.Key), new(next.Certificates + was.Certificates, next.Key), next];
-        foreach (var step in steps)
-        {
-            foreach (var node in (StartedNode[])[_first, _second])
-            {
-                await node.StopAsync();
-                File.WriteAllText(PathOf(node, "authority.pem"), step.Certificates);
-                File.WriteAllText(PathOf(node, "authority.key"), step.Key);
-                await node.StartAsync();
-            }
-
-            await LinkedAsync();
-        }
-
-        await Assert.ThrowsAsync<IOException>(() => _second.DialAsync(Keep.AuthorityFile));
     }
 
     private static string PathOf(StartedNode node, string file) => new StartFolder(node.Data).In(file);

@@ -82,7 +82,7 @@ public class BrowserGuardTests
             ["cluster.resp.port=0", "cluster.http.port=0", $"cluster.secret={Secret}", "cluster.http.allowed-hosts=[\"listed.example\"]"];
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
-        var peers = new PeerClient(settings.Secret);
+        var peers = new PeerClient();
         var api = ApiWiring.Create(services, new NodeHealth(), peers);
         return Listeners.StartAsync(settings, services, api, peers, NullLoggerFactory.Instance);
     }

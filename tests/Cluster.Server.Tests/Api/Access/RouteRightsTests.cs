@@ -45,7 +45,7 @@ public sealed class RouteRightsTests
 
     public RouteRightsTests()
     {
-        _api = ApiWiring.Create(_resp, new NodeHealth(), new PeerClient(new(Secret)));
+        _api = ApiWiring.Create(_resp, new NodeHealth(), new PeerClient());
         _routes = [.. _api.Routes()];
     }
 

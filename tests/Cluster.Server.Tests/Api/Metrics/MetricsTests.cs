@@ -35,7 +35,7 @@ public sealed class MetricsTests
         await client.SendAsync("SET a 1\r\nGET a\r\nDEL a b c d\r\nMULTI\r\nSET a 1\r\nSET a 2\r\nEXEC\r\n");
         for (int i = 0; i < 7; i++) await client.ReplyAsync();
 
-        string[] samples = Samples(ApiWiring.Create(client.Services, new NodeHealth(), new PeerClient(new())).Metrics.Write);
+        string[] samples = Samples(ApiWiring.Create(client.Services, new NodeHealth(), new PeerClient()).Metrics.Write);
         Assert.Contains("cluster_resp_command_duration_seconds_count 7", samples);
         Assert.Equal(sample, samples.SingleOrDefault(line => line.Contains("_writes_total", StringComparison.Ordinal) && line[^1] != '0'));
     }
@@ -47,7 +47,7 @@ public sealed class MetricsTests
         await client.SendAsync("SET a 1\r\nSET a 2\r\nGET\r\nCONFIG RESETSTAT\r\n");
         for (int i = 0; i < 4; i++) await client.ReplyAsync();
 
-        string[] samples = Samples(ApiWiring.Create(client.Services, new NodeHealth(), new PeerClient(new())).Metrics.Write);
+        string[] samples = Samples(ApiWiring.Create(client.Services, new NodeHealth(), new PeerClient()).Metrics.Write);
         Assert.Contains("cluster_command_calls_total{command=\"set\"} 2", samples);
         Assert.Contains("cluster_command_rejected_total{command=\"get\"} 1", samples);
     }

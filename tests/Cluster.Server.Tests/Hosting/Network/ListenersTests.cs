@@ -32,7 +32,7 @@ public class ListenersTests
     private static readonly string[] FreePorts = ["cluster.resp.port=0", "cluster.http.port=0"];
 
     private readonly NodeHealth _health = new();
-    private readonly PeerClient _peers = new(new SharedSecrets(""));
+    private readonly PeerClient _peers = new();
     private readonly RespServices _services =
         new(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
 
@@ -77,10 +77,7 @@ public class ListenersTests
         Assert.Equal("live\n", await client.GetStringAsync("/health/live"));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", Secret));
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes("anybody:" + Secret))));
-        Assert.Equal(HttpStatusCode.OK, await StatusAsync("Bearer", PeerClient.TokenOf(new SharedSecrets(Secret))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Bearer", Secret + "0"));
-        Assert.Equal(
-            HttpStatusCode.Unauthorized, await StatusAsync("Bearer", PeerClient.TokenOf(new SharedSecrets(Secret + "0"))!.Parameter!));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", "no*base64"));
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes(Secret))));
 
@@ -194,7 +191,7 @@ public class ListenersTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_encrypting_node_reaches_the_HTTP_port_only_with_trusted_TLS_and_plain_clients_still_do(bool hasTls)
+    public async Task The_HTTP_port_of_an_encrypting_node_offers_TLS_and_still_serves_plain_clients(bool hasTls)
     {
         using var folder = new TemporaryFolder();
         string file = Path.Combine(folder.Path, "node.pfx");
@@ -202,37 +199,31 @@ public class ListenersTests
         string[] definitions = ["cluster.resp.port=0", "cluster.http.port=0", $"cluster.tls.certificate={file}"];
         var settings = SettingsLoader.Load([], definitions, null).Settings;
         using var certificate = new NodeCertificate(settings.Tls, NullLogger.Instance);
-        var trusting = new RemotingTls(() => certificate.Chain) { Roots = [certificate.Current] };
-        _peers.Tls = hasTls ? trusting : null;
+        _peers.Tls = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [certificate.Current] } : null;
         await using var listeners = await StartAsync(_services, settings);
-        Assert.Equal("live\n", await ProbeAsync(null));
-        if (hasTls) Assert.Equal("live\n", await ProbeAsync(trusting));
-        var failing = hasTls ? new RemotingTls(() => certificate.Chain) { Roots = [] } : trusting;
-        var error = await Assert.ThrowsAsync<HttpRequestException>(() => ProbeAsync(failing));
-        Assert.True(PeerClient.WasNotSent(error), error.ToString());
+        var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Current.Equals(shown);
+        using var http = new HttpClient(handler);
+        Assert.Equal("live\n", await ProbeAsync("http"));
+        if (hasTls) Assert.Equal("live\n", await ProbeAsync("https"));
+        else await Assert.ThrowsAsync<HttpRequestException>(() => ProbeAsync("https"));
 
-        async Task<string> ProbeAsync(RemotingTls? tls)
-        {
-            using var http = new PeerClient(settings.Secret) { Tls = tls }.CreateClient(TimeSpan.FromMinutes(2));
-            return await http.GetStringAsync($"http://127.0.0.1:{listeners.HttpPort}/health/live");
-        }
+        Task<string> ProbeAsync(string scheme) => http.GetStringAsync($"{scheme}://127.0.0.1:{listeners.HttpPort}/health/live");
     }
 
     [Fact]
-    public async Task A_peer_is_asked_over_its_link_and_at_its_HTTP_port_only_if_it_is_older()
+    public async Task A_peer_is_asked_over_its_link_and_never_at_its_HTTP_port()
     {
         var settings = SettingsLoader.Load([], ["cluster.resp.port=0", "cluster.http.port=0"], null).Settings;
         await using var listeners = await StartAsync(_services, settings);
         var node = new NodeView(Guid.NewGuid(), "b", "", "", $"127.0.0.1:{listeners.HttpPort}", "", NodeStatus.Up);
-        var peers = new PeerClient(settings.Secret);
+        var peers = new PeerClient();
         using var client = peers.CreateClient(TimeSpan.FromMinutes(2));
         var near = peers.Links.Of(node.Id).Requests;
         using (new PieceWire(near, _peers.Links.Of(Guid.NewGuid()).Requests)) Assert.Equal("live\n", await AskAsync());
         Assert.True(PeerClient.WasNotSent(await Assert.ThrowsAsync<HttpRequestException>(AskAsync)));
-        near.IsOlder = true;
-        Assert.Equal("live\n", await AskAsync());
 
-        Task<string> AskAsync() => client.GetStringAsync(peers.UrlOf(node, "/health/live"));
+        Task<string> AskAsync() => client.GetStringAsync(PeerClient.UrlOf(node, "/health/live"));
     }
 
     private static string Issue(string file)

@@ -1,7 +1,6 @@
 using System.Text;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Actors.Topology;
 using Cluster.Server.Tests.Support;
 using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
@@ -14,8 +13,6 @@ namespace Cluster.Server.Tests.Redis.Commands;
 public sealed class DatabaseTests : NodeClients
 {
     private static readonly string Members = string.Join(' ', Enumerable.Range(0, 2000));
-
-    private protected override int Level => FeatureLevels.PeerRequests;
 
     [Theory]
     [InlineData("SET k a,SELECT 1,GET k,SET k b,APPEND k c,GETRANGE k 1 1,MGET k x,SELECT 0,GET k", "$-1,:2,c,bc $-1,a")]
@@ -155,7 +152,6 @@ public sealed class DatabaseTests : NodeClients
     {
         await using var live = new LiveShards(3);
         await using var client = live.Connect();
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = Level };
         Assert.Equal(":3 :2,0 c,:3,:1", await SayAsync(
             "SET a 0,SET b 0,SET c 0,SELECT 1,MSET a 1 b 1 c 1,MULTI,DBSIZE,DEL a b,EXEC,SCAN 0,SELECT 0,DBSIZE,MOVE b 1", client));
         Assert.All(await RunAsync(client, "MOVE a 1", "SWAPDB 0 1", "EVAL \"redis.call('select',1)\" 1 a"),

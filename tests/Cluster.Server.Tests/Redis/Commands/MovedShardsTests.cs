@@ -129,7 +129,6 @@ public sealed class MovedShardsTests
         ])
     {
         Map = map,
-        Level = FeatureLevels.PeerRequests,
         Placement = new([.. Ids[..nodes].Select(id => new NodePlacement(id, NodeDuty.Serving, 0, 1, 0))], 0, 0),
     };
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Cluster.Actors.Topology;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
@@ -11,8 +10,6 @@ namespace Cluster.Server.Tests.Redis.Commands;
 /// <summary>Commands and options since Redis 7.2 that concern more than one key's value. Semicolons separate commands.</summary>
 public sealed class NewerCommandTests : NodeClients
 {
-    private protected override int Level => FeatureLevels.PeerRequests;
-
     [Theory]
     [InlineData("SET k 1;MULTI;SET k 2 IFEQ 1;SET k 3 IFEQ 1;GET k;EXEC", "+OK $-1 2")]
     [InlineData("ACL SETUSER u on nopass +@all %W~*;AUTH u x;SET k 2 IFEQ 1", "-NOPERM No permissions to access a key")]

@@ -1,6 +1,4 @@
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Scripting;
 using Cluster.Server.Tests.Support;
 using Xunit;
@@ -16,11 +14,11 @@ public sealed class ScriptTests : IAsyncLifetime
     /// <summary>One of each shard.</summary>
     private static readonly string[] Keys = ["b", "a"];
 
-    private readonly LiveShards _live = new(2, copiesCode: true);
+    private readonly LiveShards _live = new(2);
     private readonly RespClient _client;
     private readonly RespClient _other;
 
-    public ScriptTests() => (_client, _other) = (Connect(), Connect());
+    public ScriptTests() => (_client, _other) = (_live.Connect(), _live.Connect());
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -54,23 +52,6 @@ public sealed class ScriptTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Repeating_a_change_that_reached_only_the_first_shard_completes_it_in_the_order_of_its_pipeline()
-    {
-        var (load, batch) = (new ArgumentList(), CommandBatch.Rent());
-        foreach (string word in new[] { "FUNCTION", "LOAD", Returning(1) }) load.Add(Encoding.ASCII.GetBytes(word));
-        batch.AddCall(load.Arguments, writes: true, protocol: 2);
-        var loaded = new Completion();
-        batch.Owner = loaded;
-        Assert.True(_live.Backend.Router.QueueOf(0).Submit(batch));
-        await loaded.Task;
-
-        string call = RespClient.Encode("FCALL", "f", "1", Keys[1]);
-        await _client.SendAsync(call + RespClient.Encode("FUNCTION", "LOAD", Returning(2)) + call);
-        foreach (string reply in new[] { "-ERR Function not found", "-ERR Library 'one' already exists", ":1" })
-            Assert.Equal(reply, await _client.ReplyAsync());
-    }
-
-    [Fact]
     public async Task A_loaded_script_is_found_through_every_node_until_it_is_flushed()
     {
         Assert.Equal("$40|" + HashOf(Increment), await _client.CallAsync("SCRIPT", "LOAD", Increment));
@@ -83,13 +64,13 @@ public sealed class ScriptTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_long_script_is_stored_in_a_shard_when_it_is_first_called_by_hash()
+    public async Task A_long_script_is_stored_when_it_is_first_called_by_hash()
     {
         string script = $"--{new string('x', 30_000)}\n{Increment}";
         Assert.Equal(":1", await _client.CallAsync("EVAL", script, "1", Keys[0]));
         Assert.Equal(":1", await _client.CallAsync("EVALSHA", HashOf(script), "1", Keys[1]));
         Assert.Equal(":2", await _other.CallAsync("EVALSHA", HashOf(script), "1", Keys[1]));
-        Assert.Equal(NoScript, await _other.CallAsync("EVALSHA", HashOf(script), "1", Keys[0]));
+        Assert.Equal(":2", await _other.CallAsync("EVALSHA", HashOf(script), "1", Keys[0]));
 
         // The first node now sends only the hash, so it notices a flush through another node. Sending the source again repairs that.
         Assert.Equal("+OK", await _other.CallAsync("SCRIPT", "FLUSH"));
@@ -195,16 +176,4 @@ public sealed class ScriptTests : IAsyncLifetime
     private static string Returning(int number) => $"#!lua name=one\nredis.register_function('f', function() return {number} end)";
 
     private static string HashOf(string script) => Encoding.ASCII.GetString(ScriptHash.Of(Encoding.ASCII.GetBytes(script)));
-
-    private RespClient Connect()
-    {
-        var client = _live.Connect();
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
-        return client;
-    }
-
-    private sealed class Completion() : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IBatchOwner
-    {
-        public void Completed(CommandBatch batch) => SetResult();
-    }
 }

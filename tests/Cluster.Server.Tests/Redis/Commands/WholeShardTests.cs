@@ -1,6 +1,5 @@
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Actors.Topology;
 using Cluster.Server.Tests.Support;
 using Cluster.Storage;
 using Xunit;
@@ -17,7 +16,6 @@ public class WholeShardTests : NodeClients
     {
         await using var live = new LiveShards(3);
         await using var client = live.Connect();
-        ((FixedTopology)client.Services.Topology).Current = TopologyView.Empty with { Level = FeatureLevels.Collections };
         Assert.Equal(["$-1", ""], await RunAsync(client, "RANDOMKEY", "KEYS *"));
         string[] many = [.. Enumerable.Range(0, 25_000).Select(i => $"{{a}}{i}")];
         await client.CallAsync(["MSET", .. many.SelectMany(key => (string[])[key, "1"])]);

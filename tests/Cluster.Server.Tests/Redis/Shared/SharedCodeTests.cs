@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Scripting;
 using Cluster.Node.Resp;
 using Cluster.Server.Tests.Support;
@@ -7,7 +6,7 @@ using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Shared;
 
-/// <summary>Scripts and functions at feature level 8. The first shard has the key b, and the second has a.</summary>
+/// <summary>Scripts and functions. The first shard has the key b, and the second has a.</summary>
 public sealed class SharedCodeTests : IAsyncLifetime
 {
     private readonly LiveShards _live = new(2);
@@ -97,7 +96,7 @@ public sealed class SharedCodeTests : IAsyncLifetime
     /// <summary>As through a node of its own.</summary>
     private RespClient Connect()
     {
-        var topology = new FixedTopology { Current = TopologyView.Empty with { Level = FeatureLevels.ClusterState } };
+        var topology = new FixedTopology();
         return new(new RespServices(Guid.NewGuid(), "node", "1", Routing.Forward, topology, new RespMetrics()) { Backend = _live.Backend });
     }
 }

@@ -15,7 +15,7 @@ public sealed class SharedDocumentTests
     private static readonly Guid One = new(new string('1', 32)), Two = new(new string('2', 32));
 
     private TopologyContent _content =
-        TopologyContent.Initial(One, 1, 1, [new(One, "a", "", "", "", ""), new(Two, "b", "", "", "", "")], FeatureLevels.PeerRequests);
+        TopologyContent.Initial(One, 1, 1, [new(One, "a", "", "", "", ""), new(Two, "b", "", "", "", "")], level: 7);
 
     private SharedDocument Document => SharedDocument.Read(_content.SharedConfig);
 

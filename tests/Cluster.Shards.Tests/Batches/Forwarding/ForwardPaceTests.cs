@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;
@@ -14,7 +13,7 @@ public sealed class ForwardPaceTests : IShardPeers
     public ForwardPaceTests()
     {
         _sender = new ForwardSender(
-            shard: 0, Guid.NewGuid(), this, new ShardSettings(), Features.At(8), firstStream: 1, TimeProvider.System);
+            shard: 0, Guid.NewGuid(), this, new ShardSettings(), firstStream: 1, TimeProvider.System);
         _sender.LeaderIs(_leader, term: 2, now: 0);
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Get, "a"u8, default);

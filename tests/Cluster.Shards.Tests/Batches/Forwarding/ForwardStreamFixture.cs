@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Actors.Shards;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Time;
 using Xunit;
 
@@ -25,7 +24,7 @@ public abstract class ForwardStreamFixture
 
     protected ForwardStreamFixture()
     {
-        Sender = new ForwardSender(3, Client, Link, new ShardSettings(), Features.At(8), firstStream: 100, TimeProvider.System);
+        Sender = new ForwardSender(3, Client, Link, new ShardSettings(), firstStream: 100, TimeProvider.System);
         Sender.SetReplicas([Client, Leader, Other]);
     }
 

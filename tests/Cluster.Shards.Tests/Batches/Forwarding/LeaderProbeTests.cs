@@ -1,5 +1,4 @@
 using Cluster.Actors.Shards;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;
@@ -13,7 +12,7 @@ public sealed class LeaderProbeTests : IShardPeers
     public void The_last_known_leader_is_asked_although_the_list_of_replicas_lacks_it()
     {
         var (self, replica, leader) = (Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid());
-        var sender = new ForwardSender(shard: 0, self, this, new ShardSettings(), Features.At(8), firstStream: 1, TimeProvider.System);
+        var sender = new ForwardSender(shard: 0, self, this, new ShardSettings(), firstStream: 1, TimeProvider.System);
         sender.SetReplicas([self, replica]);
         sender.LeaderIs(leader, term: 2, now: 0);
         sender.NoLeader(term: 2);

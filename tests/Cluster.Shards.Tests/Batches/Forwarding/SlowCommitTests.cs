@@ -2,7 +2,6 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;
@@ -150,7 +149,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
 
     private ForwardSender Forward(int batches)
     {
-        var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, Features.At(8), firstStream: 0, Node.Services.Time);
+        var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, firstStream: 0, Node.Services.Time);
         sender.LeaderIs(Second, term: 1, Now);
         for (int i = 0; i < batches; i++) sender.Enqueue(Batch(CommandKind.Set, "key"u8, "value"u8));
         return sender;

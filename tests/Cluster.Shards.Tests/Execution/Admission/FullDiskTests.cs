@@ -57,8 +57,8 @@ public sealed class FullDiskTests : ShardTestKit
         await Until(() =>
         {
             foreach (var peer in shards.Nodes.Where(node => node != shards.Nodes[wrong]))
-                clocks.HeardWall(peer.Id, clocks.Hybrid.MachineWall + 10_000_000);
-            clocks.SetNodes(shards.Nodes[wrong].Id, [.. shards.Nodes.Select(node => node.Id)], [], recordsAllowed: true);
+                shards.Nodes[wrong].HearClockAhead(peer.Id);
+            clocks.SetNodes(shards.Nodes[wrong].Id, [.. shards.Nodes.Select(node => node.Id)], []);
             clocks.Tick();
             return clocks.IsWrong;
         });

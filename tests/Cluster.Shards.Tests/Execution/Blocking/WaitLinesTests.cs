@@ -6,7 +6,6 @@ using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Host;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage.Levels;
 using Xunit;
 using static Cluster.Shards.Tests.Support.TestClient;
 
@@ -23,7 +22,7 @@ public sealed class WaitLinesTests : PartTestKit
     {
         Lead();
         Node.Advance(seconds: 0.3);
-        _appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
+        _appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         var context = new ReplicaContext(0, Node.Services, Store, Core, Node, Node);
         var local = new ShardProxy(Node.Services, Node.Local, Node).Blocked;
         _appender.Watched.Lines = _lines = new WaitLines(context, Node.Services.Hybrid, local, () => false);

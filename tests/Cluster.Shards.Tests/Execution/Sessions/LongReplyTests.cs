@@ -4,7 +4,6 @@ using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Sessions;
 using Xunit;
 using static Cluster.Shards.Tests.Support.TestClient;
@@ -123,15 +122,6 @@ public sealed class LongReplyTests : PartTestKit
         Assert.InRange(Store.Find(LongReplies.KeyOf(Store.LastLsn).Span).Location.Length, 600_000, 601_000);
     }
 
-    [Fact]
-    public void No_reply_gets_a_page_below_the_feature_level_of_pages()
-    {
-        var batch = Stamped(Neighbours["SET GET"] + Neighbours["many replies that each fit"], 2);
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.At(4), WritePolicy.Quorum);
-        Assert.Equal(batch.Count, appender.Evaluate(batch, Core.Term).Next);
-        Assert.False(Store.MayHavePages);
-    }
-
     [Fact, Trait("Tier", "2")]
     public void A_shard_that_goes_round_the_ring_between_sweeps_deletes_old_replies_and_keeps_new_ones()
     {
@@ -193,7 +183,7 @@ public sealed class LongReplyTests : PartTestKit
     {
         var batch = Stamped(fill, _sequence);
         batch.Attempt.MayBeAppended = true;
-        var appender = new BatchAppender(Store, Node.Services.Hybrid, Features.All, WritePolicy.Quorum);
+        var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         for (var held = new HeldBatch(batch); appender.Evaluate(batch, Core.Term, held) is { Need: not Need.Nothing } evaluation;)
         {
             held.Advance(evaluation);

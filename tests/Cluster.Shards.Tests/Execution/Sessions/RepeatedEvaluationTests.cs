@@ -3,7 +3,6 @@ using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
@@ -42,7 +41,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
                 BufferBytes = 1 << 20,
             },
         });
-        _appender = new BatchAppender(_store, new HybridClock(_time), Features.All, WritePolicy.Quorum);
+        _appender = new BatchAppender(_store, new HybridClock(_time), WritePolicy.Quorum);
     }
 
     [Fact]

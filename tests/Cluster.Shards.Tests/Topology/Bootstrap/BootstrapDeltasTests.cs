@@ -73,14 +73,6 @@ public sealed class BootstrapDeltasTests : IDisposable
     }
 
     [Fact]
-    public void A_cluster_that_may_return_to_an_older_release_has_no_deltas()
-    {
-        Save(_content with { Level = Features.LevelOf(Feature.TopologyDeltas) - 1 });
-        AddUser();
-        Assert.False(File.Exists(DeltasPath));
-    }
-
-    [Fact]
     public void The_golden_delta_changes_the_epoch_of_the_golden_topology()
     {
         static byte[] Golden(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, name));

@@ -245,10 +245,10 @@ public sealed class BootstrapTests
     public void A_new_cluster_starts_at_the_highest_level_that_all_its_nodes_support()
     {
         var run = new Run(seed: 5, nodes: 3);
-        run.Levels["node-2"] = new FeatureRange(1, 1);
+        run.Levels["node-2"] = new FeatureRange(1, 10);
         run.Restart();
         run.Settle(40);
-        Assert.All(run.Nodes, node => Assert.Equal((1, 1), (node.Core.Committed!.Level, node.Core.Committed.RequiredLevel)));
+        Assert.All(run.Nodes, node => Assert.Equal((10, 10), (node.Core.Committed!.Level, node.Core.Committed.RequiredLevel)));
 
         run = new Run(seed: 5, nodes: 3);
         run.Settle(40);
@@ -274,14 +274,14 @@ public sealed class BootstrapTests
         {
             var run = new Run(seed, nodes: 3);
             for (int step = 0; step < 1 + seed % 6; step++) run.Step(lossPercent: 50, crashPercent: 0);
-            run.Levels["node-3"] = new FeatureRange(1, 1);
+            run.Levels["node-3"] = new FeatureRange(1, 10);
             // A proposal that it confirmed earlier may commit while it is down. Its process then refuses to start.
             bool confirmed = run.Nodes[2].Store.State is not { Stored: null, Committed: null };
             run.Restart();
             run.Settle(120);
             run.CheckOneCluster();
             Assert.All(run.Nodes, node => Assert.True(node.Core.Committed is not null, $"seed {seed}: {node.Core.Waiting}"));
-            if (!confirmed) Assert.Equal(1, run.Nodes[2].Core.Committed!.Level);
+            if (!confirmed) Assert.Equal(10, run.Nodes[2].Core.Committed!.Level);
         }
     }
 

@@ -32,14 +32,14 @@ public class FoundingSettingsTests
     }
 
     [Fact]
-    public void Founders_wait_for_the_upgrade_of_one_that_could_not_read_the_settings()
+    public void Founders_wait_for_the_upgrade_of_one_that_lacks_level_10()
     {
         var run = Founders(seed: 3);
-        run.Levels["node-2"] = new FeatureRange(FeatureLevels.First, FeatureLevels.ClusterState);
+        run.Levels["node-2"] = new FeatureRange(1, 9);
         run.Restart();
         run.Settle(40);
         Assert.All(run.Nodes, node => Assert.Null(node.Core.Committed));
-        Assert.Contains(run.Nodes, node => node.Core.Waiting.Contains("needs feature level 9", StringComparison.Ordinal));
+        Assert.Contains(run.Nodes, node => node.Core.Waiting.Contains("no feature level in common", StringComparison.Ordinal));
     }
 
     private static Run Founders(int seed)

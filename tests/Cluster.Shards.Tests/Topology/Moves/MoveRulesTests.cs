@@ -60,9 +60,8 @@ public sealed class MoveRulesTests
     }
 
     [Fact]
-    public void A_move_is_refused_below_level_7_without_its_nodes_and_beyond_the_limits()
+    public void A_move_is_refused_without_its_nodes_and_beyond_the_limits()
     {
-        Assert.Contains("level 7", MoveRules.Begin(_content with { Level = 6 }, 1, new(MoveGoal.Count, 4), _ => true).Error);
         _away.Add(_content.Nodes[0].Id);
         Assert.StartsWith("TRYAGAIN", Begin(1, new(MoveGoal.Count, 4)));
         _away.Clear();
@@ -222,7 +221,7 @@ public sealed class MoveRulesTests
         new Guid(9, 0, 0, new byte[8]), shards, 3,
         Enumerable.Range(0, nodes)
             .Select(i => new NodeEntry(new(i + 1, 0, 0, new byte[8]), $"n{i}", $"akka.tcp://c@h:{i + 1}", "", "", "")),
-        FeatureLevels.PeerRequests);
+        level: 7);
 
     private string Begin(int move, MoveWish wish) => Apply(new(1, AdminOperation.BeginMove, Guid.Empty, move, Wish: wish));
 

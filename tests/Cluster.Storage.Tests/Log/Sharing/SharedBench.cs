@@ -1,4 +1,3 @@
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -26,7 +25,7 @@ internal sealed class SharedBench
         _state = NodeStateFile.Open(LogBench.Root, Machine.Environment, Guid.Empty);
         Wal = new SharedWal(Machine.Environment, LogBench.Root, _state, FolderOf)
         {
-            Features = Features.All, FileBytes = fileBytes, FilesMax = 4,
+            FileBytes = fileBytes, FilesMax = 4,
         };
         Shards = [.. Enumerable.Range(0, shards).Select(shard => new Shard(this, shard))];
     }

@@ -1,7 +1,6 @@
 using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Integrity.Mending;
-using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
@@ -26,13 +25,11 @@ public sealed class SharedWalTests
     }
 
     [Theory]
-    [InlineData(1, 40, true)]
-    [InlineData(3, 200_000, true)]
-    [InlineData(3, 40, false)]
-    public void A_lone_log_a_large_write_and_an_older_level_use_no_shared_file(int shards, int length, bool isAllowed)
+    [InlineData(1, 40)]
+    [InlineData(3, 200_000)]
+    public void A_lone_log_and_a_large_write_use_no_shared_file(int shards, int length)
     {
         var bench = new SharedBench(shards).Open();
-        bench.Wal.Features = Features.At(isAllowed ? 7 : 6);
 
         bench.Write(rounds: 3, length);
 

@@ -111,9 +111,9 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         foreach (var node in cluster.All)
         {
             string metrics = await client.GetStringAsync($"http://127.0.0.1:{node.HttpPort}/metrics");
-            var lags = metrics.Split('\n').Where(static line =>
-                line.StartsWith("cluster_archive_lag_total{", StringComparison.Ordinal) && !line.EndsWith(" 0", StringComparison.Ordinal));
-            output.WriteLine($"{node.Name}: {string.Join(", ", lags.Select(static line => line["cluster_archive_lag_total".Length..]))}");
+            const string Buckets = "cluster_archive_lag_seconds_bucket";
+            var lags = metrics.Split('\n').Where(static line => line.StartsWith(Buckets, StringComparison.Ordinal));
+            output.WriteLine($"{node.Name}: {string.Join(", ", lags.Select(static line => line[Buckets.Length..]))}");
         }
     }
 

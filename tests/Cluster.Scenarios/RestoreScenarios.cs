@@ -147,7 +147,7 @@ public sealed class RestoreScenarios(ITestOutputHelper output) : IDisposable
             {
                 string metrics = await http.GetStringAsync("/metrics");
                 string line = metrics.Split('\n').FirstOrDefault(static line =>
-                    line.StartsWith("cluster_archive_test_restore_time ", StringComparison.Ordinal)) ?? "no metric";
+                    line.StartsWith("cluster_archive_test_restore_timestamp_seconds ", StringComparison.Ordinal)) ?? "no metric";
                 return line.EndsWith(" 0", StringComparison.Ordinal) || line == "no metric" ? line : null;
             });
             output.WriteLine($"the first test restore was over after {took.TotalMilliseconds:F0} ms");

@@ -56,12 +56,11 @@ internal sealed class TestRestore : IMonitored, IAsyncDisposable
 
     public void WriteMetrics(MetricWriter to)
     {
-        to.RenamedGauge("cluster_archive_test_restore_timestamp_seconds", "cluster_archive_test_restore_time",
-            "When a test last passed, also one of only the hashes; 0: this node knows of none.",
-            gauge => gauge.Sample(_archive.Checks.TestedAt / 1_000_000));
-        to.RenamedGauge("cluster_archive_test_restore_duration_seconds", "cluster_archive_test_restore_seconds",
-            "Duration of the last successful test restore.",
-            gauge => gauge.Sample(Volatile.Read(ref _millis) / 1000.0));
+        to.Gauge("cluster_archive_test_restore_timestamp_seconds",
+            "When a test last passed, also one of only the hashes; 0: this node knows of none.")
+            .Sample(_archive.Checks.TestedAt / 1_000_000);
+        to.Gauge("cluster_archive_test_restore_duration_seconds", "Duration of the last successful test restore.")
+            .Sample(Volatile.Read(ref _millis) / 1000.0);
         to.Counter("cluster_archive_test_restore_failures_total", "Test restores that have failed.").Sample(Volatile.Read(ref _failures));
     }
 

@@ -19,13 +19,6 @@ internal abstract class MetricWriter
 
     public MetricWriter Gauge(string name, string help) => Begin(name, help, MetricKind.Gauge);
 
-    /// <summary>A gauge that is also written under the name that existing dashboards use.</summary>
-    public void RenamedGauge(string name, string olderName, string help, Action<MetricWriter> samples)
-    {
-        samples(Gauge(name, help));
-        samples(Gauge(olderName, $"Older name of {name}."));
-    }
-
     public void Histogram(string name, string help, DurationHistogram histogram)
     {
         Begin(name, help, MetricKind.Histogram);

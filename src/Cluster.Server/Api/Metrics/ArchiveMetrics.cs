@@ -39,11 +39,7 @@ internal static class ArchiveMetrics
         to.Counter("cluster_archive_snapshots_total", "Snapshots that were archived.").Sample(counters.Snapshots);
         to.Counter("cluster_archive_bytes_total", "Bytes that were archived, as stored.").Sample(counters.Bytes);
         to.Counter("cluster_archive_failures_total", "Archiver rounds that failed and were retried.").Sample(counters.Failures);
-        var lags = counters.Lags;
-        to.Histogram("cluster_archive_lag_seconds", "Age of the oldest record of each tail when it was archived.", lags);
-        var classes = to.Counter("cluster_archive_lag_total", "Older form of cluster_archive_lag_seconds: buckets in ms, not cumulative.");
-        for (int i = 0; i < lags.BoundsMicros.Length; i++) classes.Sample("ms", lags.BoundsMicros[i] / 1000, lags.CountOf(i));
-        classes.Sample("ms", "+Inf", lags.CountOf(lags.BoundsMicros.Length));
+        to.Histogram("cluster_archive_lag_seconds", "Age of the oldest record of each tail when it was archived.", counters.Lags);
     }
 
     private static void Shards(MetricWriter to, ArchiveReport report, string name, string help, Func<ShardArchiveStatus, double> value)

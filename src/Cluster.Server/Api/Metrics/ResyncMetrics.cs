@@ -22,9 +22,8 @@ internal static class ResyncMetrics
             "1 while the local replica waits for a snapshot and serves old data or none."), directory, static cell => cell.IsStale ? 1 : 0);
         PerShard(to.Gauge("cluster_shard_copy_bytes",
             "Bytes received of the current snapshot; 0 without one."), directory, static cell => cell.Resync?.BytesReceived ?? 0);
-        to.RenamedGauge("cluster_shard_copy_size_bytes", "cluster_shard_copy_total_bytes",
-            "Total size of the snapshot being received; 0 without one.",
-            gauge => PerShard(gauge, directory, static cell => cell.Resync?.BytesTotal ?? 0));
+        PerShard(to.Gauge("cluster_shard_copy_size_bytes",
+            "Total size of the snapshot being received; 0 without one."), directory, static cell => cell.Resync?.BytesTotal ?? 0);
         PerShard(to.Counter("cluster_shard_copy_received_bytes_total",
             "Snapshot bytes received, including retransmissions."), directory, static cell => cell.Resyncs.BytesReceived);
         PerShard(to.Counter("cluster_shard_copy_sent_bytes_total",

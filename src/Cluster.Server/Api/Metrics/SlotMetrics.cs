@@ -22,9 +22,8 @@ internal static class SlotMetrics
             "State of the replication slot: 0 reserved, 1 at risk (near a limit), 2 lost (invalidated)."), static s => (int)s.State);
         Each(to.Gauge("cluster_slot_retained_bytes", "Bytes of log files that the slot retains."), static s => s.RetainedBytes);
         Each(to.Gauge("cluster_slot_restart_lsn", "Oldest record that the slot needs."), static s => s.Slot.Restart.Value);
-        to.RenamedGauge("cluster_slot_headroom_bytes", "cluster_slot_bytes_before_loss",
-            "Bytes that can be written before the slot is invalidated; -1 without a byte limit.",
-            gauge => Each(gauge, static s => s.BytesBeforeLoss));
+        Each(to.Gauge("cluster_slot_headroom_bytes",
+            "Bytes that can be written before the slot is invalidated; -1 without a byte limit."), static s => s.BytesBeforeLoss);
         Each(to.Gauge("cluster_slot_last_seen_timestamp_seconds",
             "Last recorded activity of the slot's consumer."), static s => s.Slot.LastSeen / 1e6);
         var oldest = to.Gauge("cluster_shard_oldest_required_lsn", "Oldest record that a valid replication slot of the shard needs.");

@@ -50,8 +50,7 @@ internal sealed class MachineMonitor(
         to.Counter("cluster_scrub_bytes_total", "Bytes that the scrub has verified.").Sample(scrub?.Bytes ?? 0);
         to.Counter("cluster_scrub_passes_total", "Passes of the scrub over one replica.").Sample(scrub?.Passes ?? 0);
         if (certificate is null) return;
-        to.RenamedGauge("cluster_certificate_expiry_timestamp_seconds", "cluster_certificate_not_after_seconds",
-            "When the certificate for remoting expires.",
-            gauge => gauge.Sample(new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds()));
+        to.Gauge("cluster_certificate_expiry_timestamp_seconds", "When the certificate for remoting expires.")
+            .Sample(new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
     }
 }

@@ -15,9 +15,7 @@ internal sealed class ClientMetrics(RespServices resp) : IMonitored
     private void Clients(MetricWriter to)
     {
         var metrics = resp.Metrics;
-        to.RenamedGauge("cluster_resp_open_connections", "cluster_resp_connections",
-            "Client connections that are open.",
-            gauge => gauge.Sample(resp.Clients.Count));
+        to.Gauge("cluster_resp_open_connections", "Client connections that are open.").Sample(resp.Clients.Count);
         to.Counter("cluster_resp_connections_total", "Client connections since the start.").Sample(metrics.Connections);
         to.Counter("cluster_resp_commands_total", "Commands since the start.").Sample(metrics.Commands);
         to.Histogram("cluster_resp_command_duration_seconds", "From parsing until the reply is ready.", metrics.CommandDurations);

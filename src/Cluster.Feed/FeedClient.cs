@@ -59,7 +59,8 @@ public sealed class FeedClient : IDisposable
         CallAsync(HttpMethod.Put, $"api/feeds/{_slot}?cursor={Uri.EscapeDataString(cursor)}", cancellationToken);
 
     /// <summary>The changes of a key come in order. Applying one twice may give another result, so resume at the right cursor.</summary>
-    /// <param name="cursor">That of the last batch whose results were stored. Null if there are no results.</param>
+    /// <param name="cursor">That of the last batch whose results were stored. Null if there are no results. A slot of the kind
+    /// consumer or archiver then begins at its confirmed position, without a copy.</param>
     public async IAsyncEnumerable<FeedBatch> ReadAsync(
         string? cursor = null, FeedRange range = FeedRange.All, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -87,6 +88,7 @@ public sealed class FeedClient : IDisposable
                     }
 
                     if (batch is null) yield break;
+                    if (!_takesEdits) RefuseEdits(batch);
                     // Any node sends a first batch. Only one that reaches all shards knows the lag.
                     if (batch.Behind is not null) failover.ResetClock();
                     cursor = batch.Cursor;
@@ -101,6 +103,14 @@ public sealed class FeedClient : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>A consumer that does not know these operations would skip them, and keep a wrong copy without an error.</summary>
+    private static void RefuseEdits(FeedBatch batch)
+    {
+        if (batch.Changes.FirstOrDefault(static change => change.Operation is "setrange" or "lrem") is not { } edit) return;
+        throw new FeedException(FeedError.Refused,
+            $"the slot has sent the edit '{edit.Operation}': apply setrange and lrem and set TakesEdits, or use a slot of elements");
+    }
 
     private static bool IsPassing(Exception error, CancellationToken cancellation) => !cancellation.IsCancellationRequested
         && error is FeedException { Error: FeedError.Unavailable } or HttpRequestException or IOException or TimeoutException

@@ -13,7 +13,8 @@ public sealed class FeedClientOptions
 
     /// <summary>
     /// The consumer also applies "setrange" and "lrem", and a "flush" with a new copy at any time. <see cref="FeedClient.CreateAsync"/>
-    /// then makes a slot of edits if the cluster can, with which a write costs only the size of its change.
+    /// then makes a slot of edits if the cluster can, with which a write costs only the size of its change. Without it, a reading
+    /// fails at the first such change.
     /// </summary>
     public bool TakesEdits { get; init; }
 

@@ -1,13 +1,11 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Feed;
 using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
 using Cluster.Server.Http;
 using Cluster.Server.Settings;
-using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -113,21 +111,17 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
     public Task WaitUntilReplicatedAsync(CancellationToken cancellationToken = default) =>
         WaitForReplicasAsync(TimeSpan.MaxValue, cancellationToken);
 
-    /// <summary>The change feed of the replication slot with that name. The node must be ready.</summary>
-    public ChangeSubscription Changes(string slot)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(slot);
-        _ = Self;
-        var backend = Host!.Backend!;
-        var changes = new ChangeSubscription(slot, backend.Changes!, new SlotClient(backend.Router), Host.ShardPieces);
-        return Host.Settings.Get(StorageSection.AllDatabases) ? changes.OfAllDatabases() : changes;
-    }
-
     /// <summary>A copy of the data and every change with its elements, through the slot with that name. The node must be ready.</summary>
-    public FeedClient Feed(string slot)
+    public FeedClient Feed(string slot) => Feed(slot, takesEdits: false);
+
+    /// <inheritdoc cref="Feed(string)"/>
+    /// <param name="slot">One name for each consumer.</param>
+    /// <param name="takesEdits">As <see cref="FeedClientOptions.TakesEdits"/>.</param>
+    public FeedClient Feed(string slot, bool takesEdits)
     {
         _ = Self;
-        return new FeedClient(slot, [new Uri("http://this-node/")], new FeedClientOptions { Handler = Host!.FeedHandler });
+        var options = new FeedClientOptions { Handler = Host!.FeedHandler, TakesEdits = takesEdits };
+        return new FeedClient(slot, [new Uri("http://this-node/")], options);
     }
 
     /// <summary>

@@ -1,7 +1,6 @@
 using System.Net;
-using System.Text;
 using System.Text.Json.Nodes;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Feed;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -18,37 +17,96 @@ public sealed class ChangeFeedTests : IDisposable
     }
 
     [Fact]
-    public async Task Changes_of_all_shards_resume_after_a_stored_position_or_a_confirmation()
+    public async Task A_consumer_slot_is_read_after_a_cursor_or_else_after_what_it_has_confirmed()
     {
         await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "2");
-        var feed = node.Changes("audit");
-        Assert.False((await Assert.ThrowsAsync<ChangeFeedException>(() => TakeAsync(feed.ReadAsync(), 1))).IsTransient);
-        await feed.CreateAsync();
+        Assert.Equal(FeedError.NoSlot, await node.RefusalAsync("audit"));
+        await node.CallAsync("SET earlier 1");
+        await node.CreateConsumerSlotAsync("audit");
         Assert.Equal(("+OK", "+OK"), (await node.CallAsync("SET a 1"), await node.CallAsync("SET b 2")));
-        var first = await TakeAsync(feed.ReadAsync(), 2);
-        var positions = first.GroupBy(batch => batch.Shard).ToDictionary(shard => shard.Key, shard => shard.Last().Through);
-        Assert.Equal(2, positions.Count);
+        var first = await node.ReadUntilNowAsync("audit");
+        Assert.Equal(["set a 1", "set b 2"], first.Texts().Order());
 
-        Assert.Equal("+OK", await node.CallAsync("SET a 3"));
-        Assert.Equal("a=3", TextOf(await TakeAsync(feed.ReadAsync(positions), 1)));
-        Assert.Equal("a=1 a=3 b=2", TextOf(await TakeAsync(feed.ReadAsync(), 3)));
-        foreach (var batch in first) await feed.ConfirmAsync(batch);
-        Assert.Equal("a=3", TextOf(await TakeAsync(feed.ReadAsync(), 1)));
-        Assert.Equal("a=1 b=2", TextOf(first));
+        Assert.Equal(":1", await node.CallAsync("DEL a"));
+        Assert.Equal(["del a"], (await node.ReadUntilNowAsync("audit", first[^1].Cursor)).Texts());
+        Assert.Equal(["del a", "set a 1", "set b 2"], (await node.ReadUntilNowAsync("audit")).Texts().Order());
+        await node.ConfirmAsync("audit", first[^1]);
+        Assert.Equal(["del a"], (await node.ReadUntilNowAsync("audit")).Texts());
 
-        var waiting = TakeAsync(feed.ReadAsync(), 2);
-        await node.DisposeAsync();
-        Assert.True((await Assert.ThrowsAsync<ChangeFeedException>(() => waiting)).IsTransient);
+        string copy = await _http.GetStringAsync(new Uri(node.HttpAddress, "api/feeds/audit?from=copy&until=now"));
+        Assert.Contains("\"earlier\"", copy);
     }
 
     [Fact]
-    public async Task Under_the_set_of_defaults_a_feed_has_all_databases()
+    public async Task A_feed_has_all_databases()
     {
-        await using var node = await ClusterNode.StartAsync(options => options.Defaults = "0.5");
-        var feed = node.Changes("audit");
-        await feed.CreateAsync();
+        await using var node = await ClusterNode.StartAsync();
+        await node.CreateConsumerSlotAsync("audit");
         await node.RepliesAsync("SELECT 3", "SET a 1");
-        Assert.Equal("a=1", TextOf(await TakeAsync(feed.ReadAsync(), 1)));
+        var change = Assert.Single((await node.ReadUntilNowAsync("audit")).SelectMany(batch => batch.Changes));
+        Assert.Equal((3, "set a 1"), (change.Database, $"{change}"));
+    }
+
+    [Fact, Trait("Guarantee", "G40")]
+    public async Task A_slot_whose_records_lack_notes_gets_its_strings_and_then_a_copy()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
+        string start = (await node.CallAsync("CLUSTER REPLSLOT CREATE 0 holder ARCHIVER"))!;
+        await node.RepliesAsync("SET gone 1", "DEL gone", "SADD set 1");
+        Assert.Equal(start, await node.CallAsync($"CLUSTER REPLSLOT CREATE 0 audit FROM {start}"));
+
+        foreach (string slot in (string[])["holder", "audit"])
+        {
+            var changes = (await node.ReadUntilNowAsync(slot)).SelectMany(batch => batch.Changes).Where(change => change.Database == 0);
+            Assert.Equal(["set gone 1", "del gone", "flush  0 16383 ALL", "sadd set 1"], changes.Select(change => $"{change}"));
+        }
+
+        string cursor = (await node.ReadUntilNowAsync("audit"))[^1].Cursor;
+        await node.CallAsync("SADD set 2");
+        Assert.Equal(["sadd set 2"], (await node.ReadUntilNowAsync("audit", cursor)).Texts());
+    }
+
+    [Fact]
+    public async Task A_consumer_slot_is_refused_while_a_shard_lacks_it()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "2");
+        await node.CallAsync("CLUSTER REPLSLOT CREATE 0 audit");
+        await node.CallAsync("SET b 1");
+        Assert.Equal(FeedError.NoSlot, await node.RefusalAsync("audit"));
+
+        await node.CreateConsumerSlotAsync("audit");
+        Assert.Equal(["set b 1"], (await node.ReadUntilNowAsync("audit")).Texts());
+    }
+
+    [Fact]
+    public async Task A_slot_without_a_kind_suits_a_consumer_with_or_without_edits()
+    {
+        await using var node = await ClusterNode.StartAsync();
+        await node.CallAsync("RPUSH list a x b");
+        (await _http.PostAsync(new Uri(node.HttpAddress, "api/slots/plain"), null)).EnsureSuccessStatusCode();
+        using FeedClient without = node.Feed("plain"), with = node.Feed("plain", takesEdits: true);
+        await without.CreateAsync();
+        await with.CreateAsync();
+
+        var copy = await node.ReadUntilNowAsync("plain");
+        await node.CallAsync("LREM list 0 x");
+        Assert.Equal(["rpush list a x b"], copy.Texts());
+        Assert.Equal(["lremat list 1"], (await without.ReadAsync(copy[^1].Cursor, FeedRange.UntilNow).ToListAsync()).Texts());
+    }
+
+    [Fact]
+    public async Task A_consumer_that_takes_no_edits_fails_at_one_instead_of_skipping_it()
+    {
+        await using var node = await ClusterNode.StartAsync();
+        using FeedClient without = node.Feed("cheap"), with = node.Feed("cheap", takesEdits: true);
+        await with.CreateAsync();
+        await node.CallAsync("RPUSH list a x b");
+        string cursor = (await without.ReadAsync(range: FeedRange.UntilNow).LastAsync()).Cursor;
+        await node.CallAsync("LREM list 0 x");
+
+        var refusal = await Assert.ThrowsAsync<FeedException>(async () => await without.ReadAsync(cursor, FeedRange.UntilNow).CountAsync());
+        Assert.Equal(FeedError.Refused, refusal.Error);
+        Assert.Equal(["lrem list 0 x"], (await node.ReadUntilNowAsync("cheap", cursor)).Texts());
     }
 
     [Fact, Trait("Tier", "2")]
@@ -60,7 +118,7 @@ public sealed class ChangeFeedTests : IDisposable
         await Client.EventuallyAsync(async () =>
         {
             // What the manager finds at its first review is no event.
-            await first.Changes($"s{slots++}").CreateAsync();
+            await first.CreateConsumerSlotAsync($"s{slots++}");
             Assert.NotEmpty((await SettingsOfAsync(first))["history"]!.AsArray());
         });
         Assert.Equal("+OK", await first.CallAsync("SET a 1"));
@@ -70,73 +128,42 @@ public sealed class ChangeFeedTests : IDisposable
         await Client.EventuallyAsync(async () =>
             Assert.Equal($"{(await SettingsOfAsync(first))["history"]}", $"{(await SettingsOfAsync(second))["history"]}"));
         await second.WaitUntilReplicatedAsync(_deadline.Token);
-        Assert.Equal("a=1", TextOf(await TakeAsync(second.Changes("s0").ReadAsync(), 1)));
+        Assert.Equal(["set a 1"], (await second.ReadUntilNowAsync("s0")).Texts());
 
         (await _http.PutAsync(new Uri(second.HttpAddress, "api/slots?maxBytes=99999999"), null)).EnsureSuccessStatusCode();
         Assert.Equal(99999999, (long)(await SettingsOfAsync(first))["maxBytes"]!);
         await Task.WhenAll(first.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
     }
 
-    [Fact]
-    public async Task A_feed_has_database_0_unless_others_are_chosen()
-    {
-        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
-        var feed = node.Changes("audit");
-        await feed.CreateAsync();
-        foreach (string command in (string[])["SET a 1", "COPY a b DB 1", "SET c 2"]) await node.CallAsync(command);
-        Assert.Equal("a=1 c=2", TextOf(await TakeAsync(feed.ReadAsync(), 2)));
-        Assert.Equal("b=1", TextOf(await TakeAsync(feed.OfDatabase(1).ReadAsync(), 1)));
-        Assert.Equal("a=1 b=1 c=2", TextOf(await TakeAsync(feed.OfAllDatabases().ReadAsync(), 3)));
-    }
-
     [Fact, Trait("Guarantee", "G40")]
-    public async Task A_position_is_refused_if_the_slot_has_passed_a_change_after_it()
-    {
-        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
-        var feed = node.Changes("audit");
-        await feed.CreateAsync();
-        for (int i = 0; i < 10; i++) Assert.Equal("+OK", await node.CallAsync($"SET k{i} {i}"));
-        long[] lsns = [.. (await TakeAsync(feed.ReadAsync(), 10)).SelectMany(batch => batch.Changes).Select(change => change.Lsn.Value)];
-        await feed.ConfirmAsync(new ChangeBatch(0, lsns[6], []));
-
-        var positions = new Dictionary<int, long> { [0] = lsns[1] };
-        foreach (var reading in new[] { feed.ReadAsync(0, lsns[1]), feed.ReadAsync(positions) })
-        {
-            var gap = await Assert.ThrowsAsync<ChangeFeedException>(() => TakeAsync(reading, 1));
-            Assert.False(gap.IsTransient);
-            Assert.Contains($"has passed the change at LSN {lsns[2]} ", gap.Message);
-        }
-
-        using var reply = await _http.GetAsync(new Uri(node.HttpAddress, $"api/changes/audit?shard=0&after={lsns[5]}"), _deadline.Token);
-        Assert.Equal(HttpStatusCode.Conflict, reply.StatusCode);
-        Assert.Contains($"has passed the change at LSN {lsns[6]} ", await reply.Content.ReadAsStringAsync());
-        Assert.Equal("k7=7 k8=8 k9=9", TextOf(await TakeAsync(feed.ReadAsync(0, lsns[6]), 3)));
-    }
-
-    [Fact]
-    public async Task A_position_before_the_slot_is_accepted_if_no_change_lies_between_them()
-    {
-        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
-        var feed = node.Changes("audit");
-        await feed.CreateAsync();
-        await node.CallAsync("SET a 1");
-        long stored = (await TakeAsync(feed.ReadAsync(), 1))[^1].Through;
-        await node.CallAsync("COPY a other DB 1");
-        await feed.ConfirmAsync((await TakeAsync(feed.OfDatabase(1).ReadAsync(), 1))[^1]);
-        await node.CallAsync("SET b 2");
-        Assert.Equal("b=2", TextOf(await TakeAsync(feed.ReadAsync(0, stored), 1)));
-    }
-
-    [Theory]
-    [InlineData("later", HttpStatusCode.OK, "warning", "later than asked: its feed lacks any change from LSN 1 to")]
-    [InlineData("refuse", HttpStatusCode.Conflict, "error", "cannot begin at that LSN")]
-    public async Task A_slot_that_cannot_begin_where_it_was_asked_to_says_so(string rule, HttpStatusCode status, string field, string text)
+    public async Task A_cursor_that_the_slot_has_passed_gets_all_later_changes_until_their_log_is_gone()
     {
         await using var node = await ClusterNode.StartAsync(options =>
         {
             options.Settings["cluster.shards"] = "1";
-            options.Settings["cluster.slots.unavailable-start"] = rule;
+            options.Settings["cluster.segment-bytes"] = "64KiB";
+            options.Settings["cluster.wal-keep-bytes"] = "128KiB";
+            options.Settings["cluster.merge.min-bytes"] = "0";
+            options.Settings["cluster.merge.garbage-percent"] = "1";
         });
+        await node.CreateConsumerSlotAsync("audit");
+        string early = (await node.ReadUntilNowAsync("audit"))[^1].Cursor;
+        await node.CallAsync("SET a 1");
+        await node.ConfirmAsync("audit", (await node.ReadUntilNowAsync("audit"))[^1]);
+        Assert.Equal(["set a 1"], (await node.ReadUntilNowAsync("audit", early)).Texts());
+
+        await Client.EventuallyAsync(async () =>
+        {
+            await node.RepliesAsync([.. Enumerable.Repeat($"SET a {new string('x', 4096)}", 32)]);
+            await node.ConfirmAsync("audit", (await node.ReadUntilNowAsync("audit"))[^1]);
+            Assert.Equal(FeedError.Gap, await node.RefusalAsync("audit", early));
+        });
+    }
+
+    [Fact]
+    public async Task A_slot_begins_where_it_was_asked_to_or_is_not_created()
+    {
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
         await node.CallAsync("SET a 1");
         string start = (await node.CallAsync("CLUSTER REPLSLOT CREATE 0 first"))!;
         await node.CallAsync("SET b 2");
@@ -144,34 +171,20 @@ public sealed class ChangeFeedTests : IDisposable
 
         foreach (string slot in (string[])["first", "late"])
         {
-            using var late = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/{slot}?from=1"), null);
-            Assert.Equal(status, late.StatusCode);
-            Assert.Contains(text, (string?)JsonNode.Parse(await late.Content.ReadAsStringAsync())!["shards"]![0]![field]);
+            using var late = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/{slot}?kind=consumer&from=1"), null);
+            Assert.Equal(HttpStatusCode.Conflict, late.StatusCode);
+            Assert.Contains("cannot begin at that LSN", await late.Content.ReadAsStringAsync());
         }
 
-        Assert.Equal(status == HttpStatusCode.OK, (await SlotsOfAsync(node)).Contains("\"late\"", StringComparison.Ordinal));
-        using var exact = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/exact?from={start}"), null);
+        Assert.Contains("cannot begin at that LSN", await node.CallAsync("CLUSTER REPLSLOT CREATE 0 late FROM 1"));
+        Assert.DoesNotContain("\"late\"", await SlotsOfAsync(node));
+        using var exact = await _http.PostAsync(new Uri(node.HttpAddress, $"api/slots/exact?kind=consumer&from={start}"), null);
         Assert.Equal($$"""{"slot":"exact","shards":[{"shard":0,"restartLsn":{{start}}}]}""", await exact.Content.ReadAsStringAsync());
-        Assert.Equal("b=2", TextOf(await TakeAsync(node.Changes("exact").ReadAsync(), 1)));
+        Assert.Equal(["set b 2"], (await node.ReadUntilNowAsync("exact")).Texts());
     }
 
     private Task<string> SlotsOfAsync(ClusterNode node) => _http.GetStringAsync(new Uri(node.HttpAddress, "api/slots"));
 
-    private static string TextOf(List<ChangeBatch> batches) => string.Join(' ', batches.SelectMany(batch => batch.Changes)
-        .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}").Order());
-
     private async Task<JsonNode> SettingsOfAsync(ClusterNode node) =>
         JsonNode.Parse(await _http.GetStringAsync(new Uri(node.HttpAddress, "api/slots?view=history")))!;
-
-    private async Task<List<ChangeBatch>> TakeAsync(IAsyncEnumerable<ChangeBatch> feed, int changes)
-    {
-        var batches = new List<ChangeBatch>();
-        await foreach (var batch in feed.WithCancellation(_deadline.Token))
-        {
-            batches.Add(batch);
-            if ((changes -= batch.Changes.Count) <= 0) break;
-        }
-
-        return batches;
-    }
 }

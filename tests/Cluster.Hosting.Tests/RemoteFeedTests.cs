@@ -1,6 +1,4 @@
-using System.Text;
 using System.Text.Json.Nodes;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Feed;
 using Xunit;
 
@@ -23,15 +21,15 @@ public sealed class RemoteFeedTests : IDisposable
     public async Task Running_loops_get_each_change_once_through_a_join_a_move_and_a_stop()
     {
         await using var nodes = await ClusterNodes.StartAsync(3, options => Configure(options, shards: 4), null, _deadline.Token);
-        await nodes[0].Changes("audit").CreateAsync();
-        var loops = nodes.Take(2).Select(node => ReadToEndAsync(node.Changes("audit"))).ToList();
+        await nodes[0].CreateConsumerSlotAsync("audit");
+        var loops = nodes.Take(2).Select(node => node.ReadToEndAsync("audit", _deadline.Token)).ToList();
         await CountAsync(1);
         await using var fourth = await ClusterNode.StartAsync(options =>
         {
             Configure(options, shards: 4);
             options.SeedNodes.Add(nodes[0].SeedAddress);
         });
-        loops.Add(ReadToEndAsync(fourth.Changes("audit")));
+        loops.Add(fourth.ReadToEndAsync("audit", _deadline.Token));
         await Client.EventuallyAsync(async () => Assert.True(await LacksReplicaAsync(nodes[0]) && await LacksReplicaAsync(nodes[1])));
         await CountAsync(2);
         await nodes[0].ReshardAsync("1");
@@ -40,13 +38,9 @@ public sealed class RemoteFeedTests : IDisposable
         await CountAsync(4);
         await nodes[0].CallAsync("SET end 1");
 
-        string[] expected = [.. "abcdef".SelectMany(key => Enumerable.Range(1, 4).Select(value => $"{key}={value}"))];
-        foreach (var changes in await Task.WhenAll(loops))
-        {
-            var texts = changes
-                .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}");
-            Assert.Equal(expected, texts.SkipLast(1).OrderBy(text => text[0]));
-        }
+        string[] expected = [.. "abcdef".SelectMany(key => Enumerable.Range(1, 4).Select(value => $"set {key} {value}"))];
+        foreach (var batches in await Task.WhenAll(loops))
+            Assert.Equal(expected, batches.Texts().Where(text => text != "set end 1").OrderBy(text => text.Split(' ')[1]));
 
         await Task.WhenAll(fourth.DisposeAsync().AsTask(), nodes.DisposeAsync().AsTask());
 
@@ -61,26 +55,22 @@ public sealed class RemoteFeedTests : IDisposable
     {
         await using var nodes = await ClusterNodes.StartAsync(4, options => Configure(options, shards: 1), null, _deadline.Token);
         await Client.EventuallyAsync(async () => Assert.Contains(true, await Task.WhenAll(nodes.Select(LacksReplicaAsync))));
-        await nodes[0].Changes("audit").CreateAsync();
+        await nodes[0].CreateConsumerSlotAsync("audit");
         string replies = await nodes[0].RepliesAsync(
             "SET ü \"\\n\\\"ü\" EX 1000", "SET \"\\xff\" \"\\x00\\xfe\"", "MSET \"\" a b \"\"", "HSET h f v", "ZADD z 1 m", "DEL h",
             "SETRANGE large 3000000 x", "SWAPDB 0 2", "FLUSHDB", "FLUSHALL", "SET end 1");
         Assert.DoesNotContain("\n-", "\n" + replies);
 
-        var all = await Task.WhenAll(nodes.Select(node => ReadToEndAsync(node.Changes("audit").OfAllDatabases())));
-        Assert.Equal(Enum.GetValues<ChangeKind>(), all[0].Select(change => change.Kind).Distinct().Order());
-        Assert.All(all, changes => Assert.Equal(all[0].Select(Comparable), changes.Select(Comparable)));
+        var all = await Task.WhenAll(nodes.Select(node => node.ReadUntilNowAsync("audit")));
+        Assert.Equal(
+            ["del", "flush", "hset", "pexpireat", "set", "swapdb", "zadd"],
+            all[0].SelectMany(batch => batch.Changes).Select(change => change.Operation).Distinct().Order());
+        Assert.All(all, batches => Assert.Equal(Comparable(all[0]), Comparable(batches)));
 
-        await nodes[0].Changes("audit").ConfirmAsync(new ChangeBatch(0, all[0][^1].Lsn.Value, []));
-        foreach (var node in nodes)
-        {
-            await RefusesAsync(node.Changes("audit"), after: all[0][0].Lsn.Value, "has passed the change");
-            await RefusesAsync(node.Changes("missing"), after: 0, "NOSLOT");
-        }
+        await nodes[0].CallAsync("CLUSTER REPLSLOT DROP 0 audit");
+        foreach (var node in nodes) Assert.Equal(FeedError.NoSlot, await node.RefusalAsync("audit", all[0][^1].Cursor));
 
-        await Task.WhenAll(nodes.Select(node => RefusesAsync(node.Changes("audit"), after: 1_000_000, "is after the last record")));
-
-        // A feed of elements moves from node to node with one cursor, and each node can make its copy.
+        // A feed moves from node to node with one cursor, and each node can make its copy.
         var (cursor, list) = ((string?)null, "rpush q");
         await nodes[0].CallAsync("FLUSHALL");
         foreach (var node in nodes)
@@ -106,31 +96,14 @@ public sealed class RemoteFeedTests : IDisposable
     }
 
     /// <summary>Each node turns an expiry into its own time of day.</summary>
-    private static (Change, string, string) Comparable(Change change) => (
-        change with { Key = default, Value = default, ExpiresAt = Math.Sign(change.ExpiresAt) },
-        Convert.ToHexString(change.Key.Span), Convert.ToHexString(change.Value.Span));
-
-    private async Task RefusesAsync(ChangeSubscription feed, long after, string cause)
+    private static IEnumerable<string> Comparable(List<FeedBatch> batches) => batches.SelectMany(batch => batch.Changes).Select(change =>
     {
-        var end = await Assert.ThrowsAsync<ChangeFeedException>(async () => await feed.ReadAsync(0, after).ToListAsync(_deadline.Token));
-        Assert.Contains(cause, end.Message);
-        Assert.False(end.IsTransient);
-    }
+        var words = change.Operation == "pexpireat" ? [change.Key] : change.Arguments.Prepend(change.Key);
+        string bytes = string.Join(' ', words.Select(word => Convert.ToHexString(word.Span)));
+        return $"{change.Operation} {change.Database} {change.Time:O} {change.HasMore} {bytes}";
+    });
 
     private async Task<bool> LacksReplicaAsync(ClusterNode node) =>
         JsonNode.Parse(await _http.GetStringAsync(new Uri(node.HttpAddress, "api/slots?view=local")))!["shards"]!.AsArray()
             .Any(shard => (string?)shard!["view"] == "none");
-
-    /// <summary>Through the change of the key "end".</summary>
-    private async Task<List<Change>> ReadToEndAsync(ChangeSubscription feed)
-    {
-        var changes = new List<Change>();
-        await foreach (var batch in feed.ReadAsync(cancellationToken: _deadline.Token))
-        {
-            changes.AddRange(batch.Changes);
-            if (batch.Changes.Any(change => change.Key.Span.SequenceEqual("end"u8))) break;
-        }
-
-        return changes;
-    }
 }

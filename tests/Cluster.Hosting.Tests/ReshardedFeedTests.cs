@@ -1,7 +1,5 @@
-using System.Net;
-using System.Text;
 using System.Text.Json.Nodes;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Feed;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;
@@ -13,8 +11,6 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private ClusterNode _node = null!;
 
-    private ChangeSubscription Feed => _node.Changes("audit");
-
     public async Task InitializeAsync()
     {
         _node = await ClusterNode.StartAsync(options =>
@@ -23,7 +19,7 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
             options.Settings["cluster.write-timeout"] = "60s";
         });
         _http.BaseAddress = _node.HttpAddress;
-        await Feed.CreateAsync();
+        await _node.CreateConsumerSlotAsync("audit");
     }
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
@@ -35,20 +31,20 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_subscription_on_a_replica_follows_a_move()
+    public async Task A_feed_on_a_replica_follows_a_move()
     {
         await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(_node.SeedAddress));
         await second.WaitUntilReplicatedAsync(_deadline.Token);
-        Task<List<ChangeBatch>>[] live = [ReadToEndAsync(), ReadToEndAsync(node: second)];
+        Task<List<FeedBatch>>[] live = [ReadToEndAsync(), ReadToEndAsync(node: second)];
         await _node.CallAsync("SET a 1");
         await _node.ReshardAsync("1");
         await _node.CallAsync("SET end 1");
-        Assert.All(await Task.WhenAll(live), batches => Assert.Equal(["a=1", "end=1"], TextOf(batches)));
+        Assert.All(await Task.WhenAll(live), batches => Assert.Equal(["set a 1", "set end 1"], batches.Texts()));
         await Task.WhenAll(_node.DisposeAsync().AsTask(), second.DisposeAsync().AsTask());
     }
 
     [Fact]
-    public async Task A_subscription_gets_each_change_once_and_in_its_key_s_order_live_and_afterwards()
+    public async Task A_feed_gets_each_change_once_and_in_its_key_s_order_live_and_afterwards()
     {
         var live = ReadToEndAsync();
         var moves = Task.Run(async () =>
@@ -64,9 +60,9 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
 
         await moves;
         await _node.CallAsync("SET end 1");
-        string[] expected = [.. "abcdef".SelectMany(key => Enumerable.Range(1, rounds).Select(value => $"{key}={value}")), "end=1"];
-        foreach (var batches in (List<ChangeBatch>[])[await live, await ReadToEndAsync()])
-            Assert.Equal(expected, TextOf(batches).OrderBy(change => change.StartsWith("end", StringComparison.Ordinal) ? 'z' : change[0]));
+        string[] expected = [.. "abcdef".SelectMany(key => Enumerable.Range(1, rounds).Select(value => $"set {key} {value}"))];
+        foreach (var batches in (List<FeedBatch>[])[await live, await ReadToEndAsync()])
+            Assert.Equal(expected, batches.Texts().Where(text => text != "set end 1").OrderBy(text => text.Split(' ')[1]));
     }
 
     [Fact]
@@ -75,91 +71,69 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         await _node.CallAsync("SET a 1");
         await _node.ReshardAsync("1");
         await _node.CallAsync("SET end 1");
-        Assert.Equal([0, 1, 2], Feed.Shards);
-        await Feed.ConfirmAsync((await ReadToEndAsync())[^1]);
+        await HasShardsAsync(0, 1, 2);
+        await _node.ConfirmAsync("audit", (await ReadToEndAsync())[^1]);
         await _node.CallAsync("SET end 2");
-        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync()));
-        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([2], Feed.Shards)));
-        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync()));
-        var end = await Assert.ThrowsAsync<ChangeFeedException>(async () => await Feed.ReadAsync(shard: 0).ToListAsync(_deadline.Token));
-        Assert.Equal((false, 2), (end.IsTransient, Assert.Single(end.Children)));
+        Assert.Equal(["set end 2"], (await ReadToEndAsync()).Texts());
+        await HasShardsAsync(2);
+        Assert.Equal(["set end 2"], (await ReadToEndAsync()).Texts());
     }
 
     [Fact]
-    public async Task A_position_in_a_dropped_shard_is_refused_unless_it_is_that_shard_s_end()
+    public async Task A_slot_that_has_finished_one_parent_continues_in_its_own_child_and_in_the_other_parent()
+    {
+        // Of three equal shards, "b" is in the first and "a" in the last. This slot keeps both parents.
+        await _node.CreateConsumerSlotAsync("keeper");
+        await _node.RepliesAsync("SET a 1", "SET b 1");
+        await _node.ReshardAsync("3");
+        await _node.RepliesAsync("SET a 2", "SET b 2");
+        foreach (int shard in (int[])[0, 2])
+            Assert.DoesNotMatch("^-", await _node.CallAsync($"CLUSTER REPLSLOT ADVANCE {shard} audit 1000000 NOW"));
+        await _node.CallAsync("SET b 3");
+
+        string[] changes = (await _node.ReadUntilNowAsync("audit")).Texts();
+
+        Assert.Equal(["set a 1", "set a 2", "set b 3"], changes.OrderBy(text => text.Split(' ')[1]));
+    }
+
+    [Fact]
+    public async Task A_cursor_in_a_dropped_shard_is_refused()
     {
         await _node.CallAsync("SET b 1");
-        var early = await Feed.ReadAsync(shard: 0).FirstAsync(batch => batch.Changes.Count > 0, _deadline.Token);
+        string early = (await _node.ReadUntilNowAsync("audit"))[^1].Cursor;
         await _node.CallAsync("SET b 2");
         await _node.ReshardAsync("1");
         await _node.CallAsync("SET end 1");
-        var batches = await ReadToEndAsync();
-        string[] last = [.. batches.GroupBy(batch => batch.Shard).Select(shard => shard.Last().Position)];
-        string ended = batches.Last(batch => batch.Shard == 0).Position;
-        string stream = await _http.GetStringAsync($"api/changes/audit?shard=0&after={early.Position}");
-        var lines = stream.TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToArray();
-        Assert.Equal(["2"], lines.Select(line => (string?)line["value"]).OfType<string>());
-        Assert.Equal((string)lines[^2]["position"]!, (string?)lines[^1]["position"]);
+        var batches = await _node.ReadUntilNowAsync("audit", early);
+        Assert.Equal(["set b 2", "set end 1"], batches.Texts());
 
-        await Feed.ConfirmAsync(batches[^1]);
-        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([2], Feed.Shards)));
+        await _node.ConfirmAsync("audit", batches[^1]);
+        await HasShardsAsync(2);
         await _node.CallAsync("SET end 2");
 
-        Assert.Equal(["end=2"], TextOf(await ReadToEndAsync(Feed.After(last))));
-        var behind = Feed.After([early.Position]);
-        Assert.Contains("are gone", (await Assert.ThrowsAsync<ChangeFeedException>(() => ReadToEndAsync(behind))).Message);
-        Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={ended}"));
-        Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={lines[^1]["position"]}"));
-        await Client.EventuallyAsync(async () =>
-            Assert.Equal(HttpStatusCode.Gone, await StatusAsync($"shard=0&after={early.Through}")));
-        Assert.Equal(HttpStatusCode.Conflict, await StatusAsync($"shard=0&after={early.Position}"));
-        var lost = await Assert.ThrowsAsync<ChangeFeedException>(async () => await behind.ReadAsync(shard: 0).ToListAsync(_deadline.Token));
-        Assert.Equal((false, 0), (lost.IsTransient, lost.Children.Count));
+        Assert.Equal(["set end 2"], (await _node.ReadUntilNowAsync("audit", batches[^1].Cursor)).Texts());
+        Assert.Equal(FeedError.Gap, await _node.RefusalAsync("audit", early));
     }
 
     [Fact]
-    public async Task A_position_of_another_history_or_shard_is_refused_where_its_LSN_would_skip_changes()
+    public async Task A_cursor_of_another_history_is_refused()
     {
-        await using var earlier = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "1");
-        await earlier.Changes("audit").CreateAsync();
-        for (int i = 0; i < 20; i++) await earlier.CallAsync("INCR b");
-        await earlier.CallAsync("SET end 1");
-        var old = (await ReadToEndAsync(node: earlier))[^1];
-        for (int i = 0; i < 50; i++) await _node.CallAsync("INCR b");
+        await using var earlier = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "2");
+        await earlier.CreateConsumerSlotAsync("audit");
+        string foreign = (await earlier.ReadUntilNowAsync("audit"))[^1].Cursor;
+        for (int i = 0; i < 50; i++) await _node.RepliesAsync("INCR a", "INCR b");
 
-        var bare = await Feed.ReadAsync(shard: 0, old.Through).FirstAsync(_deadline.Token);
-        Assert.NotEqual("b=1", TextOf([bare]).First());
-        var refusal = await Assert.ThrowsAsync<ChangeFeedException>(() => ReadToEndAsync(Feed.After([old.Position]).OfAllDatabases()));
-        Assert.Contains("before a restore", refusal.Message);
-        Assert.Equal(HttpStatusCode.Conflict, await StatusAsync($"shard=0&after={old.Position}"));
-        Assert.Equal(HttpStatusCode.OK, await StatusAsync($"shard=0&after={bare.Position}"));
-        Assert.Equal(HttpStatusCode.BadRequest, await StatusAsync($"shard=1&after={bare.Position}"));
-        Assert.Equal(HttpStatusCode.BadRequest, await StatusAsync("shard=0&after=-1"));
+        Assert.Equal(FeedError.OtherHistory, await _node.RefusalAsync("audit", foreign));
     }
 
     [Fact]
-    public async Task A_parent_s_stream_ends_with_an_error_that_names_its_children()
+    public async Task A_replaced_shard_is_listed_with_its_children_and_takes_no_new_slot()
     {
-        await _node.CallAsync("SET b 1");
-        var stream = _http.GetStringAsync("api/changes/audit?shard=0");
         await _node.ReshardAsync("3");
-        var lines = (await stream).TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToArray();
-        Assert.Equal(["b"], lines.Select(line => (string?)line["key"]).OfType<string>());
-        Assert.Contains("have ended", (string?)lines[^1]["error"]);
-        Assert.Equal("[2,3] [0,1]", $"{lines[^1]["children"]!.ToJsonString()} {lines[^1]["parents"]!.ToJsonString()}");
 
         var shards = JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!;
         Assert.Equal(("retired", "[0,1]"), ((string?)shards[0]!["life"], shards[3]!["parents"]!.ToJsonString()));
         Assert.StartsWith("-SEALED", await _node.CallAsync("CLUSTER REPLSLOT CREATE 0 late"));
-        using var again = await _http.GetAsync("api/changes/audit?shard=0&after=1000000");
-        Assert.Equal(HttpStatusCode.Gone, again.StatusCode);
-
-        // The parent lacks this slot, so it has given up every change.
-        long lsn = (long)lines.Single(line => line["key"] is not null)["lsn"]!;
-        using var passed = await _http.GetAsync($"api/changes/late?shard=0&after={lsn - 1}");
-        Assert.Equal(HttpStatusCode.Conflict, passed.StatusCode);
-        using var finished = await _http.GetAsync($"api/changes/late?shard=0&after={lsn}");
-        Assert.Contains("have ended", await finished.Content.ReadAsStringAsync());
     }
 
     [Fact]
@@ -179,9 +153,11 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
     {
         await _node.CallAsync("SET a 1");
         await _node.ReshardAsync("1");
-        Assert.DoesNotMatch("^-", await _node.CallAsync("CLUSTER REPLSLOT CREATE 2 early FROM 1"));
+        Assert.Contains("cannot begin at that LSN", await _node.CallAsync("CLUSTER REPLSLOT CREATE 2 early FROM 1"));
+        string? oldest = await _node.CallAsync("CLUSTER REPLSLOT ADVANCE 2 audit 0");
+        Assert.Equal(oldest, await _node.CallAsync($"CLUSTER REPLSLOT CREATE 2 early FROM {oldest}"));
         await _node.CallAsync("SET end 1");
-        Assert.Equal(["end=1"], TextOf(await ReadToEndAsync("early")));
+        Assert.Equal(["set end 1"], (await ReadToEndAsync("early")).Texts());
     }
 
     [Fact]
@@ -209,9 +185,9 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         // Another move gives the cluster the time to drop a shard.
         await _node.ReshardAsync("2");
         await _node.CallAsync("CLUSTER REPLSLOT DROP 2 audit");
-        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([0, 3, 4], Feed.Shards)));
-        await Feed.DropAsync();
-        await Client.EventuallyAsync(() => Task.Run(() => Assert.Equal([3, 4], Feed.Shards)));
+        await HasShardsAsync(0, 3, 4);
+        await DropAsync("audit");
+        await HasShardsAsync(3, 4);
     }
 
     [Fact]
@@ -261,8 +237,8 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         });
         for (int number = 0; !moves.IsCompleted; number++)
         {
-            await _node.Changes($"s{number}").CreateAsync();
-            await _node.Changes($"s{number - 1}").DropAsync();
+            await _node.CreateConsumerSlotAsync($"s{number}");
+            await DropAsync($"s{number - 1}");
             foreach (var shard in JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray())
             {
                 if (shard!["life"] is not null) continue;
@@ -276,32 +252,16 @@ public sealed class ReshardedFeedTests : IAsyncLifetime, IDisposable
         await moves;
     }
 
-    private static IEnumerable<string> TextOf(IEnumerable<ChangeBatch> batches) => batches.SelectMany(batch => batch.Changes)
-        .Select(change => $"{Encoding.UTF8.GetString(change.Key.Span)}={Encoding.UTF8.GetString(change.Value.Span)}");
-
     private async Task<JsonNode> SlotAsync(int shard, string name) =>
         JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray().Single(row => (int)row!["shard"]! == shard)!["slots"]!
             .AsArray().Single(slot => (string?)slot!["name"] == name)!;
 
-    private async Task<HttpStatusCode> StatusAsync(string query)
-    {
-        using var reply = await _http.GetAsync($"api/changes/audit?{query}", HttpCompletionOption.ResponseHeadersRead);
-        return reply.StatusCode;
-    }
+    private async Task DropAsync(string slot) => (await _http.DeleteAsync($"api/slots/{slot}")).EnsureSuccessStatusCode();
 
-    private Task<List<ChangeBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null) =>
-        ReadToEndAsync((node ?? _node).Changes(slot));
+    /// <summary>Waits until these are the serving and the retired shards.</summary>
+    private Task HasShardsAsync(params int[] shards) => Client.EventuallyAsync(async () => Assert.Equal(
+        shards, JsonNode.Parse(await _http.GetStringAsync("api/slots"))!["shards"]!.AsArray().Select(row => (int)row!["shard"]!)));
 
-    /// <summary>Until the key "end" changes.</summary>
-    private async Task<List<ChangeBatch>> ReadToEndAsync(ChangeSubscription feed)
-    {
-        var batches = new List<ChangeBatch>();
-        await foreach (var batch in feed.ReadAsync(cancellationToken: _deadline.Token))
-        {
-            batches.Add(batch);
-            if (batch.Changes.Any(change => change.Key.Span.SequenceEqual("end"u8))) break;
-        }
-
-        return batches;
-    }
+    private Task<List<FeedBatch>> ReadToEndAsync(string slot = "audit", ClusterNode? node = null) =>
+        (node ?? _node).ReadToEndAsync(slot, _deadline.Token);
 }

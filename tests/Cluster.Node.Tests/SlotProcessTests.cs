@@ -1,4 +1,5 @@
-using System.Text.Json;
+using System.Text;
+using Cluster.Feed;
 using Cluster.Node.Tests.Support;
 using Cluster.TestSupport;
 using Xunit;
@@ -15,23 +16,12 @@ public class SlotProcessTests
         using var folder = new TemporaryFolder();
         using var node = NodeProcess.StartStandalone(folder.Path);
         var ready = await node.ReadyAsync();
-        await RunAsync(ready.Http.ToString(), "slot", "create", "s");
+        await RunAsync(ready.Http.ToString(), "slot", "create", "s", "--kind", "consumer");
         using var client = await LineClient.ConnectAsync(ready.Resp);
         foreach (string command in (string[])["SWAPDB 0 1", "SELECT 2", "SET k v"]) Assert.Equal("+OK", await client.CallAsync(command));
 
-        Assert.Contains("SWAPDB has replaced the keys of database 0", await FirstLineAsync(""));
-        Assert.EndsWith("""op":"swap","db":0,"otherDb":1}""", await FirstLineAsync("&db=all"));
-        Assert.EndsWith("""key":"k","value":"v","db":2}""", await FirstLineAsync("&db=2"));
-        Assert.Contains("from 0 to 15", await FirstLineAsync("&db=16"));
-
-        async Task<string?> FirstLineAsync(string query)
-        {
-            using var http = new HttpClient();
-            string url = $"http://{ready.Http}/api/changes/s?shard=0{query}";
-            using var reply = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
-            using var lines = new StreamReader(await reply.Content.ReadAsStreamAsync());
-            return await lines.ReadLineAsync();
-        }
+        var changes = await ReadAsync(ready.Http.ToString(), "s");
+        Assert.Equal(["0 swapdb  1", "2 set k v"], changes.Select(change => $"{change.Database} {change}"));
     }
 
     [Fact]
@@ -43,7 +33,8 @@ public class SlotProcessTests
         {
             var ready = await node.ReadyAsync();
             string http = ready.Http.ToString();
-            Assert.Equal((0, "shard 0: changes holds the log from LSN"), Start(await RunAsync(http, "slot", "create", "changes")));
+            var created = await RunAsync(http, "slot", "create", "changes", "--kind", "consumer");
+            Assert.Equal((0, "shard 0: changes holds the log from LSN"), Start(created));
             using var client = await LineClient.ConnectAsync(ready.Resp);
             for (int i = 0; i < 20; i++) Assert.Equal("+OK", await client.CallAsync($"SET key{i} value{i}"));
             Assert.Equal(":1", await client.CallAsync("DEL key7"));
@@ -63,7 +54,8 @@ public class SlotProcessTests
         using var again = NodeProcess.StartNode(folder.Path, "cluster.shards=2");
         string address = (await again.ReadyAsync()).Http.ToString();
         var values = new Dictionary<string, string?>();
-        for (int shard = 0; shard < 2; shard++) await ReadAsync(address, shard, values);
+        foreach (var change in await ReadAsync(address, "changes"))
+            values[Encoding.UTF8.GetString(change.Key.Span)] = change.Arguments is [var value] ? Encoding.UTF8.GetString(value.Span) : null;
         Assert.Equal(19, values.Count(pair => pair.Value is not null));
         Assert.Null(values["key7"]);
         Assert.Equal("value3", values["key3"]);
@@ -74,9 +66,7 @@ public class SlotProcessTests
             "cluster_slot_state{shard=\"0\",slot=\"changes\"} 0", await MetricsWithSlots(reader, address), StringComparison.Ordinal);
         Assert.Equal((0, "shard 0: changes is dropped\n"), await RunAsync(address, "slot", "drop", "changes", "--shard", "0"));
         Assert.Equal((0, "shard 0: there is no changes"), Start(await RunAsync(address, "slot", "drop", "changes"), 28));
-        using var gone = await reader.GetAsync($"http://{address}/api/changes/changes?shard=0");
-        Assert.Equal(System.Net.HttpStatusCode.Conflict, gone.StatusCode);
-        Assert.Contains("NOSLOT", await gone.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(FeedError.NoSlot, (await Assert.ThrowsAsync<FeedException>(() => ReadAsync(address, "changes"))).Error);
     }
 
     /// <summary>Slots are published once per second.</summary>
@@ -90,21 +80,11 @@ public class SlotProcessTests
     }
 
     /// <summary>Everything up to the end of the log as it is now.</summary>
-    private static async Task ReadAsync(string address, int shard, Dictionary<string, string?> values)
+    private static async Task<List<FeedChange>> ReadAsync(string address, string slot)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        using var http = new HttpClient();
-        using var lines = new StreamReader(await http.GetStreamAsync($"http://{address}/api/changes/changes?shard={shard}", limit.Token));
-        while (await lines.ReadLineAsync(limit.Token) is { } line)
-        {
-            using var json = JsonDocument.Parse(line);
-            if (json.RootElement.TryGetProperty("upTo", out _)) return;
-            values[json.RootElement.GetProperty("key").GetString()!] = json.RootElement.GetProperty("op").GetString() == "put"
-                ? json.RootElement.GetProperty("value").GetString()
-                : null;
-        }
-
-        Assert.Fail("the stream has ended");
+        using var feed = new FeedClient(slot, [new Uri($"http://{address}")], new() { TakesEdits = true });
+        return await feed.ReadAsync(range: FeedRange.UntilNow).SelectMany(batch => batch.Changes).ToListAsync(limit.Token);
     }
 
     private static async Task<(int Code, string Output)> RunAsync(string http, params string[] arguments)

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Harness;
@@ -10,7 +9,7 @@ namespace Cluster.Scenarios;
 public class EncryptedRequestScenarios
 {
     [Fact]
-    public async Task Nodes_ask_each_other_without_their_HTTP_ports_and_a_redirect_keeps_TLS()
+    public async Task Nodes_ask_each_other_without_their_HTTP_ports()
     {
         using var folder = new Folder();
         string at = folder.Path;
@@ -28,7 +27,7 @@ public class EncryptedRequestScenarios
         using var issued = X509Certificate2.CreateFromPem(await File.ReadAllTextAsync($"{at}/node.pem"));
         using var http = new HttpClient(new SocketsHttpHandler
         {
-            UseProxy = false, AllowAutoRedirect = false,
+            UseProxy = false,
             SslOptions = { RemoteCertificateValidationCallback = (_, shown, _, _) => issued.Equals(shown) },
         });
 
@@ -41,21 +40,6 @@ public class EncryptedRequestScenarios
             await BucketApi.LinesAsync(node, $"PUT /b/documents/{node.Name} {{'pad':'{new string('x', 1 << 20)}'}}");
         }
 
-        // A node redirects only to a member that is up, which can be later than its first answer.
-        var redirects = new List<string>();
-        await Poll.UntilAsync("a node redirects", async () =>
-        {
-            foreach (var node in nodes)
-            {
-                string url = $"https://127.0.0.1:{node.HttpPort}/api/changes/none?shard=0";
-                using var feed = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
-                if (feed.StatusCode == HttpStatusCode.TemporaryRedirect) redirects.Add(feed.Headers.Location!.Scheme);
-            }
-
-            return redirects.Count > 0 ? null : "none has";
-        });
-
-        Assert.Equal(["https"], redirects);
         Assert.Equal(2, (await BucketApi.LinesAsync(first, "GET /b/documents")).Length);
         Assert.DoesNotContain(second.HttpPort, DialledPorts(first));
         Assert.DoesNotContain(first.HttpPort, DialledPorts(second));

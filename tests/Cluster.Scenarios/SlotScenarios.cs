@@ -30,12 +30,12 @@ public class SlotScenarios(ITestOutputHelper output)
             long restart;
             using (var client = cluster.All[0].Connect())
             {
-                var created = await client.AnswerAsync("CLUSTER", "REPLSLOT", "CREATE", "0", "archive", "ARCHIVER");
+                var created = await client.AnswerAsync("CLUSTER", "REPLSLOT", "CREATE", "0", "reader");
                 restart = long.Parse(created.Text, CultureInfo.InvariantCulture);
                 Assert.True(restart > 0, created.ToString());
             }
 
-            using var reader = new ChangeCollector(cluster, "archive", "node-1");
+            await using var reader = new ChangeCollector(cluster.All, "reader");
             for (int failover = 1; failover <= 5; failover++)
             {
                 var leader = await cluster.LeaderOfMostAsync();
@@ -49,16 +49,14 @@ public class SlotScenarios(ITestOutputHelper output)
                     $"after failover {failover} the log of {node.Name} begins with LSN {node.OldestLsn}, the slot holds {restart}"));
             }
 
-            // A consumer that kept reconnecting has the last value of every key, and received each key's changes in LSN order.
             await Poll.UntilAsync(
                 "the reader has all changes",
-                () => Enumerable.Range(0, KeysOfShard).All(i => reader.LastOf($"k{i}") == ValueOf(i, "round5+")));
-            output.WriteLine($"{reader.Changes} changes were read in {reader.Connections} connections, {reader.Repeated} of them again");
+                () => Enumerable.Range(0, KeysOfShard).All(i => reader.ValuesOf($"k{i}").Contains(ValueOf(i, "round5+"))));
+            string[] rounds = [.. Enumerable.Range(1, 5).SelectMany(failover => new[] { $"round{failover}", $"round{failover}+" })];
+            for (int i = 0; i < KeysOfShard; i++) Assert.Equal(rounds.Select(round => ValueOf(i, round)), reader.ValuesOf($"k{i}"));
 
+            await reader.ConfirmAsync();
             using var last = cluster.All[1].Connect();
-            var advanced = await last.AnswerAsync(
-                "CLUSTER", "REPLSLOT", "ADVANCE", "0", "archive", reader.UpTo.ToString(CultureInfo.InvariantCulture), "NOW");
-            Assert.True(long.Parse(advanced.Text, CultureInfo.InvariantCulture) > restart, advanced.ToString());
             await FillAsync(last, "afterwards");
             await Poll.UntilAsync("what the slot held is released", () => cluster.All.All(node => node.OldestLsn > restart));
         }

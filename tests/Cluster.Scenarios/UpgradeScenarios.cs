@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Cluster.Feed;
 using Cluster.Hosting;
 using Cluster.Scenarios.Buckets;
 using Cluster.Scenarios.Harness;
@@ -49,8 +50,9 @@ public class UpgradeScenarios(ITestOutputHelper output)
         });
         using var feed = embedded.Feed("audit");
         await feed.CreateAsync();
+        string cursor = (await feed.ReadAsync(range: FeedRange.FromNow).FirstAsync()).Cursor;
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(5));
-        await using var changes = feed.ReadAsync().SelectMany(batch => batch.Changes).GetAsyncEnumerator();
+        await using var changes = feed.ReadAsync(cursor).SelectMany(batch => batch.Changes).GetAsyncEnumerator();
         await FollowsAsync("none");
         foreach (var node in cluster.All)
         {
@@ -65,8 +67,8 @@ public class UpgradeScenarios(ITestOutputHelper output)
         {
             Assert.DoesNotContain("embedded", (await cluster.All[0].TopologyAsync()).Shards.Single(shard => shard.Shard == 0).Voters);
             using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("SET", "upgraded", upgraded)).IsOk);
-            do Assert.True(await changes.MoveNextAsync().AsTask().WaitAsync(deadline.Token));
-            while ($"{changes.Current}" != $"set upgraded {upgraded}");
+            Assert.True(await changes.MoveNextAsync().AsTask().WaitAsync(deadline.Token));
+            Assert.Equal($"set upgraded {upgraded}", $"{changes.Current}");
 
             // The list of databases shows what the node has seen by itself. A request for the status would wake the database.
             var (_, txid) = await SqliteApi.WriteAsync(cluster.All, $"CREATE TABLE IF NOT EXISTS [{upgraded}](v)");
@@ -152,7 +154,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema + TransactionLoad.Schema);
         await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
         await using var feeds = new FeedLoad(cluster.All);
-        await feeds.StartAsync((await cluster.All[0].TopologyAsync()).Shards.Select(shard => shard.Shard));
+        await feeds.StartAsync();
         await using var strings = cluster.Load("upgrade");
         await using var collections = new CollectionLoad(cluster.All.Select(node => node.RespPort));
         var (rows, documents) = (new LedgerLoad(cluster.All), new DocumentLoad(cluster.All));

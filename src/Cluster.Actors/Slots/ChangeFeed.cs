@@ -4,12 +4,11 @@ using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
 using Cluster.Storage;
-using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots.Changes;
 
 /// <summary>
-/// Streams a shard's committed changes from a replication slot, in LSN order and at least once. A consumer can resume at its slot on any
+/// Streams a shard's committed records for a replication slot, in LSN order. A consumer can resume at its position on any
 /// node with a replica. Only one chunk is read ahead, so a slow consumer costs that chunk and the log its slot retains. Only a few
 /// consumers may hold a large chunk at a time.
 /// </summary>
@@ -31,55 +30,32 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly SemaphoreSlim _largeTurns = new(LargePiecesMax);
-    private int _waiting;
 
     internal ElementFeed Elements => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(node, this, slots));
 
-    /// <summary>Whether another reader waits until this piece is given back.</summary>
-    public bool IsWaitedFor(CommittedRecords piece) => piece.Length > SmallPieceBytesMax && Volatile.Read(ref _waiting) > 0;
-
     /// <summary>
-    /// Streams changes after <paramref name="after"/>, or without it after the slot's position. Ends by cancellation or with a
-    /// <see cref="ChangeFeedException"/>, also when a move has replaced the shard, or the slot has passed a change that was asked for.
-    /// </summary>
-    public async IAsyncEnumerable<Change> ReadAsync(
-        int shard, string slot, Lsn after = default, [EnumeratorCancellation] CancellationToken cancellation = default)
-    {
-        await foreach (var records in ReadPiecesAsync(shard, slot, after, cancellation).ConfigureAwait(false))
-        {
-            var reader = new ChangeReader(records);
-            while (reader.TryNext(out var change)) yield return change;
-        }
-    }
-
-    /// <summary>
-    /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered.
-    /// Invariant: the chunks follow each other without a gap, from the position on. A position before the slot's is harmless if only
-    /// records without changes lie between them. So the reading begins there too, and a <see cref="ChangeReader"/> refuses such a change.
+    /// Streams chunks, each valid until the next is read. An empty chunk means that everything through its Last was delivered. It ends by
+    /// cancellation or with a <see cref="ChangeFeedException"/>. The reader stops at a seal, so reading past one is a gap.
+    /// Invariant: the chunks follow each other without a gap, from the position on.
     /// </summary>
     public async IAsyncEnumerable<CommittedRecords> ReadPiecesAsync(
         int shard, string slot, Lsn after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var requested = after;
-        var place = await PlaceOf(shard, slot, cancellation).ConfigureAwait(false);
-        if (requested.IsNone) after = place ?? throw await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false);
         long seenAt = node.Time.GetTimestamp();
         // The first read does not wait, so the consumer of an idle shard gets an immediate response.
         for (var wait = TimeSpan.Zero; ;)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
-            if (records.Verdict != ReadVerdict.Done) throw await FailureOfAsync(records, cancellation).ConfigureAwait(false);
-            records.SlotPosition = place ?? ReplicationSlotTable.Unheld;
+            if (records.Verdict != ReadVerdict.Done) throw FailureOf(records);
             (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
-            bool ends = after >= records.End;
-            if (ends && records.Length == 0) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
+            if (after >= records.End && records.Length == 0) throw ChangeFeedException.Passed(shard);
             if (records.Length == 0 && wait > TimeSpan.Zero) await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
             if (records.Commit < requested && wait > TimeSpan.Zero) throw AheadOfLog(records);
             if (records.Length > SmallPieceBytesMax) records.Turn = _largeTurns;
             yield return records;
             records.Dispose();
 
-            if (ends) throw await EndOfAsync(shard, after, cancellation).ConfigureAwait(false);
             var interval = SignOfLife(shard, slot);
             wait = interval < Quiet ? interval : Quiet;
             if (node.Time.GetElapsedTime(seenAt) < interval) continue;
@@ -93,7 +69,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     public async Task<string?> ConfirmAsync(int shard, string slot, Lsn through) =>
         (await slots.Ask(shard, slot, SlotCommand.Advance(through.Value, now: false)).ConfigureAwait(false)).Error;
 
-    private async Task<ChangeFeedException> FailureOfAsync(CommittedRecords records, CancellationToken cancellation) =>
+    private ChangeFeedException FailureOf(CommittedRecords records) =>
         records.Verdict switch
         {
             ReadVerdict.Damaged => new(string.Create(CultureInfo.InvariantCulture,
@@ -102,7 +78,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
             ReadVerdict.Released => new(string.Create(CultureInfo.InvariantCulture,
                 $"the log of shard {records.Shard} begins with LSN {records.First.Value}, after the requested position: "
                 + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false),
-            _ => await UnavailableAsync(records.Shard, cancellation).ConfigureAwait(false),
+            _ => Unavailable(records.Shard),
         };
 
     /// <summary>Waiting on would skip every change up to that position. A follower cannot tell this from its own lag.</summary>
@@ -121,7 +97,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
     private async Task CheckCurrentAsync(int shard, string slot, CancellationToken cancellation)
     {
         if (node.Shards?.Directory[shard] is not { } cell || slots.Map.Is(shard, ShardLife.Gone)) return;
-        if (cell.Resync is not null) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        if (cell.Resync is not null) throw Unavailable(shard);
         if (cell.Leadership.Leader is not null) return;
         string? error = await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false);
         if (error is null || SlotErrors.IsSealed(error) || cell.Leadership.Leader is not null) return;
@@ -145,16 +121,7 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         var records = await Ask<CommittedRecords>(shard, request, cancellation).ConfigureAwait(false);
         if (records.Length <= SmallPieceBytesMax || await _largeTurns.WaitAsync(0, cancellation).ConfigureAwait(false)) return records;
         records.Dispose();
-        Interlocked.Increment(ref _waiting);
-        try
-        {
-            await _largeTurns.WaitAsync(cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
-        }
-
+        await _largeTurns.WaitAsync(cancellation).ConfigureAwait(false);
         CommittedRecords? again = null;
         try
         {
@@ -175,8 +142,8 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         return new Lsn(reply.Restart - 1);
     }
 
-    /// <summary>Names the children only when the topology has the move's end. They are open then, and of no cancelled move.</summary>
-    internal async Task<ChangeFeedException> EndOfAsync(int shard, Lsn through, CancellationToken cancellation)
+    /// <summary>Waits until the topology has the end of a sealed shard's move. Its children are open then.</summary>
+    internal async Task AwaitChildrenAsync(int shard, CancellationToken cancellation)
     {
         try
         {
@@ -185,23 +152,14 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         }
         catch (TimeoutException)
         {
-            return new($"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", isTransient: true);
+            throw new ChangeFeedException(
+                $"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", isTransient: true);
         }
-
-        var map = slots.Map;
-        var children = map.ChildrenOf(shard);
-        string text = children.IsEmpty
-            ? $"shard {shard} belonged to a move that was cancelled, and never had changes"
-            : $"the changes of shard {shard} have ended, because a move has replaced it: continue in shard {string.Join(", ", children)}";
-        return new(text, isTransient: false)
-        {
-            Children = children, Parents = [.. children.SelectMany(child => map.ParentsOf(child)).Distinct().Order()], Through = through,
-        };
     }
 
     private async Task<T> Ask<T>(int shard, object request, CancellationToken cancellation)
     {
-        if (node.ShardActor(shard, out var ended) is not { } actor) throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+        if (node.ShardActor(shard, out var ended) is not { } actor) throw Unavailable(shard);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, ended);
         try
         {
@@ -209,14 +167,14 @@ public sealed class ChangeFeed(NodeContext node, SlotClient slots)
         }
         catch (Exception e) when (e is AskTimeoutException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw await UnavailableAsync(shard, cancellation).ConfigureAwait(false);
+            throw Unavailable(shard);
         }
     }
 
     /// <summary>A retired shard is dropped once its slots have passed its end, also while somebody reads it.</summary>
-    private async Task<ChangeFeedException> UnavailableAsync(int shard, CancellationToken cancellation) =>
+    private ChangeFeedException Unavailable(int shard) =>
         slots.Map.Is(shard, ShardLife.Gone)
-            ? await EndOfAsync(shard, Lsn.None, cancellation).ConfigureAwait(false)
+            ? ChangeFeedException.Passed(shard)
             : new(string.Create(CultureInfo.InvariantCulture,
                 $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
 }

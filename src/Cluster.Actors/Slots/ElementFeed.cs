@@ -10,7 +10,7 @@ using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>Reads one shard of this node for a slot of elements: its initial copy, or its changes (docs/design/feed.md).</summary>
+/// <summary>Reads one shard of this node for a feed: its initial copy, or its changes (docs/design/feed.md).</summary>
 internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClient slots)
 {
     private const int SnapshotAttemptsMax = 50;
@@ -21,12 +21,14 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
 
     public ClusterLineage Lineage => node.Topology!.Content.Lineage;
 
-    /// <summary>The record that created the slot in that shard. Only the later ones have notes.</summary>
-    public async Task<long> OriginAsync(int shard, string slot, CancellationToken cancellation)
+    /// <summary>The record that created the slot in that shard. If the slot has elements, all later records have their notes.</summary>
+    public async Task<(long Lsn, bool HasElements)> OriginAsync(int shard, string slot, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, slot, SlotCommand.Origin).WaitAsync(cancellation).ConfigureAwait(false);
-        if (SlotErrors.IsSealed(reply.Error)) throw Passed(shard);
-        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : reply.Restart;
+        bool hasElements = !SlotErrors.IsWithoutElements(reply.Error);
+        if (!hasElements) reply = await slots.Ask(shard, slot, SlotCommand.Origin.ForAnyKind).WaitAsync(cancellation).ConfigureAwait(false);
+        if (SlotErrors.IsSealed(reply.Error)) throw ChangeFeedException.Passed(shard);
+        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : (reply.Restart, hasElements);
     }
 
     /// <summary>Ends after a copy, at a seal, by cancellation or with a <see cref="ChangeFeedException"/>.</summary>
@@ -35,17 +37,13 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             ? FollowAsync(shard, slot, from, cancellation)
             : CopyAsync(shard, slot, from, cancellation);
 
-    private static ChangeFeedException Passed(int shard) => new(
-        $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again without a cursor",
-        isTransient: false);
-
     private async IAsyncEnumerable<FeedPiece> FollowAsync(
         int shard, string slot, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        long origin = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
-        if (position.Lsn < origin)
+        var (origin, hasElements) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+        if (hasElements && position.Lsn < origin)
             throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again without a cursor", false);
-        var reader = new ElementReader();
+        var reader = new ElementReader { TakesEdits = !hasElements };
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
         {
             if (records.Commit.Value < position.Lsn) continue;
@@ -97,8 +95,9 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         {
             await _copying.WaitAsync(cancellation).ConfigureAwait(false);
             hasTurn = true;
-            var least = new Lsn(Math.Max(from.Lsn, await OriginAsync(shard, slot, cancellation).ConfigureAwait(false)));
-            least = Lsn.Max(least, await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw Passed(shard));
+            var (origin, _) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+            var place = await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw ChangeFeedException.Passed(shard);
+            var least = Lsn.Max(new Lsn(Math.Max(from.Lsn, origin)), place);
             for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)
             {
                 if (attempt == SnapshotAttemptsMax)

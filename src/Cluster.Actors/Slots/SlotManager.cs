@@ -106,7 +106,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
             case Signal.JournalEnded: OnJournalEnded(); break;
             case Signal.JournalDue: StartJournal(); break;
             case GetSlotSettings when _journal is null: Reply(Sender); break;
-            case GetSlotSettings: _journal!.Forward(message); break;
+            case GetSlotSettings: _journal.Forward(message); break;
             case TopologySnapshot or SlotList or SlotSettings: break; // Their content is read where it is published.
             default: Unhandled(message); break;
         }
@@ -181,7 +181,7 @@ public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
             peer.Manager.Tell(new RecordSlotEvents([.. events]), Self);
     }
 
-    private void Store(object change)
+    private void Store(RecordSlotEvents change)
     {
         if (!_lacksJournal) (_journal ?? StartJournal()).Tell(change);
     }

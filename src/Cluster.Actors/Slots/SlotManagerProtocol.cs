@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>The event of a <see cref="SetSlotLimits"/>.</summary>
+/// <summary>The limits that a node has stored in its journal below feature level 7.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SlotLimitsChanged(SetSlotLimits Limits) : ISlotPayload;
 
@@ -13,7 +13,7 @@ public sealed class GetSlotSettings
     public static readonly GetSlotSettings Instance = new();
 }
 
-/// <summary>The reply to a request while the manager's journal fails. Nothing was changed.</summary>
+/// <summary>The reply while the manager's journal fails, which may hold the limits.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SlotManagerUnavailable
 {

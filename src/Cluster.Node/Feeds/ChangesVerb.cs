@@ -10,7 +10,7 @@ using Cluster.Node.Verbs;
 
 namespace Cluster.Node.Feeds;
 
-/// <summary>`changes`: prints the feed of a slot of elements as lines of JSON (docs/operations/feed.md).</summary>
+/// <summary>`changes`: prints the feed of a slot as lines of JSON (docs/operations/feed.md).</summary>
 internal static class ChangesVerb
 {
     private const int ConfirmMillis = 2000;
@@ -22,7 +22,7 @@ internal static class ChangesVerb
 
     public static Command Create()
     {
-        var slot = new Argument<string>("slot") { Description = "A slot from `cluster slot create NAME --kind edits`, or elements." };
+        var slot = new Argument<string>("slot") { Description = "A slot from `cluster slot create NAME`." };
         var at = SharedOptions.Http();
         var file = new Option<string?>("--cursor-file")
         {

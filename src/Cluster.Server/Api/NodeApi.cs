@@ -58,8 +58,6 @@ internal sealed class NodeApi(
 
     public required KeysEndpoint Keys { private get; init; }
 
-    public required ChangesEndpoint Changes { private get; init; }
-
     public required Func<HttpContext, FeedEndpoint> Feed { private get; init; }
 
     public required Func<ClusterSettings, HttpGuard> NewGuard { private get; init; }
@@ -93,7 +91,6 @@ internal sealed class NodeApi(
             new(Get, "/api/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(self)), Right.View),
             new(Get, "/api/status", new StatusGatherer(self, health, Alarms, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
             new(Get, "/api/topology", _topology.GetAsync, Right.View),
-            new(Get, "/api/changes/{**slot}", Changes.HandleAsync, Right.Feed),
             new(Get, "/api/feeds/{slot}", context => Feed(context).ReadAsync(), Right.Feed),
             new(Put, "/api/feeds/{slot}", context => Feed(context).ConfirmAsync(), Right.Feed),
             new(Get, "/api/archive", context => _archive.ReplyAsync(context, order: false), Right.View),

@@ -10,13 +10,11 @@ using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Restarts;
-using Cluster.Server.Api.Slots;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Diagnostics;
-using Cluster.Server.Settings.Table;
 using Cluster.Server.Sqlite;
 
 namespace Cluster.Server.Hosting;
@@ -31,9 +29,6 @@ internal static class ApiWiring
         var self = resp.Node;
         var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
         var metrics = new NodeMetrics(self, resp.Version, health, alarms, new ClientMetrics(resp));
-        var consumers = new ConsumerRules(
-            () => resp.Guard.Limits.StallTimeout, () => resp.Settings?.InForce.Settings.Get(StorageSection.AllDatabases) == true,
-            resp.Metrics.ClientEvicted);
         health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
         return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
@@ -49,8 +44,7 @@ internal static class ApiWiring
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, health, alarms, peers),
             Keys = new KeysEndpoint(self, keys),
-            Changes = new ChangesEndpoint(self, peers, consumers),
-            Feed = context => new FeedEndpoint(self, peers, consumers.StallTimeout, context),
+            Feed = context => new FeedEndpoint(self, peers, () => resp.Guard.Limits.StallTimeout, context),
             NewGuard = settings =>
                 new HttpGuard(settings, resp.Access, resp.Audit, remote => resp.ApplyDefaults(new ClientSession(0, remote, null))),
             Ports = resp.Ports,

@@ -71,8 +71,6 @@ internal sealed class HostedShards : NodeShards
             SegmentAgeMax = settings.Archive?.SegmentAge ?? TimeSpan.Zero,
             BalanceLeadersAfter = settings.BalanceLeadersAfter,
             CommitLagMax = settings.CommitLagMax,
-            RefusesLateSlots = settings.Get(StorageSection.RefusesLateSlots),
-            FeedsWholeStrings = settings.Get(StorageSection.FeedsWholeStrings),
         };
         Threads = storage.Threads with { Scripts = settings.Threads.PlanFor(shards).Scripts };
         _workers = BlockingWorkers.ForNode(Threads);

@@ -157,9 +157,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     public RespBackend? Backend => _resp?.Backend;
 
     /// <summary>For a node that is ready.</summary>
-    internal ShardPieces ShardPieces => new(_resp!.Node, _peers);
-
-    /// <inheritdoc cref="ShardPieces"/>
     internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, () => _resp.Guard.Limits.StallTimeout);
 
     /// <summary>The address advertised to clients, with the actual port.</summary>
@@ -208,7 +205,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Ports = Ports,
             KeyScope = _settings.KeyScope,
             DataLimit = _settings.DataLimit,
-            ReportsHeap = _settings.Get(RoutingSection.ReportsHeap),
             RestartedAt = _storage.State.ClusterId is null ? null : Environment.TickCount64,
             Listener = () => (_settings.Resp.Host, _listeners?.RespPort ?? _settings.Resp.Port),
             WriteTimeout = _settings.WriteTimeout,

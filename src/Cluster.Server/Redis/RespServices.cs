@@ -118,9 +118,6 @@ public sealed class RespServices(Guid nodeId, string nodeName, string version, R
     /// <summary>The shards get it through <see cref="Cluster.Server.Redis.Config.EvictionSettings.Publish"/>.</summary>
     internal DataLimit DataLimit { get; set; } = DataLimit.None;
 
-    /// <summary>INFO shows the managed heap as used_memory, in place of the live data.</summary>
-    internal bool ReportsHeap { get; init; }
-
     internal DataStatistics Data => field ?? Interlocked.CompareExchange(ref field, new DataStatistics(this), null) ?? field;
 
     internal SlowLog SlowLog { get; } = new();

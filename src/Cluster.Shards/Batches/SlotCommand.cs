@@ -14,11 +14,14 @@ public enum SlotCommandKind : byte
     /// <summary>As Advance, but recorded and committed before the answer.</summary>
     AdvanceNow = 4,
 
-    /// <summary>For a slot of elements: replies with the record that created it.</summary>
+    /// <summary>Replies with the record that created the slot.</summary>
     Origin = 5,
 
-    /// <summary>For a slot of elements: appends a record and replies with it. Every write that was acknowledged lies before it.</summary>
+    /// <summary>Appends a record and replies with it. Every write that was acknowledged lies before it.</summary>
     Mark = 6,
+
+    /// <summary>Replies with the first record that the slot needs. A slot that has passed the seal gets -SEALED.</summary>
+    Position = 7,
 }
 
 /// <summary>
@@ -34,6 +37,14 @@ public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotK
     internal static SlotCommand Origin => new(SlotCommandKind.Origin, default, Lsn.None, default);
 
     internal static SlotCommand Mark => new(SlotCommandKind.Mark, default, Lsn.None, default);
+
+    internal static SlotCommand Position => new(SlotCommandKind.Position, default, Lsn.None, default);
+
+    /// <summary>
+    /// Origin and Mark refuse a slot without elements, unless they are asked in this form. That tells the kinds apart. It also keeps a
+    /// node of 0.6.0 from reading such a slot, which would take a record without a note for a gap.
+    /// </summary>
+    internal SlotCommand ForAnyKind => this with { SlotKind = ReplicationSlotKind.Consumer };
 
     /// <summary>
     /// Creates an archiver or consumer slot that retains the log from <paramref name="from"/> (0: from now on). A limit of 0 uses the

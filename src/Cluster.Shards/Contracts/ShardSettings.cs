@@ -46,12 +46,6 @@ public sealed record ShardSettings
     /// <summary>An idle shard proves at this interval that its archive is complete. Zero disables that.</summary>
     public TimeSpan TimeRecordInterval { get; init; }
 
-    /// <summary>While a shard has a change feed, each change of a string logs its whole value.</summary>
-    internal bool FeedsWholeStrings { get; init; } = true;
-
-    /// <summary>A creation fails unless the slot then holds the log from the record that was asked for.</summary>
-    internal bool RefusesLateSlots { get; init; }
-
     /// <summary>The node archives the shards that it leads.</summary>
     internal bool IsArchived { get; init; }
 

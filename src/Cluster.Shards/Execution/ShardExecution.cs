@@ -124,8 +124,7 @@ internal sealed class ShardExecution : ReplicaPart
         appender.Keyspace.StringPageBits = settings.StringPageBits;
         appender.Keyspace.RemovedAtOnceMax = settings.RemovedAtOnceMax;
         appender.Keyspace.KeepsStringsWhole = () =>
-            store.ReplicationSlots.Newest.ForbidsEdits
-            || (settings.FeedsWholeStrings && PagedStrings.HasFeed(store, countsEdits: false));
+            store.ReplicationSlots.Newest.ForbidsEdits || PagedStrings.HasFeed(store, countsEdits: false);
         appender.Keyspace.SplitsRenewed = () => !PagedStrings.HasFeed(store);
         return appender;
     }

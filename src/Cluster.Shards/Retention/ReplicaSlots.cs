@@ -68,33 +68,33 @@ internal sealed class ReplicaSlots(
         string name = Encoding.UTF8.GetString(batch.Key(0));
         if (!SlotCommand.TryRead(batch.Value(0), out var command))
         {
-            batch.Reject("ERR unknown replication slot command"u8);
+            batch.Reject(Encoding.UTF8.GetBytes(SlotErrors.UnknownCommand));
             return;
         }
 
         if (command.SlotKind.HasElements() && !command.Lsn.IsNone)
         {
-            batch.Reject("ERR a slot of elements cannot begin at an LSN: its consumer starts from a copy"u8);
+            batch.Reject("ERR a slot of elements or edits starts from a copy: to begin at an LSN, give it the kind consumer"u8);
             return;
         }
 
         var (verdict, slot, lsn) = Change(command.Kind switch
         {
             SlotCommandKind.Create => new CreateSlot(name, command.SlotKind, command.Lsn, command.Limits),
-            SlotCommandKind.Advance or SlotCommandKind.Origin or SlotCommandKind.Mark => new AdvanceSlot(name, command.Lsn, Record: false),
-            SlotCommandKind.AdvanceNow => new AdvanceSlot(name, command.Lsn, Record: true),
-            _ => new DropSlot(name),
+            SlotCommandKind.Drop => new DropSlot(name),
+            _ => new AdvanceSlot(name, command.Lsn, Record: command.Kind == SlotCommandKind.AdvanceNow),
         }, now);
         if (verdict == SlotVerdict.Done && command.Kind == SlotCommandKind.Mark && FeedSlots.HasSeal(_store)) verdict = SlotVerdict.Moving;
+        if (verdict == SlotVerdict.Done && command.Kind == SlotCommandKind.Position) verdict = VerdictOnPosition(slot!);
         if (verdict != SlotVerdict.Done)
         {
             batch.Reject(Encoding.UTF8.GetBytes(SlotErrors.Describe(verdict, name, context.Shard, slot)));
             return;
         }
 
-        if (command.Kind is SlotCommandKind.Origin or SlotCommandKind.Mark && !slot!.Kind.HasElements())
+        if (FeedRefusal(command, slot) is { } refusal)
         {
-            batch.Reject(Encoding.UTF8.GetBytes($"ERR the slot '{name}' has no elements: create another one with --kind elements"));
+            batch.Reject(Encoding.UTF8.GetBytes(refusal));
             return;
         }
 
@@ -165,6 +165,22 @@ internal sealed class ReplicaSlots(
             reply.ReplyTo.Post(reply.Answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null });
     }
 
+    /// <summary>The archive's slot is not handed over by a move, and reaches into a child's copy. So it has no feed.</summary>
+    private static string? FeedRefusal(SlotCommand command, ReplicationSlot? slot)
+    {
+        if (command.Kind is not (SlotCommandKind.Origin or SlotCommandKind.Mark) || slot!.Kind.HasElements()) return null;
+        if (!FeedSlots.Is(slot)) return "ERR the archive's slot has no feed";
+        return command == command.ForAnyKind ? null : SlotErrors.WithoutElements(slot.Name);
+    }
+
+    /// <summary>No position of a feed lies at or after a seal. A new leader learns where that is only after it has read it.</summary>
+    private SlotVerdict VerdictOnPosition(ReplicationSlot slot)
+    {
+        if (!FeedSlots.HasSeal(_store)) return SlotVerdict.Done;
+        if (!FeedSlots.IsSealed(_store) || context.Cell.SealedAt == 0) return SlotVerdict.Moving;
+        return slot.Restart.Value > context.Cell.SealedAt ? SlotVerdict.Sealed : SlotVerdict.Done;
+    }
+
     private Outcome Change(SlotRequest request, long now) => request switch
     {
         _ when !_leadership.CanAppend => new(SlotVerdict.NotLeader),
@@ -201,8 +217,8 @@ internal sealed class ReplicaSlots(
     }
 
     /// <summary>The archive asks for the first record and means the oldest one. It finds its gaps itself.</summary>
-    private bool RefusesStart(CreateSlot request, Lsn start) =>
-        context.Settings.RefusesLateSlots && request.Name != ArchiveSource.SlotName && !request.Restart.IsNone && start > request.Restart;
+    private static bool RefusesStart(CreateSlot request, Lsn start) =>
+        request.Name != ArchiveSource.SlotName && !request.Restart.IsNone && start > request.Restart;
 
     private Outcome Advance(AdvanceSlot request, long now)
     {
@@ -214,7 +230,7 @@ internal sealed class ReplicaSlots(
         if (slot.Kind == ReplicationSlotKind.Replica) return new(SlotVerdict.OfReplica, slot);
         if (!slot.IsValid) return new(SlotVerdict.Invalidated, slot);
         // No failover may bring back a parent's changes once its consumer has gone on to the children.
-        bool isFinal = slot.Kind.ReadsChanges() && FeedSlots.HasSeal(_store);
+        bool isFinal = FeedSlots.Is(slot) && FeedSlots.HasSeal(_store);
         _keeper.Confirmed(slot, request.Through, isFinal ? _store.LastLsn : _store.CommitLsn, context.Stamp());
         var newest = _keeper.Newest(slot);
         if (FeedSlots.Is(slot) && FeedSlots.IsSealed(_store)) PassOnSignOfLife(slot.Name, now);

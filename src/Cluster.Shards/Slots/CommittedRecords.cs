@@ -41,9 +41,6 @@ public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, 
     /// <summary>If the shard is sealed: no later record changes a key.</summary>
     internal Lsn? End { get; init; }
 
-    /// <summary>The last record that the reader's slot had given up when the reading began.</summary>
-    internal Lsn SlotPosition { get; set; }
-
     /// <summary>Those of the shard. A flush of the whole shard concerns no other databases.</summary>
     internal KeyRange Keys { get; set; } = KeyRange.All;
 

@@ -2,10 +2,7 @@ using Cluster.Actors.Wire;
 
 namespace Cluster.Actors.Slots;
 
-/// <summary>
-/// Sets the default limits of archiver and consumer slots, overriding cluster.slots; 0 means no limit. The reply is
-/// <c>SlotSettings</c>, once they are durable.
-/// </summary>
+/// <summary>The default limits of all slots but those of replicas. They override cluster.slots; 0 means no limit.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros)
 {

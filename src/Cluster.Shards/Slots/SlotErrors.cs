@@ -9,6 +9,15 @@ public static class SlotErrors
 {
     internal const string Moving = "TRYAGAIN a move of shards is under way, and this one cannot serve its slots now";
 
+    internal const string UnknownCommand = "ERR unknown replication slot command";
+
+    private const string NoElements = "' has no elements: create another one with --kind elements";
+
+    /// <summary>Nodes of 0.6.0 send the same text, and <see cref="IsWithoutElements"/> must recognise both.</summary>
+    internal static string WithoutElements(string name) => $"ERR the slot '{name}{NoElements}";
+
+    internal static bool IsWithoutElements(string? error) => error?.EndsWith(NoElements, StringComparison.Ordinal) == true;
+
     internal static bool IsSealed(string? error) => error?.StartsWith("SEALED ", StringComparison.Ordinal) == true;
 
     public static string Describe(SlotVerdict verdict, string name, int shard, ReplicationSlot? slot) => verdict switch

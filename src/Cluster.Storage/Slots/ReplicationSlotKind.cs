@@ -10,7 +10,7 @@ public enum ReplicationSlotKind : byte
     /// <summary>Copies the log elsewhere.</summary>
     Archiver = 2,
 
-    /// <summary>Reads changes.</summary>
+    /// <summary>Reads edits from its position on, without an initial copy. Not all of its records need have notes.</summary>
     Consumer = 3,
 
     /// <summary>Reads changes with the elements of collections. While it is valid, records carry notes of those.</summary>
@@ -22,6 +22,7 @@ public enum ReplicationSlotKind : byte
 
 internal static class ReplicationSlotKinds
 {
+    /// <summary>Every record after the creation of such a slot has its note.</summary>
     public static bool HasElements(this ReplicationSlotKind kind) => kind is ReplicationSlotKind.Elements or ReplicationSlotKind.Edits;
 
     public static bool ReadsChanges(this ReplicationSlotKind kind) => kind == ReplicationSlotKind.Consumer || kind.HasElements();

@@ -31,7 +31,7 @@ public sealed class ReplicationSlotTable
         {
             if (slot.IsValid)
                 floor = Lsn.Min(floor, slot.Restart);
-            WantsElements |= slot.IsValid && slot.Kind.HasElements();
+            WantsElements |= slot.IsValid && slot.Kind.ReadsChanges();
             ForbidsEdits |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
         }
 

@@ -52,7 +52,7 @@ public sealed class ChangeFeedTests : TestKit
         LastSender.Tell(new CommittedRecords(0, ReadVerdict.Done, Lsn.None, null), TestActor);
 
         Assert.Equal(TimeSpan.FromSeconds(1), (await ExpectMsgAsync<ReadRecords>()).Wait);
-        Assert.Equal((2, false), (Volatile.Read(ref _slotCommands), reading.IsCompleted));
+        Assert.Equal((1, false), (Volatile.Read(ref _slotCommands), reading.IsCompleted));
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class ChangeFeedTests : TestKit
         Assert.Contains("the position 100 is after the last record of shard 0, 7", end.Message);
     }
 
-    private Task<List<Change>> ReadAsync(Lsn after = default) => _feed.ReadAsync(0, "audit", after).ToListAsync().AsTask();
+    private Task<int> ReadAsync(Lsn after = default) => _feed.ReadPiecesAsync(0, "audit", after, default).CountAsync().AsTask();
 
     private void Confirm(ShardQueue queue)
     {

@@ -125,6 +125,19 @@ public sealed class FeedClientTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact]
+    public void The_position_of_one_shard_is_no_cursor_of_several()
+    {
+        var lineage = new ClusterLineage(Guid.NewGuid(), 0, Guid.Empty);
+        var halves = ShardMap.Initial(1).WithMoveTo([KeyRange.Initial(0, 2), KeyRange.Initial(1, 2)]).Finished;
+        string TextOf(int shard, FeedStage stage) => $"{new FeedCursor(lineage, _slot) { Positions = { [shard] = new(stage, 7) } }}";
+
+        Assert.Equal([0], FeedCursor.Parse(TextOf(0, FeedStage.Reading), lineage, _slot, halves).Positions.Keys);
+        Assert.Throws<FormatException>(() => FeedCursor.Parse(TextOf(0, FeedStage.Reading), lineage, _slot, ShardMap.Initial(2)));
+        Assert.Throws<FormatException>(() => FeedCursor.Parse(TextOf(1, FeedStage.Reading), lineage, _slot, halves));
+        Assert.Throws<FormatException>(() => FeedCursor.Parse(TextOf(0, FeedStage.Ended), lineage, _slot, halves));
+    }
+
+    [Fact]
     public async Task A_user_gets_only_the_keys_that_it_may_read_and_is_told_when_another_one_is_renamed_to_them()
     {
         Assert.Equal("OK", await RunAsync("SADD {b}own 1", "SADD {b}secret 1", $"ACL SETUSER reader on >pw ~{{b}}own* feed:{_slot}"));
@@ -142,8 +155,8 @@ public sealed class FeedClientTests(RunningNode node) : MoveFixture(node)
     public async Task The_verb_prints_each_change_once_with_a_cursor_file()
     {
         string[] verb = ["changes", _slot, "--at", Address, "--until-now", "--cursor-file", Path.Combine(Files.Path, "cursor")];
-        await ExpectAsync(1, $"cluster slot create {_slot} --kind elements", verb);
-        await ExpectAsync(0, "", "slot", "create", _slot, "--kind", "elements", "--at", Address);
+        await ExpectAsync(1, $"cluster slot create {_slot}`", verb);
+        await ExpectAsync(0, "", "slot", "create", _slot, "--at", Address);
         await RunAsync("SADD k \u00ff");
         await ExpectAsync(0, """{"op":"sadd","db":0,"base64":true,"key":"aw==","args":["/w=="]}""", verb);
         await RunAsync("SADD k 2");

@@ -1,101 +1,67 @@
-using System.Net.Sockets;
-using System.Text.Json;
+using System.Collections.Concurrent;
+using System.Text;
+using Cluster.Feed;
 
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Reads the changes of shard 0 from a slot. It moves to the next node when a connection ends.</summary>
-internal sealed class ChangeCollector : IDisposable
+/// <summary>Follows the feed of a slot through all nodes, and collects the values that each string is set to.</summary>
+internal sealed class ChangeCollector : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _lock = new();
-    private readonly Dictionary<string, string> _values = [];
-    private readonly NodeGroup _cluster;
-    private readonly string _slot;
+    private readonly ConcurrentDictionary<string, ConcurrentQueue<string>> _values = [];
+    private readonly FeedClient _feed;
     private readonly Task _running;
-    private long _newest;
+    private volatile string? _cursor;
 
-    public ChangeCollector(NodeGroup cluster, string slot, string first)
+    /// <param name="cursor">Null for the slot's own beginning.</param>
+    public ChangeCollector(IEnumerable<Member> nodes, string slot, string? cursor = null)
     {
-        _cluster = cluster;
-        _slot = slot;
-        _running = Task.Run(() => RunAsync(Array.FindIndex(cluster.All, node => node.Name == first)));
+        _feed = ClientOf(nodes, slot);
+        _cursor = cursor;
+        _running = Task.Run(RunAsync);
     }
 
-    /// <summary>All changes through this LSN have been received.</summary>
-    public long UpTo { get; private set; }
+    /// <summary>The keys that it has received.</summary>
+    public int Count => _values.Count;
 
-    public int Changes { get; private set; }
+    public static FeedClient ClientOf(IEnumerable<Member> nodes, string slot) => new(
+        slot, nodes.Select(node => new Uri($"http://{node.Host.Address}:{node.HttpPort}/")),
+        new FeedClientOptions { TakesEdits = true, RetryFor = TimeSpan.FromMinutes(5) });
 
-    public int Repeated { get; private set; }
-
-    public int Connections { get; private set; }
-
-    public string? LastOf(string key)
+    /// <summary>In the order of the feed. It throws if the reading has failed.</summary>
+    public string[] ValuesOf(string key)
     {
-        lock (_lock) return _values.GetValueOrDefault(key);
+        if (_running.IsCompleted) _running.GetAwaiter().GetResult();
+        return _values.TryGetValue(key, out var values) ? [.. values] : [];
     }
 
-    public void Dispose()
+    public Task ConfirmAsync() => _feed.ConfirmAsync(_cursor!);
+
+    public async ValueTask DisposeAsync()
     {
-        _stop.Cancel();
-        _running.GetAwaiter().GetResult();
+        await _stop.CancelAsync();
+        try
+        {
+            await _running;
+        }
+        catch (OperationCanceledException)
+        {
+            // That is how a reading ends.
+        }
+
+        _feed.Dispose();
         _stop.Dispose();
     }
 
-    private async Task RunAsync(int at)
+    private async Task RunAsync()
     {
-        using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
-        using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!_stop.IsCancellationRequested)
+        await foreach (var batch in _feed.ReadAsync(_cursor, cancellationToken: _stop.Token))
         {
-            var node = _cluster.All[at++ % _cluster.All.Length];
-            try
-            {
-                using var response = await http.GetAsync(
-                    $"http://{node.Host.Address}:{node.HttpPort}/api/changes/{_slot}?shard=0", HttpCompletionOption.ResponseHeadersRead,
-                    _stop.Token);
-                if (!response.IsSuccessStatusCode) throw new IOException(response.StatusCode.ToString());
-                Connections++;
-                using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(_stop.Token));
-                while (await lines.ReadLineAsync(_stop.Token) is { } line) Take(line);
-            }
-            catch (Exception e) when (e is HttpRequestException or IOException or SocketException)
-            {
-                // The node is down or stopping. Try the next one.
-                await pause.WaitForNextTickAsync(CancellationToken.None);
-            }
-            catch (OperationCanceledException)
-            {
-                return;
-            }
+            _cursor = batch.Cursor;
+            foreach (var change in batch.Changes.Where(change => change.Operation == "set"))
+                _values.GetOrAdd(TextOf(change.Key), _ => []).Enqueue(TextOf(change.Arguments[0]));
         }
-    }
 
-    private void Take(string line)
-    {
-        using var json = JsonDocument.Parse(line);
-        var root = json.RootElement;
-        if (root.TryGetProperty("error", out _)) return;
-        lock (_lock)
-        {
-            if (root.TryGetProperty("upTo", out var end))
-            {
-                UpTo = Math.Max(UpTo, end.GetInt64());
-                return;
-            }
-
-            Changes++;
-            long lsn = root.GetProperty("lsn").GetInt64();
-            if (lsn <= _newest)
-            {
-                // Delivery is at least once: a new connection starts at the slot's position.
-                Repeated++;
-                return;
-            }
-
-            _newest = lsn;
-            if (root.GetProperty("op").GetString() == "put")
-                _values[root.GetProperty("key").GetString()!] = root.GetProperty("value").GetString()!;
-        }
+        static string TextOf(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
     }
 }

@@ -81,19 +81,19 @@ public class ProcessLimitTests
     }
 
     [Fact, Trait("Tier", "2")]
-    public async Task Stalled_readers_of_large_changes_give_way_to_one_that_reads()
+    public async Task Stalled_readers_of_large_changes_do_not_hold_up_one_that_reads()
     {
         using var folder = new TemporaryFolder();
         using var node = NodeProcess.StartNode(folder.Path, "cluster.shards=1");
         var ready = await node.ReadyAsync();
         using var http = new HttpClient { BaseAddress = new Uri($"http://{ready.Http}") };
         using var client = await LineClient.ConnectAsync(ready.Resp);
-        (await http.PostAsync("/api/slots/feed", null)).EnsureSuccessStatusCode();
+        (await http.PostAsync("/api/slots/feed?kind=consumer", null)).EnsureSuccessStatusCode();
         Assert.Equal(":4000000", await client.CallAsync("SETRANGE k 3999999 x"));
         var streams = new List<Stream>();
         for (int i = 0; i < 4; i++)
         {
-            streams.Add(await http.GetStreamAsync("/api/changes/feed?shard=0&maxValue=4000000"));
+            streams.Add(await http.GetStreamAsync("/api/feeds/feed"));
             // The first three stall inside the large record.
             if (i < 3) await streams[i].ReadExactlyAsync(new byte[64 << 10]).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
         }
@@ -101,8 +101,7 @@ public class ProcessLimitTests
         using var reader = new StreamReader(streams[^1]);
         string? line;
         do line = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30));
-        while (line!.Contains("upTo", StringComparison.Ordinal));
-        Assert.EndsWith("\\u0000x\",\"db\":0}", line);
-        Assert.Matches("cluster_clients_evicted_total [1-3]", await http.GetStringAsync("/metrics"));
+        while (line!.Contains("cursor", StringComparison.Ordinal));
+        Assert.Contains("\\u0000x\"],", line);
     }
 }

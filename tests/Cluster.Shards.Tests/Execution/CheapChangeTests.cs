@@ -1,8 +1,7 @@
-using System.Text;
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Server.Tests.Support;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
 using Cluster.Storage.Slots;
@@ -81,22 +80,18 @@ public sealed class CheapChangeTests : ShardTestKit
     public async Task A_feed_gets_the_whole_value_of_every_change_since_its_slot_was_created()
     {
         using var shards = await Start(nodes: 1);
-        var (client, actor, start) = (shards.Nodes[0].Client(), shards.Nodes[0].Actor!, shards.Nodes[0].Store.LastLsn);
+        var (client, actor, store) = (shards.Nodes[0].Client(), shards.Nodes[0].Actor!, shards.Nodes[0].Store);
+        var start = store.LastLsn;
         await Send(client, $"SET a {Value}", $"SET b {Value}", $"SET c {Value} NX", "EXPIRE a 100");
-        await actor.Ask<SlotAnswer>(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Patience);
+        var created = await actor.Ask<SlotAnswer>(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Patience);
         await Send(client, "PERSIST a", "COPY b e", "APPEND b !", "RENAME c d", "EXPIRE d 100");
 
-        var puts = new List<(string, int)>();
-        while (start < shards.Nodes[0].Store.CommitLsn)
-        {
-            using var records = await actor.Ask<CommittedRecords>(new ReadRecords(start, 4 << 20), Patience);
-            for (var reader = new ChangeReader(records); reader.TryNext(out var change);)
-                if (change.Kind == ChangeKind.Put) puts.Add((Encoding.UTF8.GetString(change.Value.Span), change.OmittedBytes));
-            start = records.Last;
-        }
+        Assert.Equal(["set 0:a V", "set 0:b V", "set 0:c V", FedChanges.Copy], ChangesAfter(start));
+        Assert.Equal(
+            ["set 0:a V", "set 0:e V", "set 0:b V!", "set 0:d V", "set 0:d V"],
+            ChangesAfter(created.Slot!.Created).Where(change => change.StartsWith("set", StringComparison.Ordinal)));
 
-        var whole = (Value, 0);
-        Assert.Equal([whole, whole, whole, ("", Value.Length), whole, whole, (Value + "!", 0), whole, whole], puts);
+        IEnumerable<string> ChangesAfter(Lsn lsn) => FedChanges.Of(store, lsn).Select(change => change.Replace(Value, "V"));
     }
 
     [Theory, InlineData(false), InlineData(true)]

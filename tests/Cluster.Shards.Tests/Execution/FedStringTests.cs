@@ -9,16 +9,15 @@ using static Cluster.Shards.Tests.Support.TestClient;
 
 namespace Cluster.Shards.Tests.Execution;
 
-/// <summary>A large string in a shard with a change feed that does not need its value at each change.</summary>
+/// <summary>A large string in a shard with a slot of edits, which does not need its value at each change.</summary>
 public sealed class FedStringTests : PartTestKit
 {
     private static readonly string Value = new Random(1).GetString("abcdefgh", 100_000);
 
     public FedStringTests()
-        : base(new ShardSettings { FeedsWholeStrings = false })
     {
         Lead();
-        Store.AppendSlots(Core.Term, Store.Stamp(Node.Services.Hybrid), [SlotOperation.Create("feed", ReplicationSlotKind.Consumer)]);
+        Store.AppendSlots(Core.Term, Store.Stamp(Node.Services.Hybrid), [SlotOperation.Create("feed", ReplicationSlotKind.Edits)]);
         Run("set", "k", Value, "ex", "1000");
     }
 

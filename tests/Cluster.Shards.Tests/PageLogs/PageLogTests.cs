@@ -1,7 +1,5 @@
 using System.Text;
 using Cluster.Actors.PageLogs;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.PageLogs;
 using Cluster.Storage;
@@ -176,16 +174,7 @@ public sealed class PageLogTests : IAsyncLifetime, IAsyncDisposable
         using var writer = await AcquireAsync();
         await client.CallAsync("SET", "a", "1");
         await AppendAsync(writer, 1);
-        using var records = new CommittedRecords(0, default, Lsn.None, null);
-        using (var log = _shards.StoreOf(0).ReadCommitted(Lsn.None))
-        {
-            while (log.MoveNext()) records.Add(log.Current, 0);
-        }
-
-        var changes = new ChangeReader(records);
-        Assert.True(changes.TryNext(out var change));
-        Assert.Equal("a"u8, change.Key.Span);
-        Assert.False(changes.TryNext(out _));
+        Assert.Equal(["set 0:a 1"], FedChanges.Of(_shards.StoreOf(0)));
     }
 
     private static byte[] ContentOf(long number, long bytes)

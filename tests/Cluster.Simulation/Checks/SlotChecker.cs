@@ -100,7 +100,7 @@ internal sealed class SlotChecker(SimulatedWorld world, ShardGroup shard)
     private void CheckInvalidation(SimulatedReplica replica, SeenRecord record, ReplicationSlot slot)
     {
         world.Coverage.SlotsInvalidated++;
-        if (world.Moves?.Checker.IsFilling(shard.Id) == true && slot.Kind == ReplicationSlotKind.Consumer)
+        if (world.Moves?.Checker.IsFilling(shard.Id) == true && FeedSlots.Is(slot))
             return; // A child inherits its parent's loss.
         if (!_ordered.Contains((slot.Name, slot.Created)))
             world.Fail($"{replica}: record {record.Lsn} invalidates slot {slot.Name} without an order");

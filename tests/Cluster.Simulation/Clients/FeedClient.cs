@@ -9,7 +9,7 @@ namespace Cluster.Simulation.Clients;
 
 /// <summary>
 /// Creates and drops the slots of change feeds on all shards, most often during a pause. It reads a shard only after its seal, so some
-/// slots are lost. Once the faults have stopped, it only drops.
+/// slots are lost. Once the faults have stopped, it only drops. The slots are of the kind that causes no notes, which no checker knows.
 /// </summary>
 internal sealed class FeedClient(SimulatedWorld world, SimulationRandom random)
 {
@@ -32,7 +32,7 @@ internal sealed class FeedClient(SimulatedWorld world, SimulationRandom random)
             return;
         var slots = FeedSlots.In(leader.Local.Store.ReplicationSlots.Newest);
         if (world.Faults.IsActive && random.Below(SlotsMax) >= slots.Length)
-            leader.Ask(new CreateSlot($"feed{++_created}", ReplicationSlotKind.Consumer, Lsn.None));
+            leader.Ask(new CreateSlot($"feed{++_created}", ReplicationSlotKind.Archiver, Lsn.None));
         else if (slots.Length > 0)
             Drop(leader, random.Pick(slots).Name);
     }

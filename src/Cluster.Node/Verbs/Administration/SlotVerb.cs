@@ -47,13 +47,14 @@ internal static class SlotVerb
         var (node, shard, name) = (SharedOptions.Http(), Shard(), Name());
         var kind = new Option<string>("--kind")
         {
-            Description = "What the slot is for.",
-            HelpName = "archiver|consumer|elements|edits",
-            DefaultValueFactory = _ => "consumer",
+            Description = "elements suits every consumer of a feed. edits logs less, for one that takes them. A consumer or archiver "
+                + "slot is read from its position, without a copy.",
+            HelpName = "elements|edits|consumer|archiver",
+            DefaultValueFactory = _ => "elements",
         };
         var from = new Option<long?>("--from")
         {
-            Description = "First record to retain. A later start is a warning or an error. Default: the next record.",
+            Description = "First record that a consumer or archiver slot retains. Fails if it is gone. Default: the next record.",
             HelpName = "LSN",
         };
         var bytes = new Option<long?>("--max-bytes")
@@ -116,7 +117,7 @@ internal static class SlotVerb
             Description = "Idle seconds before a slot is invalidated; 0: no limit.",
             HelpName = "N",
         };
-        var command = new Command("limits", "Sets the default limits of archiver and consumer slots on all nodes. "
+        var command = new Command("limits", "Sets the default limits of slots on all nodes. "
             + "They persist across restarts and override cluster.slots.") { node, bytes, records, idle };
         command.SetAction((parsed, cancellation) => SettingsAsync(
             parsed, HttpMethod.Put, parsed.GetValue(node)!,

@@ -68,7 +68,7 @@ internal static class ArchiveRestoreVerb
             HelpName = "HOST:PORT",
         };
         var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys or documents." };
-        var database = SharedOptions.Database("With --into: the database of the keys. Default: all under a set of defaults, or 0.");
+        var database = SharedOptions.Database("With --into: the database of the keys. Default: all.");
         var json = SharedOptions.Json();
         var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
             { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, database, json };

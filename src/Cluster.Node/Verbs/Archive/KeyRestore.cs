@@ -14,15 +14,13 @@ namespace Cluster.Node.Verbs.Archive;
 /// </summary>
 internal static class KeyRestore
 {
-    /// <param name="database">Null: all if the target has cluster.all-databases, and otherwise 0.</param>
+    /// <param name="database">Null for all databases.</param>
     public static async Task<int> RunAsync(
         OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired,
         bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation, int? database = null)
     {
         // A restore may take hours before the first key, so the target is checked first.
-        bool takesAll;
-        using (var check = await OpenAsync(address, database ?? 0, cancellation).ConfigureAwait(false))
-            takesAll = database is null && check.Ask("CONFIG", "GET", "cluster.all-databases").Items is [_, { Text: "on" }];
+        (await OpenAsync(address, database ?? 0, cancellation).ConfigureAwait(false)).Dispose();
         var (written, existing) = (0L, 0L);
         bool isNew = scratch is not null && !Path.Exists(scratch);
         try
@@ -43,12 +41,6 @@ internal static class KeyRestore
                 RestoredKeys.DatabasesOf(options.Environment, FolderOf(shard), shard, report.Cluster.Cluster, cancellation)).Distinct()];
             foreach (int number in present.Order())
             {
-                if (!takesAll && number != (database ?? 0))
-                {
-                    await errors.WriteLineAsync($"database {number} is left out: --db {number} restores its keys").ConfigureAwait(false);
-                    continue;
-                }
-
                 var writer = Write(address, onlyMissing, number, to => shards.ForEach(shard => RestoredKeys.Read(
                     options.Environment, FolderOf(shard), shard, report.Cluster.Cluster, key => GlobPattern.Matches(glob, key.Span),
                     to.Set, to.SetCollection, cancellation, number)), cancellation);

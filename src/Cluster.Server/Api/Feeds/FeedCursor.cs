@@ -45,14 +45,26 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
 
         if (!bytes.StartsWith(cursor._header)) throw new FormatException($"the cursor is of another slot than '{slot}'");
         cursor.ReadPositions(bytes[HeaderBytes..^ChecksumBytes]);
-        return cursor.Positions.Keys.Last() < map.Shards.Length
-            ? cursor
-            : throw new ChangeFeedException("this node does not know all shards of the cursor yet", isTransient: true);
+        if (cursor.Positions.Keys.Last() >= map.Shards.Length)
+            throw new ChangeFeedException("this node does not know all shards of the cursor yet", isTransient: true);
+        return cursor.HasAllKeysOf(map) ? cursor : throw new FormatException("expected a cursor of all shards, not the position of one");
+    }
+
+    /// <summary>Begins where the slot is in each shard. By U1, a child waits for a parent that has unconfirmed changes.</summary>
+    /// <param name="confirmed">The last confirmed record of each shard that has not ended. It has all serving shards.</param>
+    public void BeginAt(Dictionary<int, long> confirmed, ShardMap map)
+    {
+        foreach (int shard in AncestorsOf(map.Serving, map).Concat(map.Serving).Order())
+        {
+            if (!map.ParentsOf(shard).All(HasEnded)) continue;
+            Positions[shard] = confirmed.TryGetValue(shard, out long lsn) ? new(FeedStage.Reading, lsn) : new(FeedStage.Ended);
+        }
+
+        ForgetEnded(map);
     }
 
     /// <summary>U1: the children of an ended shard that can begin now.</summary>
-    public IEnumerable<int> DueAfter(int ended, ShardMap map) => map.ChildrenOf(ended).Where(child =>
-        map.ParentsOf(child).All(parent => Positions.TryGetValue(parent, out var position) && position.Stage == FeedStage.Ended));
+    public IEnumerable<int> DueAfter(int ended, ShardMap map) => map.ChildrenOf(ended).Where(child => map.ParentsOf(child).All(HasEnded));
 
     /// <summary>U2. A parent has a lower number than its children.</summary>
     public void ForgetEnded(ShardMap map)
@@ -66,13 +78,8 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
     }
 
     /// <summary>U3: the running shards of which the consumer needs nothing more, parents first.</summary>
-    public IEnumerable<int> Finished(ShardMap map)
-    {
-        SortedSet<int> finished = [.. Positions.Where(static one => one.Value.Stage == FeedStage.Ended).Select(static one => one.Key)];
-        for (var open = new Stack<int>(Positions.Keys); open.TryPop(out int shard);)
-            foreach (int parent in map.ParentsOf(shard).Where(finished.Add)) open.Push(parent);
-        return finished.Where(map.Runs);
-    }
+    public IEnumerable<int> Finished(ShardMap map) =>
+        AncestorsOf(Positions.Keys, map).Union(Positions.Keys.Where(HasEnded)).Order().Where(map.Runs);
 
     public override string ToString()
     {
@@ -87,6 +94,32 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
 
         bytes.Append(Crc32.Hash(bytes.Span));
         return Base64Url.EncodeToString(bytes.Span);
+    }
+
+    private static HashSet<int> AncestorsOf(IEnumerable<int> shards, ShardMap map)
+    {
+        HashSet<int> ancestors = [];
+        for (var open = new Stack<int>(shards); open.TryPop(out int shard);)
+            foreach (int parent in map.ParentsOf(shard).Where(ancestors.Add)) open.Push(parent);
+        return ancestors;
+    }
+
+    private bool HasEnded(int shard) => Positions.TryGetValue(shard, out var position) && position.Stage == FeedStage.Ended;
+
+    /// <summary>The positions that /api/changes gave have the form of a cursor, but only one shard.</summary>
+    private bool HasAllKeysOf(ShardMap map)
+    {
+        HashSet<int> reached = [.. Positions.Keys];
+        foreach (int shard in AncestorsOf(map.Serving, map).Concat(map.Serving).Order())
+        {
+            var parents = map.ParentsOf(shard);
+            bool isWaiting = parents.All(reached.Contains) && !parents.All(HasEnded);
+            if (isWaiting) reached.Add(shard);
+        }
+
+        // This node's map may be older than the cursor.
+        reached.UnionWith(AncestorsOf(Positions.Keys, map));
+        return map.Serving.All(reached.Contains);
     }
 
     private void ReadPositions(ReadOnlySpan<byte> bytes)

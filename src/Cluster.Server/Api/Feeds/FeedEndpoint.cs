@@ -1,12 +1,14 @@
 using System.Buffers;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Server.Api.Slots;
+using Cluster.Commands.Placement;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Users;
 using Cluster.Shards.Slots.Changes;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Upload;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -32,6 +34,9 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
     /// <summary>Parents come first, so that a failure leaves no child ahead of its parent.</summary>
     public Task ConfirmAsync() => RunAsync(async () =>
     {
+        // Anyone can write a cursor, and an advance of this slot would leave a hole in the archive.
+        if (_slot == ArchiveSource.SlotName && !Caller.Of(context).Has(Right.Admin))
+            throw new FormatException("confirming the archive's slot needs the ACL rule http:admin");
         var cursor = Parse(context.Query("cursor") ?? "");
         foreach (int shard in cursor.Finished(Slots.Map)) await AdvanceAsync(shard, long.MaxValue).ConfigureAwait(false);
         await Task.WhenAll(cursor.Positions.Where(static one => one.Value.Stage == FeedStage.Reading)
@@ -43,10 +48,19 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
     {
         ChangeFeedException { IsTransient: true } => (Status503ServiceUnavailable, "unavailable"),
         ChangeFeedException { IsOfOtherHistory: true } => (Status409Conflict, "other-history"),
-        ChangeFeedException when error.Message.Split(' ')[0] is "NOSLOT" or "ERR" => (Status409Conflict, "no-slot"),
+        ChangeFeedException when error.Message.Split(' ')[0] is "NOSLOT" => (Status409Conflict, "no-slot"),
+        ChangeFeedException when error.Message.Split(' ')[0] is "ERR" => (Status400BadRequest, "invalid"),
         ChangeFeedException => (Status409Conflict, "gap"),
         _ => (Status400BadRequest, "invalid"),
     };
+
+    /// <exception cref="ChangeFeedException">A shard has replied with an error.</exception>
+    private static Dictionary<int, long> NumbersOf((int Shard, SlotReply Reply)[] rows)
+    {
+        if (rows.Select(static row => row.Reply.Error).FirstOrDefault(static error => error is not null) is not { } failure)
+            return rows.ToDictionary(static row => row.Shard, static row => row.Reply.Restart);
+        throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? SlotErrors.Moving : failure);
+    }
 
     private async Task RunAsync(Func<Task> serve)
     {
@@ -60,9 +74,9 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
             {
                 var (status, code) = KindOf(e);
                 string error = code == "no-slot"
-                    ? $"there is no slot of elements '{_slot}': create it with `cluster slot create {_slot} --kind elements`"
+                    ? $"not every shard has the slot '{_slot}': create it with `cluster slot create {_slot}`"
                     : e.Message;
-                _lines.Write(ChangeJson.LineOf(new { error, code }));
+                _lines.Write(FeedJson.LineOf(new { error, code }));
                 if (_hasSent) await SendAsync().ConfigureAwait(false);
                 else await context.ReplyAsync(status, _lines.WrittenMemory, HttpExchange.JsonType).ConfigureAwait(false);
             }
@@ -79,19 +93,19 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
         if (context.Query("from") is not (null or "copy" or "now") || context.Query("until") is not (null or "now"))
             throw new FormatException("expected from=copy or from=now, and until=now, each optional");
         var cursor = context.Query("cursor") is { Length: > 0 } text ? Parse(text) : await BeginAsync().ConfigureAwait(false);
-        var ends = context.Query("until") is null ? null : await AskAllAsync(SlotCommand.Mark).ConfigureAwait(false);
-        var reading = new FeedReading(new ShardPieces(self, peers), Changes, Slots, _slot, cursor);
+        var ends = context.Query("until") is null ? null : NumbersOf(await MarkAsync(SlotCommand.Mark.ForAnyKind).ConfigureAwait(false));
+        var reading = new FeedReading(new ShardPieces(self, peers, Changes.Elements, _slot), Changes, Slots, _slot, cursor);
         var json = new FeedJson(Caller.Of(context), _lines, SendAsync);
         context.Response.ContentType = "application/x-ndjson; charset=utf-8";
         if (HttpMethods.IsHead(context.Request.Method)) return;
         await foreach (byte[] items in reading.ReadAsync(ends, context.RequestAborted).ConfigureAwait(false))
         {
             await json.WriteAsync(items).ConfigureAwait(false);
-            _lines.Write(ChangeJson.LineOf(new CursorLine(cursor.ToString(), cursor.IsCopying ? true : null, reading.Behind)));
+            _lines.Write(FeedJson.LineOf(new CursorLine(cursor.ToString(), cursor.IsCopying ? true : null, reading.Behind)));
             await SendAsync().ConfigureAwait(false);
         }
 
-        _lines.Write(ChangeJson.LineOf(new { end = true }));
+        _lines.Write(FeedJson.LineOf(new { end = true }));
         await SendAsync().ConfigureAwait(false);
     }
 
@@ -104,21 +118,35 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
 
     private FeedCursor Parse(string text) => FeedCursor.Parse(text.Trim(), Changes.Elements.Lineage, _slot, Slots.Map);
 
+    /// <summary>A slot without elements begins at its position, unless the request says where to begin.</summary>
     private async Task<FeedCursor> BeginAsync()
     {
         var cursor = new FeedCursor(Changes.Elements.Lineage, _slot);
-        foreach (var (shard, now) in await AskAllAsync(SlotCommand.Mark).ConfigureAwait(false))
-            cursor.Positions[shard] = context.Query("from") == "now" ? new(FeedStage.Reading, now) : new(FeedStage.Uncopied);
+        string? from = context.Query("from");
+        var marks = await MarkAsync(from is null ? SlotCommand.Mark : SlotCommand.Mark.ForAnyKind).ConfigureAwait(false);
+        if (from is null && marks.Any(static row => SlotErrors.IsWithoutElements(row.Reply.Error)))
+        {
+            var map = Slots.Map;
+            cursor.BeginAt(await ConfirmedAsync(map).ConfigureAwait(false), map);
+            return cursor;
+        }
+
+        foreach (var (shard, now) in NumbersOf(marks))
+            cursor.Positions[shard] = from == "now" ? new(FeedStage.Reading, now) : new(FeedStage.Uncopied);
         return cursor;
     }
 
-    private async Task<Dictionary<int, long>> AskAllAsync(SlotCommand command)
+    /// <summary>The last record that the slot has confirmed in each shard, except the replaced ones that it has finished.</summary>
+    private async Task<Dictionary<int, long>> ConfirmedAsync(ShardMap map)
     {
-        var rows = await Slots.AskAllAsync(_slot, command, context.RequestAborted).ConfigureAwait(false);
-        if (rows.Select(static row => row.Reply.Error).FirstOrDefault(static error => error is not null) is not { } failure)
-            return rows.ToDictionary(static row => row.Shard, static row => row.Reply.Restart);
-        throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? SlotErrors.Moving : failure);
+        var asking = SlotClient.WithFeeds(map).Select(async shard =>
+            (Shard: shard, Reply: await Slots.Ask(shard, _slot, SlotCommand.Position).ConfigureAwait(false)));
+        var rows = await Task.WhenAll(asking).WaitAsync(context.RequestAborted).ConfigureAwait(false);
+        var open = Array.FindAll(rows, row => map.Serving.Contains(row.Shard) || !SlotErrors.IsSealed(row.Reply.Error));
+        return NumbersOf(open).ToDictionary(static first => first.Key, static first => first.Value - 1);
     }
+
+    private Task<(int Shard, SlotReply Reply)[]> MarkAsync(SlotCommand mark) => Slots.AskAllAsync(_slot, mark, context.RequestAborted);
 
     private async Task AdvanceAsync(int shard, long through)
     {

@@ -6,8 +6,8 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Notes;
-using Cluster.Server.Api.Slots;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Server.Api.Feeds;
@@ -18,13 +18,20 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
 {
     private const int DrainBytes = 64 << 10;
 
+    /// <summary>A long argument is written in segments of this size. Escaping can make one six times as long.</summary>
+    private const int SegmentBytes = 24 << 10;
+
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Unescaped = new(ApiJson.Compact) { Encoder = Options.Encoder };
 
     private static readonly JsonEncodedText[] Names =
         [.. Enum.GetNames<NoteCode>().Select(static name => JsonEncodedText.Encode(name.ToLowerInvariant()))];
 
     private readonly List<Item> _changes = [];
     private readonly List<ReadOnlyMemory<byte>> _arguments = [];
+
+    /// <summary>For the short lines between changes.</summary>
+    public static byte[] LineOf(object document) => [.. JsonSerializer.SerializeToUtf8Bytes(document, Unescaped), (byte)'\n'];
 
     /// <exception cref="ChangeFeedException">The caller would lack what a change needs. Nothing is written then.</exception>
     public async Task WriteAsync(byte[] items)
@@ -38,7 +45,7 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
             for (int at = change.First; at < change.End; at++)
             {
                 var argument = _arguments[at];
-                if (argument.Length > DrainBytes) await ChangeJson.TextAsync(json, isText, argument, drain).ConfigureAwait(false);
+                if (argument.Length > DrainBytes) await WriteLongTextAsync(json, isText, argument).ConfigureAwait(false);
                 else WriteText(json, isText, argument.Span);
             }
 
@@ -66,6 +73,21 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
 
     private static ChangeFeedException Unreadable(string command) => new(
         $"{command} has brought data into the feed that this user could not read before: start again without a cursor", isTransient: false);
+
+    /// <summary>Drains between the segments, so that the line is never in memory whole.</summary>
+    private async ValueTask WriteLongTextAsync(Utf8JsonWriter json, bool isText, ReadOnlyMemory<byte> bytes)
+    {
+        for (; ; bytes = bytes[SegmentBytes..])
+        {
+            bool isLast = bytes.Length <= SegmentBytes;
+            var segment = isLast ? bytes : bytes[..SegmentBytes];
+            if (isText) json.WriteStringValueSegment(segment.Span, isLast);
+            else json.WriteBase64StringSegment(segment.Span, isLast);
+            if (isLast) return;
+            await json.FlushAsync().ConfigureAwait(false);
+            await drain().ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Returns whether the key and all arguments are UTF-8.</summary>
     private bool WriteHead(Utf8JsonWriter json, Item change)

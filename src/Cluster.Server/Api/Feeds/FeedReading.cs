@@ -90,13 +90,15 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
     /// </summary>
     private async Task ListChildrenAsync(int parent, CancellationToken cancellation)
     {
-        if (await changes.EndOfAsync(parent, Lsn.None, cancellation).ConfigureAwait(false) is { Children.Count: 0 } pending) throw pending;
+        await changes.AwaitChildrenAsync(parent, cancellation).ConfigureAwait(false);
         foreach (int child in cursor.DueAfter(parent, slots.Map).ToList())
-            cursor.Positions[child] = new(FeedStage.Reading, await OriginAsync(child).ConfigureAwait(false));
-        await OriginAsync(parent).ConfigureAwait(false);
-        cursor.ForgetEnded(slots.Map);
+        {
+            var (origin, _) = await changes.Elements.OriginAsync(child, slot, cancellation).ConfigureAwait(false);
+            cursor.Positions[child] = new(FeedStage.Reading, origin);
+        }
 
-        Task<long> OriginAsync(int shard) => changes.Elements.OriginAsync(shard, slot, cancellation);
+        await changes.Elements.OriginAsync(parent, slot, cancellation).ConfigureAwait(false);
+        cursor.ForgetEnded(slots.Map);
     }
 
     private void BeginDue(CancellationToken cancellation)
@@ -106,7 +108,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
             bool isCopy = position.Stage < FeedStage.Reading;
             if (position.Stage == FeedStage.Ended || _sources.ContainsKey(shard)) continue;
             if (isCopy && _sources.Values.Any(static source => source.IsCopy)) continue;
-            var reading = pieces.ReadAsync(new ElementSource(changes.Elements, slot, shard), position, cancellation);
+            var reading = pieces.ReadAsync(shard, position, cancellation);
             _sources[shard] = new Source(reading.GetAsyncEnumerator(cancellation), isCopy);
         }
     }

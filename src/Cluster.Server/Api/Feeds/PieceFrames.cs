@@ -2,24 +2,20 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Cluster.Actors.Slots.Changes;
-using Cluster.Server.Http;
 using Cluster.Shards.Slots.Changes;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Feeds;
 
-/// <summary>The pieces of either feed on a link: a header with the stage, length, LSN, term and lag, and then the items.</summary>
+/// <summary>The pieces of a feed on a link: a header with the stage, length, LSN, term and lag, and then the items.</summary>
 internal static class PieceFrames
 {
-    public const string MediaType = "application/x-cluster-pieces";
+    private const string MediaType = "application/x-cluster-pieces";
 
     private const int HeaderBytes = 1 + sizeof(int) + 3 * sizeof(long);
 
     // In the place of a stage. The frame then holds a message.
     private const byte Transient = 0xFD, Gap = 0xFE, OtherHistory = 0xFF;
-
-    public static bool AreAskedFor(HttpContext context) =>
-        ReferenceEquals(Caller.Of(context), Caller.Node) && context.Request.Headers.Accept == MediaType;
 
     public static async Task WriteAsync(HttpContext context, IAsyncEnumerable<FeedPiece> pieces)
     {
@@ -38,9 +34,8 @@ internal static class PieceFrames
     }
 
     /// <summary>Ends only with an exception.</summary>
-    /// <param name="prefix">Precedes the message of the other node's error.</param>
     public static async IAsyncEnumerable<FeedPiece> ReadAsync(
-        HttpResponseMessage reply, string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+        HttpResponseMessage reply, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var from = await reply.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
         byte[] header = new byte[HeaderBytes];
@@ -51,7 +46,8 @@ internal static class PieceFrames
             await from.ReadExactlyAsync(items, cancellation).ConfigureAwait(false);
             if (header[0] >= Transient)
             {
-                string message = prefix + Encoding.UTF8.GetString(items);
+                string message = Encoding.UTF8.GetString(items);
+                if (ChangeFeedException.IsOfOlderNode(message)) throw ChangeFeedException.Of(message);
                 throw new ChangeFeedException(message, header[0] == Transient) { IsOfOtherHistory = header[0] == OtherHistory };
             }
 

@@ -1,5 +1,6 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
+using Cluster.Actors.Slots;
 using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
@@ -8,33 +9,24 @@ using Cluster.Shards.Slots.Changes;
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>
-/// Reads one shard for either feed, from this node's replica or over the link from another node's.
+/// Reads one shard of a feed, from this node's replica or over the link from another node's.
 /// Invariant: a piece is passed on only when it is whole. So a broken stream splits no atomic write, and the next replica can continue
 /// at its position.
 /// </summary>
-internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
+internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed local, string slot)
 {
-    /// <summary>The other nodes that have a replica of the shard, and are up.</summary>
-    public NodeView[] OtherReplicas(int shard)
-    {
-        var topology = self.Topology.Current;
-        return
-        [
-            .. topology.Shards.Where(view => view.Shard == shard).SelectMany(view => view.Replicas)
-                .Select(replica => topology.Find(replica.Node)).OfType<NodeView>()
-                .Where(node => node.Id != self.NodeId && node.Status == NodeStatus.Up),
-        ];
-    }
+    /// <summary>How long another node may take to begin its reply.</summary>
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Ends after a copy or at a seal. It fails when every replica has failed in turn.</summary>
     public async IAsyncEnumerable<FeedPiece> ReadAsync(
-        IPieceSource source, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
+        int shard, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        for (var replicas = ReplicasToTry(source.Shard); ;)
+        for (var replicas = ReplicasToTry(shard); ;)
         {
             var pieces = replicas.Dequeue() is { } other
-                ? ReadFromAsync(other, source, from, cancellation)
-                : source.ReadAsync(from, cancellation);
+                ? ReadFromAsync(other, shard, from, cancellation)
+                : local.ReadAsync(shard, slot, from, cancellation);
             await using var reading = pieces.GetAsyncEnumerator(cancellation);
             for (long answers = 0; ; answers += from.Stage == FeedStage.Reading ? 1 : 0)
             {
@@ -45,7 +37,7 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
                 catch (ChangeFeedException e) when (e.IsTransient && (answers > 1 || replicas.Count > 0))
                 {
                     // The first answer waits for nothing, so it does not show that a replica works.
-                    if (answers > 1) replicas = ReplicasToTry(source.Shard);
+                    if (answers > 1) replicas = ReplicasToTry(shard);
                     break;
                 }
 
@@ -55,6 +47,18 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
                 if (isLast) yield break;
             }
         }
+    }
+
+    /// <summary>The other nodes that have a replica of the shard, and are up.</summary>
+    private NodeView[] OtherReplicas(int shard)
+    {
+        var topology = self.Topology.Current;
+        return
+        [
+            .. topology.Shards.Where(view => view.Shard == shard).SelectMany(view => view.Replicas)
+                .Select(replica => topology.Find(replica.Node)).OfType<NodeView>()
+                .Where(node => node.Id != self.NodeId && node.Status == NodeStatus.Up),
+        ];
     }
 
     /// <summary>Where to read the shard, in this order. Null is this node, which also says why there is no replica.</summary>
@@ -67,19 +71,19 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
 
     /// <summary>A failure of the link is transient, and so is a reply that ends without saying why.</summary>
     private async IAsyncEnumerable<FeedPiece> ReadFromAsync(
-        NodeView node, IPieceSource source, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
+        NodeView node, int shard, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var pieces = RequestAsync(node, source, from, cancellation).GetAsyncEnumerator(cancellation);
+        await using var pieces = RequestAsync(node, shard, from, cancellation).GetAsyncEnumerator(cancellation);
         while (true)
         {
             try
             {
                 if (!await pieces.MoveNextAsync().ConfigureAwait(false)) throw new EndOfStreamException();
             }
-            catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
             {
                 cancellation.ThrowIfCancellationRequested();
-                throw new ChangeFeedException($"shard {source.Shard} cannot be read from {node.Name}: {e.Message}", isTransient: true);
+                throw new ChangeFeedException($"shard {shard} cannot be read from {node.Name}: {e.Message}", isTransient: true);
             }
 
             yield return pieces.Current;
@@ -87,12 +91,13 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers)
     }
 
     private async IAsyncEnumerable<FeedPiece> RequestAsync(
-        NodeView node, IPieceSource source, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
+        NodeView node, int shard, FeedPosition from, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        using var client = peers.CreateClient(source.ReplyTimeout);
-        using var request = new HttpRequestMessage(HttpMethod.Get, PeerClient.UrlOf(node, source.TargetOf(from)));
-        request.Headers.Accept.Add(new(PieceFrames.MediaType));
+        string target = string.Create(CultureInfo.InvariantCulture,
+            $"{FeedEndpoint.Path}{Uri.EscapeDataString(slot)}?shard={shard}&stage={(int)from.Stage}&lsn={from.Lsn}&term={from.Term}");
+        using var client = peers.CreateClient(ReplyTimeout);
+        using var request = new HttpRequestMessage(HttpMethod.Get, PeerClient.UrlOf(node, target));
         using var reply = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
-        await foreach (var piece in source.ReceiveAsync(node, reply, from, cancellation).ConfigureAwait(false)) yield return piece;
+        await foreach (var piece in PieceFrames.ReadAsync(reply, cancellation).ConfigureAwait(false)) yield return piece;
     }
 }

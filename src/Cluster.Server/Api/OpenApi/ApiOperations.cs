@@ -30,21 +30,6 @@ internal static class ApiOperations
     private static readonly ApiField MaxRecords = Number("maxRecords", "The records that a slot may retain.");
     private static readonly ApiField MaxIdle = Number("maxIdle", "The seconds that its consumer may be away.");
 
-    private static readonly ApiField[] Change =
-    [
-        Number("shard", "The shard."), Number("lsn", "The record."), Number("term", "Its term."), Number("time", "µs since 1970."),
-        Text("position", "Like upTo, but it also names the history and the end of the shard."),
-        Text("op", "What happened, such as put, delete, flush or swap."), Text("type", "The type of a key that is not a string."),
-        Number("db", "The database."), Number("otherDb", "The one that it was swapped with."),
-        Text("key", "A key in UTF-8."), Text("keyBase64", "Any other key."),
-        Text("value", "A value in UTF-8."), Text("valueBase64", "Any other value."), Number("valueBytes", "The size of an omitted value."),
-        Number("expiresAt", "When the key expires."), Flag("more", "The record has further changes."),
-        Number("upTo", "In place of a change: all up to this LSN was sent."), Text("error", "In place of a change: why the stream ends."),
-        Flag("transient", "With an error: a retry on this or another node may succeed."),
-        new("children", "array", "With an error: a move has replaced the shard, and later changes are in these shards."),
-        new("parents", "array", "With children: the shards to read to their ends before them."),
-    ];
-
     private static readonly ApiField[] Element =
     [
         Text("op", "What happened, such as set, hset or lpop."), Number("db", "The database."), Text("key", "The key."),
@@ -106,15 +91,10 @@ internal static class ApiOperations
             Flag("only-shard", "With lsn: only that shard goes back."),
             Text("if-uncertain", "What to take if a clock was wrong at that time.", "earlier", "later", "stamped")),
 
-        "GET /api/changes/{slot}" => new(
-            "streamChanges", "Stream a shard's changes; a node without a replica redirects with 307", Lines with { Fields = Change },
-            Number("shard", "The default is 0."),
-            Number("after", "An LSN. The route also takes the text of a position. The default is the slot's position."),
-            Number("maxValue", "Values of more bytes are omitted. The default is 1 MiB."),
-            Text("db", "A database, or all. The default is 0.")),
         "GET /api/feeds/{slot}" => new(
-            "streamFeed", "Stream a copy and the changes of all shards, for a slot of elements", Lines with { Fields = Element },
-            Text("cursor", "Continue after it."), Text("from", "Where to begin without a cursor. The default is copy.", "copy", "now"),
+            "streamFeed", "Stream a copy and the changes of all shards", Lines with { Fields = Element },
+            Text("cursor", "Continue after it."),
+            Text("from", "Where to begin without a cursor. The default is copy, or a consumer or archiver slot's position.", "copy", "now"),
             Text("until", "End after the writes that were acknowledged before the request.", "now")),
         "PUT /api/feeds/{slot}" => new(
             "confirmFeed", "Release the changes through a cursor", Of(Flag("confirmed", "Always true.").Required()),
@@ -125,8 +105,8 @@ internal static class ApiOperations
         "PUT /api/slots" => new(
             "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
         "POST /api/slots/{slot}" => OnSlot(
-            "createSlot", "Create a slot", Text("kind", "The default is consumer.", "consumer", "archiver", "elements", "edits"),
-            Number("from", "The first LSN that it needs."), MaxBytes, MaxRecords, MaxIdle),
+            "createSlot", "Create a slot", Text("kind", "The default is elements.", "elements", "edits", "consumer", "archiver"),
+            Number("from", "The first LSN that a consumer or archiver slot needs."), MaxBytes, MaxRecords, MaxIdle),
         "PUT /api/slots/{slot}" => OnSlot(
             "advanceSlot", "Acknowledge changes", Number("through", "The last LSN that is no longer needed.").Required(),
             Flag("now", "Store the position at once.")),

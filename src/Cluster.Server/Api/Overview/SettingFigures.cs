@@ -18,11 +18,7 @@ internal static class SettingFigures
         [ReplicationSection.CommandTimeLimit] = "CommandTimeLimit",
         [ReplicationSection.KeepRetiredShards] = "KeepRetiredShards",
         [ReplicationSection.DiskCheckInterval] = "DiskCheckInterval",
-        [StorageSection.RefusesLateSlots] = "RefusesLateSlots",
-        [StorageSection.FeedsWholeStrings] = "FeedsWholeStrings",
-        [StorageSection.AllDatabases] = "AllDatabases",
         [ResourceSection.CacheSize] = "CacheSize",
-        [RoutingSection.ReportsHeap] = "ReportsHeap",
         [RespSection.ReadOnly] = "RespReadOnly",
         [RespSection.SentinelPort] = "SentinelPort",
     };

@@ -64,7 +64,7 @@ internal sealed record SlotHistoryDocument(
 /// <summary>What each shard has made of a command for a slot.</summary>
 internal sealed record SlotOutcome(string Slot, SlotOutcome.ShardRow[] Shards)
 {
-    /// <param name="Warning">The slot begins later than asked.</param>
+    /// <param name="Warning">The slot begins later than asked, which only a leader that runs 0.6.0 allows.</param>
     public sealed record ShardRow(int Shard, string? Error = null, long? RestartLsn = null, string? Warning = null)
     {
         public static ShardRow Of(int shard, SlotCommand command, SlotReply reply)

@@ -19,9 +19,10 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
 {
     public const string Path = "/api/slots";
     private const string LocalView = Path + "?view=local";
+    private const string NoManager = "this node's slot manager is not responding: try again";
 
     private const string Usage =
-        "expected POST with kind=archiver, consumer, elements or edits, and optionally from=LSN, maxRecords=N, maxBytes=N, "
+        "expected POST with kind=elements, edits, consumer or archiver, and optionally from=LSN, maxRecords=N, maxBytes=N, "
         + "maxIdle=SECONDS; or PUT, or DELETE";
 
     private string Name => context.RouteValue("slot");
@@ -37,9 +38,9 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
         var command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
         return ChangeAsync(kind switch
         {
-            "elements" => command with { SlotKind = ReplicationSlotKind.Elements },
+            "archiver" or "consumer" => command,
             "edits" => command with { SlotKind = ReplicationSlotKind.Edits },
-            _ => command,
+            _ => command with { SlotKind = ReplicationSlotKind.Elements },
         });
     }
 
@@ -59,7 +60,8 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
 
     private async Task SetLimitsAsync(long records, long bytes, long idle)
     {
-        string? refusal = await backend.Slots!.ShareAsync(new SetSlotLimits(records, bytes, idle * 1_000_000)).ConfigureAwait(false);
+        var limits = new SetSlotLimits(records, bytes, idle * 1_000_000);
+        string? refusal = backend.Slots is { } manager ? await manager.ShareAsync(limits).ConfigureAwait(false) : NoManager;
         await (refusal is null ? HistoryAsync() : context.FailAsync(Status503ServiceUnavailable, refusal)).ConfigureAwait(false);
     }
 
@@ -67,7 +69,7 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     {
         var reply = backend.Slots is { } manager && await manager.GetAsync().ConfigureAwait(false) is { } settings
             ? context.ReplyJsonAsync(SlotHistoryDocument.Of(self.NodeName, settings))
-            : context.FailAsync(Status503ServiceUnavailable, "this node's slot manager is not responding: try again");
+            : context.FailAsync(Status503ServiceUnavailable, NoManager);
         await reply.ConfigureAwait(false);
     }
 

@@ -143,13 +143,10 @@ internal static class InfoCommand
     private static void Memory(RespServices services, Action<string, object> line)
     {
         var budget = MemoryBudget.OfProcess;
-        long live = services.Data.LiveBytes, resident = Environment.WorkingSet;
-        var (used, peak) = services.ReportsHeap
-            ? (GC.GetTotalMemory(false), Math.Max(PeakMemory(), resident))
-            : (live, services.Data.PeakBytes);
-        line("used_memory", used);
-        line("used_memory_human", Megabytes(used));
-        line("used_memory_rss", resident);
+        long live = services.Data.LiveBytes, peak = services.Data.PeakBytes;
+        line("used_memory", live);
+        line("used_memory_human", Megabytes(live));
+        line("used_memory_rss", Environment.WorkingSet);
         line("used_memory_peak", peak);
         line("used_memory_peak_human", Megabytes(peak));
         line("used_memory_dataset", live);

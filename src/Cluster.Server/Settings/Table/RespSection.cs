@@ -64,7 +64,7 @@ internal static class RespSection
 
     public static readonly Setting<TimeSpan> StallTimeout = RespGroup.Add("stall-timeout", "60s", OfNode, TimeoutOrZero("1d"), """
     A connection is closed after this long without progress in a command, in a reply, or before AUTH.
-    It also holds for readers of /api/changes. 0 = never. Unit: duration.
+    It also holds for consumers of a feed. 0 = never. Unit: duration.
     """);
 
     public static readonly Setting<TimeSpan> IdleTimeout = RespGroup.Add("idle-timeout", "0", OfNode, TimeoutOrZero("365d"), """

@@ -29,11 +29,6 @@ internal static class RoutingSection
     CLUSTER SCOPE overrides it for one connection.
     """);
 
-    public static readonly Setting<bool> ReportsHeap = Top.Add("used-memory", "data", Stored, Choice(("data", false), ("heap", true)), """
-    What INFO shows as used_memory and used_memory_peak. data = the cluster's live data, which maxmemory bounds, and its peak.
-    heap = this node's managed heap, and the highest resident size of its process, as release 0.2.0 did.
-    """);
-
     private static Identity ReadIdentity(SettingsReader reader, string key)
     {
         if (reader.Choice<Identity?>(key, ("cluster", Identity.Cluster), ("standalone", Identity.Standalone), ("auto", null)) is { } chosen)

@@ -76,22 +76,6 @@ internal static class StorageSection
     How long a slot that retains log may stay unused. 0s = no limit. Unit: duration.
     """);
 
-    public static readonly Setting<bool> RefusesLateSlots = SlotsGroup.Add(
-        "unavailable-start", "later", Stored, Choice(("later", false), ("refuse", true)), """
-    What happens if a slot is to begin at a record that the replicas no longer all keep. later = it begins at the oldest one that they
-    keep, and the reply says so. refuse = the command fails.
-    """);
-
-    public static readonly Setting<bool> FeedsWholeStrings = Top.Add(
-        "feed-large-strings", "value", Stored, Choice(("value", true), ("length", false)), """
-    What a change feed gets when a string above 8 KiB is changed in part, renamed, or given an expiry time. value = the whole string, which
-    each such change then writes to the log. length = only its length, so that APPEND, SETBIT and EXPIRE cost as little as without a feed.
-    """);
-
-    public static readonly Setting<bool> AllDatabases = Top.Add("all-databases", "off", Stored, Switch, """
-    What a change feed and `cluster archive restore --keys` cover if they name no database. on = all. off = database 0.
-    """);
-
     public static readonly Setting<long> FreeBytesLow = Top.Add("free-bytes-low", "128MiB", OfNode, Size(0, 1L << 50), """
     With less free space under data-dir, client writes get -MISCONF. Reads continue. The value must cover writes that are accepted but not
     yet on disk. 0 = writes stop only when the disk is full. Unit: bytes.

@@ -9,19 +9,19 @@ public sealed class ChangeFeedException(string message, bool isTransient) : Exce
     /// </summary>
     public bool IsTransient => isTransient;
 
-    /// <summary>Not empty if a move has ended the shard's feed. Its changes were delivered, and later ones are in these.</summary>
-    public IReadOnlyList<int> Children { get; internal init; } = [];
-
-    /// <summary>All shards whose feeds must have ended before the <see cref="Children"/> are read. A join has several.</summary>
-    public IReadOnlyList<int> Parents { get; internal init; } = [];
-
-    /// <summary>The position at which the feed has ended. None if the shard no longer has the slot.</summary>
-    internal Lsn Through { get; init; }
-
     /// <summary>The position belongs to another history of the shard.</summary>
     internal bool IsOfOtherHistory { get; init; }
 
     /// <param name="error">The reply to a slot command.</param>
-    public static ChangeFeedException Of(string error) =>
-        new(error, error.Split(' ')[0] is not ("NOSLOT" or "SLOTLOST" or "SEALED" or "ERR"));
+    public static ChangeFeedException Of(string error) => IsOfOlderNode(error)
+        ? new("a node that runs 0.6.0 cannot serve a consumer or archiver slot as a feed: repeat this after all nodes are upgraded. "
+            + "The slot keeps its changes", isTransient: true)
+        : new(error, error.Split(' ')[0] is not ("NOSLOT" or "SLOTLOST" or "SEALED" or "ERR"));
+
+    /// <summary>This build asks again for a slot without elements. So only such a node's refusal of one gets as far as an error.</summary>
+    internal static bool IsOfOlderNode(string error) => SlotErrors.IsWithoutElements(error) || error == SlotErrors.UnknownCommand;
+
+    internal static ChangeFeedException Passed(int shard) => new(
+        $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again without a cursor",
+        isTransient: false);
 }

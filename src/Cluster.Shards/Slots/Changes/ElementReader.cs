@@ -12,7 +12,7 @@ namespace Cluster.Shards.Slots.Changes;
 /// <summary>
 /// Turns committed records into the changes of elements (docs/design/feed.md). A record gives its swaps, then its note, then its strings.
 /// Invariants:
-/// E1 A change that the record cannot describe ends the feed. A slot of edits gets a new copy if the note was too large.
+/// E1 A record that does not describe all its changes gives none. It ends a feed of elements. Any other feed copies the shard again.
 /// E2 A flush begins its piece, so a consumer may carry it out before it stores anything of that piece.
 /// E3 Nothing follows the seal of a move, and no position lies at or after it.
 /// </summary>
@@ -20,7 +20,15 @@ internal sealed class ElementReader
 {
     private readonly NoteWriter _items = new(int.MaxValue);
 
-    /// <summary>The slot has the kind that knows edits.</summary>
+    private enum Outcome
+    {
+        Added,
+        Sealed,
+        Unnoted,
+        NoteTooLarge,
+    }
+
+    /// <summary>The slot has any other kind than elements.</summary>
     public bool TakesEdits { get; set; }
 
     /// <param name="word">A further argument, or empty.</param>
@@ -44,32 +52,35 @@ internal sealed class ElementReader
         {
             var record = RecordView.FromTrusted(rest[..RecordView.LengthAt(rest)]);
             rest = rest[record.Length..];
-            if (TakesEdits && HasLostNote(record))
-            {
-                if (!_items.Bytes.IsEmpty) EndPiece();
-                return [.. pieces, new FeedPiece(new(FeedStage.Copying, record.Lsn.Value), [])]; // E1
-            }
-
-            var ofDatabases = DatabaseChanges.Of(records.Shard, records.Keys, record, only: null);
-            if (ofDatabases is [{ Kind: ChangeKind.Flush }] && !_items.Bytes.IsEmpty) EndPiece(); // E2
+            var ofDatabases = DatabaseChanges.Of(record);
+            if (ofDatabases is [{ SwappedWith: null }] && !_items.Bytes.IsEmpty) EndPiece(_items.Bytes.Length); // E2
+            int earlierBytes = _items.Bytes.Length;
             if (record.Kind is RecordKind.Keys or RecordKind.FlushKeys) _items.Begin(NoteCode.Write).Add(record.Timestamp);
-            foreach (var change in ofDatabases ?? [])
+            foreach (var (database, other) in ofDatabases ?? [])
             {
-                if (change.Kind == ChangeKind.Flush) AddFlush(_items, records.Keys, change.Database);
-                else _items.Begin(NoteCode.SwapDb, change.Database!.Value, default).Add(change.OtherDatabase!.Value);
+                if (other is null) AddFlush(_items, records.Keys, database);
+                else _items.Begin(NoteCode.SwapDb, database!.Value, default).Add(other.Value);
             }
 
-            bool seals = record.Kind == RecordKind.Keys && AddKeys(records, record);
-            position = seals ? new(FeedStage.Ended) : new(FeedStage.Reading, record.Lsn.Value, record.Term.Value); // E3
+            var outcome = record.Kind == RecordKind.Keys ? AddKeys(records, record) : Outcome.Added;
+            if (outcome is Outcome.Unnoted or Outcome.NoteTooLarge) // E1
+            {
+                if (!TakesEdits) throw Undescribed(records, record.Lsn, ReasonFor(outcome));
+                if (earlierBytes > 0) EndPiece(earlierBytes);
+                _items.Clear();
+                return [.. pieces, new FeedPiece(new(FeedStage.Copying, record.Lsn.Value), [])];
+            }
+
+            position = outcome == Outcome.Sealed ? new(FeedStage.Ended) : new(FeedStage.Reading, record.Lsn.Value, record.Term.Value); // E3
         }
 
-        EndPiece();
+        EndPiece(_items.Bytes.Length);
         return pieces;
 
-        void EndPiece()
+        void EndPiece(int bytes)
         {
             long behind = position.Stage == FeedStage.Ended ? 0 : Math.Max(0, records.Commit.Value - position.Lsn);
-            pieces.Add(new FeedPiece(position, _items.Bytes.ToArray(), behind));
+            pieces.Add(new FeedPiece(position, _items.Bytes[..bytes].ToArray(), behind));
             _items.Clear();
         }
     }
@@ -81,23 +92,20 @@ internal sealed class ElementReader
         return true;
     }
 
-    private static bool HasLostNote(in RecordView record)
-    {
-        for (var rest = record.Kind == RecordKind.Keys ? record.Payload : []; TryTake(ref rest, out var operation);)
-            if (operation.Kind == KeyOperationKind.Delete && RecordNote.IsKey(operation.Key)) return true;
-        return false;
-    }
-
     private static ChangeFeedException Undescribed(CommittedRecords records, Lsn lsn, string why) =>
         new($"the write at LSN {lsn} of shard {records.Shard} {why}: start again without a cursor", isTransient: false);
 
-    private static ChangeFeedException Unnoted(CommittedRecords records, Lsn lsn) =>
-        Undescribed(records, lsn, "was made while the slot was lost or dropped, so the log lacks its elements");
+    private static string ReasonFor(Outcome outcome) => outcome == Outcome.Unnoted
+        ? "was made while the slot was lost or dropped, so the log lacks its elements"
+        : $"has changed more elements than fit into {RecordNote.BytesMax} bytes";
 
-    /// <summary>Returns true if the record seals the shard.</summary>
-    private bool AddKeys(CommittedRecords records, in RecordView record)
+    /// <summary>A record that turns out to be undescribed leaves some of its items behind.</summary>
+    private Outcome AddKeys(CommittedRecords records, in RecordView record)
     {
-        bool hasNote = TryAddNote(records, record, out var newest), seals = false;
+        var note = AddNote(records, record, out var newest);
+        if (note == Outcome.NoteTooLarge) return note;
+        if (newest is not null && !TakesEdits) return Outcome.Unnoted;
+        bool hasNote = note == Outcome.Added, seals = false;
         PagedStringChanges? paged = null;
         for (var rest = record.Payload; TryTake(ref rest, out var operation);)
         {
@@ -105,49 +113,51 @@ internal sealed class ElementReader
             if (SystemKeys.Contains(operation.Key))
             {
                 seals |= isPut && operation.Key.SequenceEqual(MoveMark.Key) && MoveMark.Read(operation.Value).Phase == MovePhase.Sealed;
-                if (isPut && !hasNote && JournalKeys.Split(operation.Key, out _, out _) == JournalKeys.Events)
-                    throw Unnoted(records, record.Lsn);
+                bool lacksEvents = !hasNote && JournalKeys.Split(operation.Key, out _, out _) == JournalKeys.Events;
+                if (lacksEvents && (isPut || TakesEdits)) return Outcome.Unnoted;
                 if (isPut && IsLibrary(records, operation.Key, out var library))
                     _items.Begin(NoteCode.LoadLibrary, 0, default).Add(library).Add(operation.Value);
             }
             else if (PageKey.Is(operation.Key) || operation.Database == DatabaseTable.None) continue;
             else if (isPut && operation.Tag == StringHead.Tag && newest is { } owner)
                 AddEdits(records, record, operation, paged ??= PagedStringChanges.Of(record.Payload, owner));
-            else if (isPut && KeyTags.TypeOf(operation.Tag) == KeyType.String) AddString(records, record, operation);
+            else if (isPut && KeyTags.TypeOf(operation.Tag) == KeyType.String)
+            {
+                if (!TryAddString(records, record, operation)) return Outcome.Unnoted;
+            }
             else if (hasNote) continue;
-            else if (isPut) throw Unnoted(records, record.Lsn);
+            else if (isPut) return Outcome.Unnoted;
             else _items.Begin(NoteCode.Del, operation.Database, SpaceKeys.NameOf(operation.Key));
         }
 
-        return seals;
+        return seals ? Outcome.Sealed : Outcome.Added;
     }
 
     /// <summary>Also adds the deletions of libraries, because a new library may take the names of their functions.</summary>
     /// <param name="newest">Null unless the note has edits.</param>
-    private bool TryAddNote(CommittedRecords records, in RecordView record, out PageOwner? newest)
+    private Outcome AddNote(CommittedRecords records, in RecordView record, out PageOwner? newest)
     {
         newest = null;
-        bool hasNote = false;
+        var outcome = Outcome.Unnoted;
         for (var rest = record.Payload; TryTake(ref rest, out var operation);)
         {
             if (operation.Kind == KeyOperationKind.Delete && IsLibrary(records, operation.Key, out var library))
                 _items.Begin(NoteCode.DeleteLibrary, 0, default).Add(library);
             if (!RecordNote.IsKey(operation.Key)) continue;
-            if (operation.Kind == KeyOperationKind.Delete)
-                throw Undescribed(records, record.Lsn, $"has changed more elements than fit into {RecordNote.BytesMax} bytes");
+            if (operation.Kind == KeyOperationKind.Delete) return Outcome.NoteTooLarge;
             if (operation.Value is not [RecordNote.Version or RecordNote.VersionWithEdits, .. var items])
                 throw Undescribed(records, record.Lsn, "has a note of an unknown version");
             if (operation.Value[0] == RecordNote.VersionWithEdits)
             {
-                newest = TakesEdits ? PageOwner.Read(items) : throw Unnoted(records, record.Lsn);
+                newest = PageOwner.Read(items);
                 items = items[PageOwner.Bytes..];
             }
 
             _items.AddItems(items);
-            hasNote = true;
+            outcome = Outcome.Added;
         }
 
-        return hasNote;
+        return outcome;
     }
 
     /// <summary>Other shards than the first may have old copies of the libraries.</summary>
@@ -158,11 +168,14 @@ internal sealed class ElementReader
         return isSource;
     }
 
-    private void AddString(CommittedRecords records, in RecordView record, in KeyOperationView operation)
+    /// <summary>Returns false if the record has only a part of the value.</summary>
+    private bool TryAddString(CommittedRecords records, in RecordView record, in KeyOperationView operation)
     {
-        var value = operation.Tag == StringHead.Tag ? BaseOf(records, record, StringHead.Read(operation.Value)) : operation.Value;
+        var value = operation.Value;
+        if (operation.Tag == StringHead.Tag && !TryFindBase(record, StringHead.Read(operation.Value), out value)) return false;
         _items.Begin(NoteCode.Set, operation.Database, SpaceKeys.NameOf(operation.Key)).Add(value);
         AddExpiry(records, operation);
+        return true;
     }
 
     private void AddEdits(CommittedRecords records, in RecordView record, in KeyOperationView operation, PagedStringChanges paged)
@@ -180,10 +193,15 @@ internal sealed class ElementReader
     }
 
     /// <summary>The repair of an expiry time writes a string with pages, but whole.</summary>
-    private static ReadOnlySpan<byte> BaseOf(CommittedRecords records, in RecordView record, StringHead head)
+    private static bool TryFindBase(scoped in RecordView record, StringHead head, out ReadOnlySpan<byte> value)
     {
+        value = default;
         for (var rest = record.Payload; head.PatchesEnd == 0 && TryTake(ref rest, out var operation);)
-            if (operation.Key.SequenceEqual(head.Base.Span) && operation.Value.Length == head.Length) return operation.Value;
-        throw Unnoted(records, record.Lsn);
+        {
+            value = operation.Value;
+            if (operation.Key.SequenceEqual(head.Base.Span) && value.Length == head.Length) return true;
+        }
+
+        return false;
     }
 }

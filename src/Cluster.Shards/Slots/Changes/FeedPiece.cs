@@ -20,7 +20,7 @@ internal enum FeedStage : byte
 /// <param name="Term">That of the record; 0 if it is not known.</param>
 internal readonly record struct FeedPosition(FeedStage Stage, long Lsn = 0, long Term = 0);
 
-/// <summary>Whole atomic writes of one shard, or a part of its copy. Each feed has its own encoding of the items.</summary>
+/// <summary>Whole atomic writes of one shard, or a part of its copy. The items have the form of a note.</summary>
 /// <param name="Position">Where they end.</param>
 /// <param name="Behind">The later records that the replica had committed.</param>
 internal sealed record FeedPiece(FeedPosition Position, byte[] Items, long Behind = 0);

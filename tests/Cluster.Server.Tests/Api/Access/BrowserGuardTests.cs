@@ -22,7 +22,7 @@ public class BrowserGuardTests
     private static readonly string[] Routes =
     [
         "POST /api/slots/s", "PUT /api/slots/s", "DELETE /api/slots/s", "OPTIONS /api/slots/s", "POST /api/archive/snapshot",
-        "GET /api/changes/s?shard=0", "GET /api/topology", "GET /replication", "GET /metrics", "GET /api/archive/verify",
+        "GET /api/feeds/s", "GET /api/topology", "GET /replication", "GET /metrics", "GET /api/archive/verify",
     ];
 
     [Theory]

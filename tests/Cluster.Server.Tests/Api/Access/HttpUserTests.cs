@@ -56,9 +56,10 @@ public sealed class HttpUserTests : IAsyncLifetime
         await OkAsync("ACL SETUSER cdc on >hunter2 feed:* %R~a* %W~b* db=0");
         foreach (string beyond in new[] { "f?maxBytes=9999999999", "f?kind=archiver", "archive" })
             Assert.Equal(403, await StatusAsync("cdc", "POST /api/slots/" + beyond));
-        Assert.Equal(200, await StatusAsync("cdc", "POST /api/slots/f"));
+        Assert.Contains("needs the ACL rule http:admin", await TextAsync("cdc", "PUT /api/feeds/archive?cursor=any"));
+        Assert.Equal(200, await StatusAsync("cdc", "POST /api/slots/f?kind=consumer"));
         await OkAsync("SELECT 1", "SET a0 x", "SELECT 0", "SET b0 x", "MSET a1 x b1 x a2 x b2 x", "SET a3 x");
-        using var response = await SendAsync("cdc", "GET /api/changes/f?shard=0&db=all");
+        using var response = await SendAsync("cdc", "GET /api/feeds/f");
         using var feed = new StreamReader(await response.Content.ReadAsStreamAsync());
         var seen = new List<string>();
         while (seen is not [.., "a3"])

@@ -1,6 +1,4 @@
 using System.Text;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Tests.Support;
 using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
@@ -161,43 +159,19 @@ public sealed class DatabaseTests : NodeClients
     }
 
     [Fact]
-    public async Task A_feed_shows_one_database_until_its_swap_or_all_with_their_swaps()
+    public async Task A_feed_shows_all_databases_with_their_swaps()
     {
         await SayAsync("SET a 1,SELECT 1,SET b 1,FLUSHDB,MULTI,SET c 1,SWAPDB 1 2,SWAPDB 2 3,EXEC");
         await UntilAsync(() => Shards.StoreOf(0).Count == 2);
-        using var records = new CommittedRecords(0, default, Lsn.None, null);
-        using (var log = Shards.StoreOf(0).ReadCommitted(Lsn.None))
-        {
-            while (log.MoveNext()) records.Add(log.Current, 0);
-        }
-
-        Assert.Equal("Put0a.", Read(0));
-        Assert.Equal("Put0a.Put1b.Flush1.Swap12 Swap23 Put3c.", Read(null));
-        Assert.False(Assert.Throws<ChangeFeedException>(() => Read(3)).IsTransient);
-        for (var reader = new ChangeReader(records, null); reader.TryNext(out _);)
-        {
-            var (ahead, again) = (reader, reader);
-            Assert.Equal((ahead.TryNext(out var first), first), (again.TryNext(out var second), second));
-        }
-
-        string Read(int? database)
-        {
-            string text = "";
-            for (var reader = new ChangeReader(records, database); reader.TryNext(out var one);)
-                text += $"{one.Kind}{one.Database}{one.OtherDatabase}{Encoding.UTF8.GetString(one.Key.Span)}{(one.EndsRecord ? '.' : ' ')}";
-            return text;
-        }
+        Assert.Equal(
+            ["set 0:a 1", "set 1:b 1", "flush 1: 0 16383", "swapdb 1: 2", "swapdb 2: 3", "set 3:c 1"], FedChanges.Of(Shards.StoreOf(0)));
     }
 
     [Fact]
     public async Task The_flush_of_another_shard_is_no_change_of_a_numbered_database()
     {
         await SayAsync("FLUSHDB");
-        using var records = new CommittedRecords(1, default, Lsn.None, null) { Keys = KeyRange.Initial(1, 2) };
-        using var log = Shards.StoreOf(0).ReadCommitted(Lsn.None);
-        while (log.MoveNext()) records.Add(log.Current, 0);
-        Assert.True(new ChangeReader(records, 0).TryNext(out _));
-        Assert.False(new ChangeReader(records, 1).TryNext(out _));
+        Assert.Equal(["flush 0: 8192 16383"], FedChanges.Of(Shards.StoreOf(0), keys: KeyRange.Initial(1, 2)));
     }
 
     [Fact]

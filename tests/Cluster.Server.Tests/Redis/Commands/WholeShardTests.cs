@@ -1,7 +1,4 @@
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Commands;
@@ -58,27 +55,5 @@ public class WholeShardTests : NodeClients
         await Main.CallAsync(["SADD", "set", .. Members]);
         string[] replies = await RunAsync(Main, "SET text 1", "SCAN 0 TYPE set", "SCAN 0 TYPE string", "SCAN 0 TYPE hash", "DBSIZE");
         Assert.Equal(["+OK", "0 set", "0 text", "0", ":2"], replies);
-    }
-
-    [Fact]
-    public async Task A_change_feed_names_a_collection_and_ends_each_record_at_its_last_visible_change()
-    {
-        await Main.CallAsync(["SADD", "set", .. Members]);
-        await RunAsync(Main, "MULTI", "SET text 1", "SADD set new", "EXEC", "DEL set");
-        using var records = new CommittedRecords(0, default, Lsn.None, null);
-        using (var log = Shards.StoreOf(0).ReadCommitted(Lsn.None))
-        {
-            while (log.MoveNext()) records.Add(log.Current, 0);
-        }
-
-        var changes = new List<(ChangeKind, KeyType, int, bool)>();
-        for (var reader = new ChangeReader(records); reader.TryNext(out var change);)
-            changes.Add((change.Kind, change.Type, change.Value.Length, change.EndsRecord));
-        Assert.Equal(
-            [
-                (ChangeKind.Put, KeyType.Set, 0, true), (ChangeKind.Put, KeyType.String, 1, false), (ChangeKind.Put, KeyType.Set, 0, true),
-                (ChangeKind.Delete, KeyType.String, 0, true),
-            ],
-            changes);
     }
 }

@@ -30,7 +30,7 @@ public class DurableJournal : AsyncWriteJournal
     public DurableJournal(Config config)
     {
         _settings = PluginSettings.Read(config);
-        _codec = new PayloadCodec((ExtendedActorSystem)Context.System, _settings.Serializer);
+        _codec = PayloadCodec.Of((ExtendedActorSystem)Context.System, _pluginId, config);
         _log = PluginLogs.Of(Context.System).For(_settings, Kind);
     }
 

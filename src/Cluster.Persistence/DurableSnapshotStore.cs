@@ -18,7 +18,7 @@ public class DurableSnapshotStore : SnapshotStore
     public DurableSnapshotStore(Config config)
     {
         _settings = PluginSettings.Read(config);
-        _codec = new PayloadCodec((ExtendedActorSystem)Context.System, _settings.Serializer);
+        _codec = PayloadCodec.Of((ExtendedActorSystem)Context.System, Context.Self.Path.Name, config);
         _log = PluginLogs.Of(Context.System).For(_settings, Kind);
     }
 

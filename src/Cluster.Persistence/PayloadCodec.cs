@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 using AkkaSerialization = Akka.Serialization.Serialization;
@@ -11,6 +12,18 @@ namespace Cluster.Persistence;
 internal sealed class PayloadCodec(ExtendedActorSystem system, string defaultSerializer)
 {
     private PlainJsonPayloads? _plainJson;
+
+    /// <summary>
+    /// Akka gives every plugin the serializer json, which would replace the application's binding of System.Object and lose private data.
+    /// So that one counts only if the plugin's own section names it.
+    /// </summary>
+    /// <param name="config">The plugin's section with Akka's fallback.</param>
+    public static PayloadCodec Of(ExtendedActorSystem system, string pluginId, Config config)
+    {
+        string serializer = config.GetString("serializer") ?? "";
+        bool isFallback = serializer == "json" && !system.Settings.Config.HasPath($"{pluginId}.serializer");
+        return new PayloadCodec(system, isFallback ? "" : serializer);
+    }
 
     public (int Serializer, string Manifest, byte[] Bytes) Write(object payload)
     {

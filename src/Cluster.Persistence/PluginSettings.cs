@@ -15,9 +15,6 @@ internal sealed record PluginSettings
 
     public required long WriteBytesMax { get; init; }
 
-    /// <summary>The serializer for payload types that have no binding.</summary>
-    public required string Serializer { get; init; }
-
     /// <exception cref="ConfigurationException">A setting is invalid. The message names its key.</exception>
     public static PluginSettings Read(Config config)
     {
@@ -38,7 +35,6 @@ internal sealed record PluginSettings
             SegmentBytes = Size(config, "segment-bytes", 64L << 20, 64L << 10, 1L << 30),
             // A record takes a few bytes more than what is written.
             WriteBytesMax = Size(config, "write-bytes-max", 64L << 20, 1, RecordFormat.RecordBytesMax - 1024),
-            Serializer = config.GetString("serializer", ""),
         };
     }
 

@@ -114,7 +114,7 @@ public sealed class OpeningPluginLogTests : IDisposable
     {
         var settings = new PluginSettings
         {
-            Folder = _folder.Journal, Fsync = FsyncMode.Always, SegmentBytes = 64L << 20, WriteBytesMax = 32L << 20, Serializer = "",
+            Folder = _folder.Journal, Fsync = FsyncMode.Always, SegmentBytes = 64L << 20, WriteBytesMax = 32L << 20,
         };
         return new PluginLog(
             -2,

@@ -67,7 +67,12 @@ public static class ReplicatedPersistence
             .AddHocon(options.ToConfig(), HoconAddMode.Prepend)
             .WithJournal(events, (plugin => plugin.WithHealthCheck()) + journal)
             .WithSnapshot(new SnapshotPlugin(options.PluginIdentifier, isDefault), plugin => plugin.WithHealthCheck())
-            .StartActors((system, _) => { PluginSection.StoreOf(system, events.PluginId); }); // a wrong setting ends the start
+            .StartActors((system, _) =>
+            {
+                // A wrong setting ends the start.
+                PluginSection.StoreOf(system, events.PluginId);
+                PluginSection.CheckAll(system);
+            });
     }
 
     /// <summary>

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Event;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Akka.Persistence.Replicated.Queries;
@@ -33,14 +32,8 @@ public sealed class ReplicatedReadJournal :
     {
         string path = config.GetString("write-plugin") is { Length: > 0 } given ? given : ReplicatedPersistence.JournalId;
         var journal = system.Settings.Config.GetConfig(path);
-        bool isReplicated = journal?.GetString("class")?.StartsWith(typeof(ReplicatedJournal).FullName!, StringComparison.Ordinal) == true;
-        if (path != ReplicatedPersistence.JournalId && !(isReplicated && PluginSection.IsSeparate(system, config.WithFallback(journal))))
-        {
-            system.Log.Warning("write-plugin has no effect: {0} is no replicated journal with separate = on. Queries use {1}",
-                path, ReplicatedPersistence.JournalId);
-            journal = system.Settings.Config.GetConfig(path = ReplicatedPersistence.JournalId);
-        }
-
+        if (journal is null || !PluginSection.HasClass<ReplicatedJournal>(journal))
+            throw new ConfigurationException($"write-plugin: {path} is no replicated journal, so these queries cannot read its events");
         PluginSection.WarnOfUnknown(system, "akka.persistence.query.journal.*", config, ["write-plugin", "local-reads"]);
         _readsLocally = config.GetBoolean("local-reads");
         (_store, _codec) = (PluginSection.StoreOf(system, path, config.WithFallback(journal)), new PayloadCodec(system));

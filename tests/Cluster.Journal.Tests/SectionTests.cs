@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence.Query;
+using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Copy;
 using Cluster.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,28 +50,55 @@ public class SectionTests(SharedNode shared)
     }
 
     [Fact]
-    public async Task A_section_keeps_what_release_0_3_0_stored_in_the_common_journal_unless_it_is_separate()
+    public async Task A_section_without_a_name_has_what_release_0_3_0_stored_in_the_common_journal_and_a_separate_one_has_not()
     {
         foreach (string command in File.ReadLines(Repository.Path("tests", "fixtures", "journal-v1", "plugin.txt")))
             await shared.Node.CallAsync(command.Replace("golden", _name));
-        await using var app = shared.Start(
-            $"akka.persistence.replicated.name = {_name}\n{Section("red")}{Section("blue", "separate = on")}");
+        string red = Section("red").Replace($"name = {_name}red", "timeout = 77s");
+        await using var app = shared.Start($"akka.persistence.replicated.name = {_name}\n{red}{Section("blue", "separate = on")}");
         Assert.True(await app.RecoverAsync("all", plugin: "red") is { Snapshot: byte[], Events: ["two"] });
         Assert.True(await app.RecoverAsync("all", plugin: "blue") is { Snapshot: null, Highest: 0 });
+        Assert.Equal(TimeSpan.FromSeconds(77), PluginSection.StoreOf(app.System, "red.journal").Settings.Timeout);
+    }
+
+    [Theory]
+    [InlineData("journal", "name = other")]
+    [InlineData("journal", "name = other, separate = off")]
+    [InlineData("snapshot-store", "endpoints = [\"127.0.0.1:1\"]")]
+    public async Task A_section_that_names_another_journal_fails_the_start_unless_it_is_separate(string kind, string settings)
+    {
+        string hocon = Section("red").Replace($"name = {_name}red,", "") + $"red.{kind} {{ {settings} }}";
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAkka("test", akka => akka.AddHocon($"akka.loglevel = OFF\n{hocon}", HoconAddMode.Prepend)
+            .WithReplicatedPersistence(options => options.Endpoints.Add(shared.Node.Endpoint)));
+        using var host = builder.Build();
+        string refusal = (await Assert.ThrowsAsync<ConfigurationException>(() => host.StartAsync())).Message;
+        Assert.Contains("remove name and endpoints", refusal);
+        Assert.Contains($"red.{kind}.separate = on", refusal);
+        await host.Services.GetRequiredService<ActorSystem>().Terminate();
+
+        await using var app = shared.Start(hocon);
+        Assert.Equal(refusal, Assert.Throws<ConfigurationException>(() => PluginSection.StoreOf(app.System, $"red.{kind}")).Message);
+    }
+
+    [Fact]
+    public async Task Queries_refuse_a_write_plugin_that_is_no_replicated_journal()
+    {
+        await using var app = shared.Start($"{Section("red", "separate = on")}red.query.write-plugin = akka.persistence.journal.inmem");
+        var refusal = Assert.ThrowsAny<Exception>(() => app.System.ReadJournalFor<ReplicatedReadJournal>("red.query"));
+        Assert.Contains("is no replicated journal", refusal.GetBaseException().Message);
     }
 
     [Fact]
     public async Task Each_setting_without_effect_is_named()
     {
-        await using var app = shared.Start(
-            $"akka.loglevel = WARNING\n{Section("red", "nmae = x")}red.query.write-plugin = akka.persistence.journal.inmem");
+        await using var app = shared.Start($"akka.loglevel = WARNING\n{Section("red", "separate = on, nmae = x")}");
         using var log = Inbox.Create(app.System);
         app.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Warning));
         await app.RecoverAsync("a", plugin: "red");
-        app.System.ReadJournalFor<ReplicatedReadJournal>("red.query");
         List<string> warnings = [];
-        while (warnings.Count < 5) warnings.Add($"{await log.ReceiveAsync(Client.Patience)}");
-        Assert.All(["red.journal.name", "red.journal.nmae", "red.snapshot-store.name", "red.snapshot-store.nmae", "write-plugin"],
+        while (warnings.Count < 2) warnings.Add($"{await log.ReceiveAsync(Client.Patience)}");
+        Assert.All(["red.journal.nmae", "red.snapshot-store.nmae"],
             key => Assert.Contains(warnings, warning => warning.Contains($"{key} has no effect")));
     }
 

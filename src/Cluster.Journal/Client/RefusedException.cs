@@ -5,10 +5,6 @@ internal sealed class RefusedException(string error) : IOException(error)
 {
     public string Code { get; } = error.Split(' ')[0];
 
-    /// <summary>The cluster is too old for the command.</summary>
-    public bool IsUnsupported => Message.StartsWith("ERR unknown command", StringComparison.Ordinal)
-        || Message.StartsWith("ERR this command needs feature level", StringComparison.Ordinal);
-
     /// <summary>Another node, or a later try, may serve the command.</summary>
     public bool IsPassing =>
         Code is "MOVED" or "TRYAGAIN" or "CLUSTERDOWN" or "UNKNOWN" or "LOADING" or "READONLY" or "NOREPLICAS" or "BUSY"

@@ -12,7 +12,6 @@ internal sealed class Stores : IExtension
     private readonly CancellationTokenSource _life = new();
     private readonly ConcurrentDictionary<object, Store> _stores = new();
     private readonly StoreSettings.LocalEndpoint? _local;
-    private readonly Config _common;
     private readonly ILoggingAdapter _log;
 
     private Stores(ExtendedActorSystem system)
@@ -20,19 +19,22 @@ internal sealed class Stores : IExtension
         _log = Logging.GetLogger(system, typeof(Store));
         var services = system.Settings.Setup.Get<DependencyResolverSetup>();
         _local = services.HasValue ? services.Value.DependencyResolver.GetService<StoreSettings.LocalEndpoint>() : null;
-        _common = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration()).GetConfig(StoreSettings.Path);
+        Common = system.Settings.Config.WithFallback(ReplicatedPersistence.DefaultConfiguration()).GetConfig(StoreSettings.Path);
         string[] known = [.. StoreSettings.Keys, PluginSection.Separate];
-        if (_common.AsEnumerable().Select(setting => setting.Key).Except(known).FirstOrDefault() is { } unknown)
+        if (Common.AsEnumerable().Select(setting => setting.Key).Except(known).FirstOrDefault() is { } unknown)
             throw new ConfigurationException($"{StoreSettings.Path}.{unknown}: there is no such setting");
         system.RegisterOnTermination(_life.Cancel);
     }
+
+    /// <summary>The section akka.persistence.replicated.</summary>
+    public Config Common { get; }
 
     public static Stores Of(ActorSystem system) => system.WithExtension<Stores, Provider>();
 
     public Store For(string path, Config section)
     {
         bool hasOwn = StoreSettings.Keys.Any(section.HasPath);
-        var config = hasOwn ? section.WithFallback(_common) : _common;
+        var config = hasOwn ? section.WithFallback(Common) : Common;
         var settings = new StoreSettings(config, _local, hasOwn ? path : StoreSettings.Path)
         {
             Moved = (former, present) => _log.Info("The journal has moved from {Former} to {Node}", former, present),

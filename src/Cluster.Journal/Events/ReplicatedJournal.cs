@@ -107,7 +107,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
                 var through = await partition.CallAsync(request).ConfigureAwait(false);
                 if (through.Number < last) return partition.DeleteAsync(persistenceId, last);
             }
-            catch (RefusedException refusal) when (refusal.IsUnsupported || refusal.Code == "NOPERM")
+            catch (RefusedException refusal) when (refusal.Code == "NOPERM")
             {
                 await partition.DeleteAsync(persistenceId, last).ConfigureAwait(false);
             }

@@ -78,7 +78,7 @@ internal sealed class Tail(Store store, string series, bool readsLocally = false
             + "After a restore or a drop, rebuild the projection from NoOffset.");
     }
 
-    /// <summary>The highest time of all partitions and their leaders' clocks. It is unknown below feature level 8.</summary>
+    /// <summary>The highest time of all partitions and their leaders' clocks. It is unknown to a user who may not ask.</summary>
     private async Task<long> PresentAsync()
     {
         try
@@ -86,7 +86,7 @@ internal sealed class Tail(Store store, string series, bool readsLocally = false
             var times = store.Partitions.Select(one => one.CallAsync(Request.Of("JOURNAL.PEEK", one.Key, SeriesNames.Clock)));
             return (await Task.WhenAll(times).ConfigureAwait(false)).Max(reply => reply.Number);
         }
-        catch (RefusedException refusal) when (refusal.IsUnsupported || refusal.Code == "NOPERM")
+        catch (RefusedException refusal) when (refusal.Code == "NOPERM")
         {
             return long.MaxValue;
         }

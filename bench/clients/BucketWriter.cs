@@ -4,13 +4,13 @@ namespace Cluster.Bench.Clients;
 
 internal sealed class BucketWriter(string nodes) : Writer("buckets")
 {
-    private readonly IBucket _bucket =
-        BucketClient.Connect(nodes, "bench", new() { AttemptTimeout = TimeSpan.FromSeconds(5), Mapping = BucketMapping.Version3 });
+    private readonly DocumentCollection<Entry> _entries =
+        DocumentStore.Connect(nodes, "bench", new() { AttemptTimeout = TimeSpan.FromSeconds(5) }).Collection<Entry>();
 
-    protected override Task AddAsync(int number) => _bucket.InsertAsync(new Entry(number));
+    protected override Task AddAsync(int number) => _entries.InsertAsync(new Entry(number));
 
     protected override async Task<IEnumerable<int>> ReadAsync() =>
-        await _bucket.FindAsync<Entry>(entry => entry.Number > 0).Select(entry => entry.Number).ToListAsync();
+        (await _entries.Where(entry => entry.Number > 0).ToListAsync()).Select(entry => entry.Number);
 
     private sealed record Entry(int Number);
 }

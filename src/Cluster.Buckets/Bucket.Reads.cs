@@ -1,4 +1,3 @@
-using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using MongoDB.Bson;
 
@@ -12,27 +11,13 @@ public sealed partial class Bucket
 
     public BsonDocument? Get(BsonValue id) => Get<BsonDocument>(id);
 
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public T? Get<T>(BsonValue id) => Find<T>(BucketQuery.ById(id)).FirstOrDefault();
 
     public IEnumerable<BsonDocument> Find(BucketQuery? query = null) => Find<BsonDocument>(query);
 
     /// <summary>Streams the matches from the state in which the enumeration begins. The bucket may be written meanwhile.</summary>
-    /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
-    public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(Types.OfClass<T>(query)), default);
-
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    [OverloadResolutionPriority(-1)] // for a literal null
-    public IEnumerable<T> Find<T>(Expression<Func<T, bool>> filter) => Find<T>(Where(filter));
-
-    /// <summary>Translates a condition into this bucket's names and values, or throws <see cref="BucketError.InvalidInput"/>.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
-
-    /// <summary>The stored path of a member, for sorts, indexes and updates.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
+    /// <typeparam name="T">BsonDocument, string (JSON) or byte[] (BSON).</typeparam>
+    public IEnumerable<T> Find<T>(BucketQuery? query = null) => Run<T>(new CompiledQuery(query), default);
 
     public IAsyncEnumerable<BsonDocument> FindAsync(BucketQuery? query = null, CancellationToken cancellation = default) =>
         FindAsync<BsonDocument>(query, cancellation);
@@ -41,13 +26,14 @@ public sealed partial class Bucket
     public async IAsyncEnumerable<T> FindAsync<T>(
         BucketQuery? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        using var matches = Run<byte[]>(new CompiledQuery(Types.OfClass<T>(query)), cancellation).GetEnumerator();
+        var decode = DocumentForms.DecoderOf<T>();
+        using var matches = Run<byte[]>(new CompiledQuery(query), cancellation).GetEnumerator();
         while (await Task.Run(() => ReadSome(matches), cancellation).ConfigureAwait(false) is { Count: > 0 } documents)
         {
             foreach (byte[] document in documents)
             {
                 cancellation.ThrowIfCancellationRequested();
-                yield return Types.Decode<T>(document);
+                yield return decode(document);
             }
         }
     }
@@ -57,7 +43,8 @@ public sealed partial class Bucket
         if (query is not (null or { Filter.ElementCount: 0, Offset: >= 0, Limit: null or >= 0, Hint: null }))
             return Explain(query with { Sort = null }, cancellation).Returned;
         using var snapshot = _pager.OpenSnapshot();
-        long all = CatalogOf(snapshot).Select(snapshot, query?.Collection).Counters.Documents;
+        var catalog = CatalogOf(snapshot).Select(snapshot, query?.Collection);
+        long all = catalog.Counters.Documents - ExpiredRecords(snapshot, catalog).LongCount();
         return Math.Clamp(all - (query?.Offset ?? 0), 0, query?.Limit ?? long.MaxValue);
     }
 
@@ -71,7 +58,7 @@ public sealed partial class Bucket
         ArgumentNullException.ThrowIfNull(field);
         using var snapshot = _pager.OpenSnapshot();
         var compiled = new CompiledQuery(query) { DistinctField = query is { Pick: not null } or { Omit: not null } ? null : new(by) };
-        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), compiled, cancellation);
+        using var cursor = Query(snapshot, compiled, cancellation);
         return DistinctValues.Of(cursor, FieldPath.Parse(field));
     }
 
@@ -79,7 +66,7 @@ public sealed partial class Bucket
     public QueryPlan Explain(BucketQuery query, CancellationToken cancellation = default)
     {
         using var snapshot = _pager.OpenSnapshot();
-        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), new CompiledQuery(query), cancellation);
+        using var cursor = Query(snapshot, new CompiledQuery(query), cancellation);
         return cursor.Explain();
     }
 
@@ -107,11 +94,20 @@ public sealed partial class Bucket
         return documents;
     }
 
-    internal IEnumerable<T> Run<T>(CompiledQuery query, CancellationToken cancellation)
+    internal IEnumerable<T> Run<T>(CompiledQuery query, CancellationToken cancellation) =>
+        Run(query, DocumentForms.DecoderOf<T>(), cancellation);
+
+    private QueryCursor Query(PageSnapshot snapshot, CompiledQuery query, CancellationToken cancellation)
+    {
+        var catalog = CatalogOf(snapshot);
+        return new QueryCursor(snapshot, catalog, query, ExpiredDocuments.Of(catalog, _expiryTime), cancellation);
+    }
+
+    private IEnumerable<T> Run<T>(CompiledQuery query, Func<byte[], T> decode, CancellationToken cancellation)
     {
         using var snapshot = _pager.OpenSnapshot();
-        using var cursor = new QueryCursor(snapshot, CatalogOf(snapshot), query, cancellation);
-        while (cursor.MoveNext()) yield return Types.Decode<T>(cursor.CopyDocument());
+        using var cursor = Query(snapshot, query, cancellation);
+        while (cursor.MoveNext()) yield return decode(cursor.CopyDocument());
     }
 
     internal async IAsyncEnumerable<BucketChange> FollowAsync(

@@ -1,4 +1,3 @@
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Replication;
 
 namespace Cluster.Buckets;
@@ -35,11 +34,9 @@ public sealed partial class Bucket
         AcquireWriter();
         try
         {
-            int before = MappingMark();
             // With a commit log the file is only a copy, so it needs no sync.
             if (_receiver.Apply(batch, sync: _options.CommitLog is null))
             {
-                if (MappingMark() != before) _types = ReadTypes();
                 NotifyWatchers();
                 _sender?.Signal();
             }
@@ -83,19 +80,20 @@ public sealed partial class Bucket
         transaction.Commit(evenIfEmpty: _pager.State.IsReplica);
     }
 
+    /// <summary>Promotes a replica and ends its expiries in one transaction, so that it shows and keeps all its documents.</summary>
+    internal void PromoteWithoutExpiry()
+    {
+        using var transaction = Begin(promote: true);
+        foreach (var index in transaction.Writer.Catalog.Indexes.Where(index => index.ExpirySeconds is not null))
+            transaction.SetExpiry(index.Name, after: null);
+        transaction.Commit(evenIfEmpty: true);
+    }
+
     /// <summary>The batches that bring an empty replica to one committed state.</summary>
     internal IEnumerable<ReplicationBatch> ReadWholeBucket()
     {
         using var snapshot = _source.ReadAll(default, BatchBytes, null, out var batches);
         foreach (var batch in batches) yield return batch;
-    }
-
-    /// <summary>Changes whenever a replica's mapping may have changed. A cluster's copy maps no objects.</summary>
-    private int MappingMark()
-    {
-        if (_options.CommitLog is not null || _pager.State.PageCount == 0) return -1;
-        using var snapshot = _pager.OpenSnapshot();
-        return new MetaPage(snapshot.Read(0)).Mapping;
     }
 
     private Task<ReplicationResult> SyncAndSendAsync()

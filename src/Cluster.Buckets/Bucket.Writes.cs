@@ -13,7 +13,6 @@ public sealed partial class Bucket
     public BsonValue Insert<T>(T document) => Write(transaction => transaction.Insert(document));
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public IReadOnlyList<BsonValue> InsertMany<T>(IEnumerable<T> documents) => Write(transaction => transaction.InsertMany(documents));
 
     /// <inheritdoc cref="BucketTransaction.Replace"/>
@@ -109,14 +108,7 @@ public sealed partial class Bucket
             var pages = _pager.Begin();
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Writes;
-            var writer = new DocumentWriter(pages, catalog, _options, cancellation);
-            if (_options.CommitLog is null)
-            {
-                var used = Types.Mapping.IsStrict ? Types.Mapping : Legacy.Mapping.Of(catalog, _options);
-                writer.UseMapping(used.Mark, used.LabelOf(catalog));
-            }
-
-            return new BucketTransaction(this, pages, writer);
+            return new BucketTransaction(this, pages, new DocumentWriter(pages, catalog, _options, cancellation));
         }
         catch
         {

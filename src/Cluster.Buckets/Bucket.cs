@@ -1,7 +1,5 @@
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Replication;
 using Cluster.Storage.Platform;
-using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
@@ -17,8 +15,8 @@ public sealed partial class Bucket : IDisposable
     private readonly BucketOptions _options;
     private readonly Pager _pager;
     private readonly ExpiryTimer _expiry;
+    private readonly Func<DateTimeOffset> _expiryTime;
     private volatile Catalog _catalog = Catalog.Empty;
-    private volatile TypedDocuments _types;
     private int _isDisposed;
 
     private Bucket(string path, BucketOptions options)
@@ -27,11 +25,12 @@ public sealed partial class Bucket : IDisposable
         var files = options.Files ?? CurrentPlatform.Files;
         int cachePages = (int)(options.CacheBytes / Page.Size);
         _pager = new Pager(path, new PagerOptions(files, options.ReadOnly, cachePages, options.CheckpointPages, options.SharedCache));
-        (ExpiryClock = options.ExpiryClock ?? new(options.Time)).Read();
+        var clock = options.ExpiryClock ?? new(options.Time);
+        clock.Read();
+        _expiryTime = clock.Read;
         _expiry = new ExpiryTimer(this, options);
-        _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.AllowsCopies);
-        _options = options;
-        _types = ReadTypes();
+        _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.DeltaCopies);
+        _options = options with { ExpiryClock = clock };
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
     }
 
@@ -42,28 +41,21 @@ public sealed partial class Bucket : IDisposable
     /// <summary>Why the last attempt to delete expired documents failed, or null. It is repeated every second.</summary>
     public Exception? ExpiryFailure => _expiry.Failure;
 
-    /// <summary>That of the options, or else the one that the file tells.</summary>
-    public BucketMapping Mapping => Types.Mapping.Version;
+    internal bool IsReplica => _pager.State.IsReplica;
 
-    internal ExpiryClock ExpiryClock { get; }
-
-    internal bool HasExpiry => ReadCatalog().HasExpiry;
-
-    internal bool HasExpired
+    /// <summary>The <see cref="MappingByte"/> as page 0 has it; 0 if it records none.</summary>
+    internal byte RecordedMapping
     {
         get
         {
             using var snapshot = _pager.OpenSnapshot();
-            var catalog = CatalogOf(snapshot);
-            return catalog.ExpiredAt(ExpiryClock.Read()).Any(query =>
-            {
-                using var expired = new QueryCursor(snapshot, catalog, new CompiledQuery(query));
-                return expired.MoveNext();
-            });
+            return Catalog.Read(snapshot).Mapping;
         }
     }
 
-    internal TypedDocuments Types => _types;
+    internal bool HasExpiry => ReadCatalog().HasExpiry;
+
+    internal bool HasExpired => CountExpired(limit: 1) > 0;
 
     /// <inheritdoc cref="Pager.Sequence"/>
     internal long Sequence => _pager.Sequence;
@@ -104,25 +96,6 @@ public sealed partial class Bucket : IDisposable
         Checkpoint();
     }
 
-    /// <summary>Stores every document as the newest mapping stores a <typeparamref name="T"/>, in one transaction.</summary>
-    /// <param name="nativeValues">Also convert to <see cref="BucketOptions.NativeValues"/>, which the file then records.</param>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    public void Convert<T>(bool nativeValues = false) => Convert(_ => typeof(T), nativeValues);
-
-    /// <summary>The same for a bucket with several types. A document whose type is null stays as it is.</summary>
-    public void Convert(Func<BsonDocument, Type?> typeOf, bool nativeValues = false)
-    {
-        ArgumentNullException.ThrowIfNull(typeOf);
-        using var transaction = BeginTransaction();
-        var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, transaction.FindFirst);
-        transaction.Writer.Initialize();
-        transaction.Writer.UseMapping(conversion.Target.Mapping.Mark);
-        foreach (byte[] bson in Find<byte[]>())
-            Conversion.Store(transaction, RawBson.Decode(RawBson.IdOf(bson)), conversion.OfAsync(bson).GetAwaiter().GetResult());
-        Commit(transaction.Pages, transaction.Writer.Catalog);
-        _types = conversion.Target;
-    }
-
     /// <summary>Checks all checksums, documents and indexes. Throws <see cref="BucketError.Corrupt"/> at the first fault.</summary>
     public void Verify(CancellationToken cancellation = default)
     {
@@ -148,7 +121,16 @@ public sealed partial class Bucket : IDisposable
     internal BucketStatus StatusOf(string? collection)
     {
         using var snapshot = _pager.OpenSnapshot();
-        return BucketStatus.Of(snapshot, CatalogOf(snapshot), collection, _pager.WalBytes);
+        var catalog = CatalogOf(snapshot);
+        var stored = BucketStatus.Of(snapshot, catalog, collection, _pager.WalBytes);
+        return collection is null ? stored with { Documents = stored.Documents - ExpiredRecords(snapshot, catalog).LongCount() } : stored;
+    }
+
+    /// <summary>How many expired documents wait for their deletion.</summary>
+    internal int CountExpired(int limit = int.MaxValue)
+    {
+        using var snapshot = _pager.OpenSnapshot();
+        return ExpiredRecords(snapshot, CatalogOf(snapshot)).Take(limit).Count();
     }
 
     internal StoredIndex[] IndexesOf(string? collection)
@@ -158,26 +140,6 @@ public sealed partial class Bucket : IDisposable
     }
 
     internal static Stream CreateScratchFile(string folder) => ScratchFile.Create(folder);
-
-    private TypedDocuments ReadTypes() => new(_options.Json, () =>
-    {
-        var catalog = ReadCatalog();
-        var mapping = Legacy.Mapping.Of(catalog, _options);
-        if (mapping.IsStrict && Legacy.Mapping.Read(catalog.Recorded).Version != mapping.Version)
-            mapping = mapping with { WithGeneratedIds = WithGeneratedIds() };
-        return Enum.IsDefined(mapping.Version)
-            ? mapping with { IsNative = mapping.IsNative || _options.NativeValues, Documents = PastAndPresent() }
-            : throw BucketException.Corrupt($"{Path} has the mapping {mapping.Version}, which this build lacks");
-    });
-
-    private IEnumerable<BsonDocument> PastAndPresent()
-    {
-        var past = ReadChanges(limit: int.MaxValue).Select(change => change.Document).OfType<BsonDocument>();
-        foreach (var document in past.Concat(Find())) yield return document;
-    }
-
-    private IEnumerable<BsonDocument> WithGeneratedIds() =>
-        Find(new BsonDocument(RawBson.IdName, new BsonDocument("$gte", ObjectId.Empty)));
 
     internal Catalog ReadCatalog()
     {
@@ -191,7 +153,9 @@ public sealed partial class Bucket : IDisposable
     private Catalog CatalogOf(IPageReader pages, CommitId commit) =>
         _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = _expiry.Notice(Mapped(Catalog.Read(pages)));
 
-    /// <summary>In a cluster, only clients record a mapping.</summary>
-    private Catalog Mapped(Catalog read) =>
-        _options.CommitLog is null ? read with { Mapping = Legacy.Mapping.Of(read, _options).Mark } : read;
+    /// <summary>The byte of a cluster's bucket is never inferred.</summary>
+    private Catalog Mapped(Catalog read) => _options.CommitLog is null ? read with { Mapping = MappingByte.OfFile(read) } : read;
+
+    private IEnumerable<long> ExpiredRecords(PageSnapshot snapshot, Catalog catalog) =>
+        ExpiredDocuments.Of(catalog, _expiryTime)?.Records(snapshot, catalog) ?? [];
 }

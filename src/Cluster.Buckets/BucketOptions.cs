@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Cluster.Storage.Files;
 
 namespace Cluster.Buckets;
@@ -41,26 +40,6 @@ public sealed record BucketOptions
     /// <summary>How long a write waits for another transaction.</summary>
     public TimeSpan BusyTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>For typed documents. The default is <see cref="JsonSerializerOptions.Web"/>, with camelCase names.</summary>
-    public JsonSerializerOptions? Json { get; init; }
-
-    /// <summary>
-    /// Stores the values of typed documents as a BsonDocument has them, so that filters match: byte[] as binary data, Guid as a UUID and
-    /// a DateTime without a kind as local time. A TimeSpan becomes its ticks, which sort. By default, all but dates are strings.
-    /// A member with [BsonElement] is stored under that name.
-    /// </summary>
-    public bool NativeValues { get; init; }
-
-    /// <summary>Overrules the mapping that the file tells. A file without documents records it. The default there is Version2.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    public BucketMapping? Mapping { get; init; }
-
-    /// <summary>
-    /// Typed calls give the results of release 0.3.0 where 0.4.0 has changed them (docs/buckets/older-programs.md). A file that 0.3.0
-    /// has written and 0.4.0 has not gives them without this option.
-    /// </summary>
-    public bool ResultsOf030 { get; init; }
-
     /// <summary>Signs batches with HMAC-SHA256, and rejects batches without that signature. At least 16 bytes.</summary>
     public byte[]? ReplicationKey { get; init; }
 
@@ -75,11 +54,11 @@ public sealed record BucketOptions
     /// <summary>A node has one for all copies. Null: the bucket has its own.</summary>
     internal PageCache? SharedCache { get; init; }
 
-    /// <summary>A cluster stays with the first version while it may have nodes that read no other.</summary>
+    /// <summary>Tests choose the first version, which the indexes of stored buckets may have.</summary>
     internal Func<KeyVersion> NewIndexes { get; init; } = () => KeyVersion.Second;
 
-    /// <summary>Whether deltas may copy bytes within a page, which release 0.2.0 cannot read.</summary>
-    internal Func<bool>? AllowsCopies { get; init; }
+    /// <summary>Whether deltas copy bytes within a page. Only a cluster writes those.</summary>
+    internal bool DeltaCopies { get; init; }
 
     internal TimeProvider Time { get; init; } = Storage.Time.BootClock.Instance ?? TimeProvider.System;
 
@@ -92,8 +71,6 @@ public sealed record BucketOptions
     internal void Validate()
     {
         if (!Enum.IsDefined(Durability)) throw new ArgumentOutOfRangeException(nameof(Durability));
-        if (Mapping is { } version && !Enum.IsDefined(version)) throw new ArgumentOutOfRangeException(nameof(Mapping));
-        CheckResultsOf030(ResultsOf030, Mapping);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SyncThreshold);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(CheckpointPages);
         ArgumentOutOfRangeException.ThrowIfNegative(CacheBytes);
@@ -102,12 +79,6 @@ public sealed record BucketOptions
         ArgumentOutOfRangeException.ThrowIfNegative(ChangeDocumentBytes);
         CheckWait(BusyTimeout, TimeSpan.Zero, nameof(BusyTimeout));
         if (ReplicationKey is not null) ArgumentOutOfRangeException.ThrowIfLessThan(ReplicationKey.Length, 16);
-    }
-
-    internal static void CheckResultsOf030(bool isSet, BucketMapping? mapping)
-    {
-        if (isSet && mapping is not (null or BucketMapping.Version2))
-            throw new ArgumentException($"Release 0.3.0 has the mapping Version2, not {mapping}.", nameof(ResultsOf030));
     }
 
     internal static void CheckWait(TimeSpan wait, TimeSpan least, string name)

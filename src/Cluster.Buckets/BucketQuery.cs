@@ -1,5 +1,4 @@
-using System.Linq.Expressions;
-using Cluster.Buckets.Legacy;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
@@ -42,24 +41,9 @@ public sealed record BucketQuery
     /// <summary>The collection that a read means. A write gets its collection from its transaction.</summary>
     internal string? Collection { get; init; }
 
-    /// <summary>The type for which Where has made this query.</summary>
-    internal ClassMap? Class { get; init; }
-
     public static implicit operator BucketQuery(string filter) => new(filter);
 
     public static implicit operator BucketQuery(BsonDocument filter) => new(filter);
-
-    /// <summary>Sorts by a member, or by a value that is computed from members. The query must come from Where.</summary>
-    public BucketQuery OrderBy<T>(Expression<Func<T, object?>> key) => (this with { Sort = null }).ThenBy(key);
-
-    /// <inheritdoc cref="OrderBy"/>
-    public BucketQuery OrderByDescending<T>(Expression<Func<T, object?>> key) => (this with { Sort = null }).ThenByDescending(key);
-
-    /// <summary>Adds a key to the sort.</summary>
-    public BucketQuery ThenBy<T>(Expression<Func<T, object?>> key) => TypedSort.Add(this, key, isDescending: false);
-
-    /// <inheritdoc cref="ThenBy"/>
-    public BucketQuery ThenByDescending<T>(Expression<Func<T, object?>> key) => TypedSort.Add(this, key, isDescending: true);
 
     /// <summary>Unless a document has just that id, the text of an ObjectId or a UUID finds that value, and a UUID its text.</summary>
     public static BucketQuery ById(BsonValue id) => new(new BsonDocument(RawBson.IdName, new BsonDocument("$eq", id)))
@@ -73,19 +57,6 @@ public sealed record BucketQuery
         },
     };
 
-    internal static BucketQuery ForWrite(BucketQuery query)
-    {
-        ArgumentNullException.ThrowIfNull(query);
-        return query.And([.. Riders.In(query.Filter, Riders.OnWrite)]);
-    }
-
-    internal BucketQuery And(params BsonDocument[] conditions)
-    {
-        if (conditions is []) return this;
-        var own = OtherId is { } other && Filter.ElementCount == 1
-            ? MemberConditions.Join("$or", Filter, ById(other).Filter)
-                .Add(FilterParser.OnInsert, new BsonDocument(RawBson.IdName, Filter[0][0]))
-            : Filter;
-        return this with { Filter = MemberConditions.Join("$and", [own, .. conditions]) };
-    }
+    internal BucketQuery And(params BsonDocument[] conditions) =>
+        conditions is [] ? this : this with { Filter = MemberConditions.Join("$and", [Filter, .. conditions]) };
 }

@@ -1,4 +1,3 @@
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
@@ -29,63 +28,52 @@ public sealed class BucketTransaction : IDisposable
     internal DocumentWriter Writer =>
         _writer ?? throw new InvalidOperationException("The transaction has ended: it was committed or rolled back, or a write failed.");
 
-    /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
-    /// <typeparam name="T">BsonDocument, string (JSON), byte[] (BSON), or a type for System.Text.Json.</typeparam>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
-    public BsonValue Insert<T>(T document) => Write(writer =>
-    {
-        if (!TypedDocuments.IsMapped(document)) return writer.Insert(_bucket.Types.Encode(document));
-        var write = new ObjectWrite(_bucket.Types, FindFirst, isInTransaction: true);
-        var ready = write.Insert(document);
-        write.PrepareAsync().GetAwaiter().GetResult();
-        var id = writer.Insert(RawBson.Encode(ready));
-        write.Complete();
-        return id;
-    });
+    /// <summary>Returns the document's _id. One without gets an ObjectId.</summary>
+    /// <typeparam name="T">BsonDocument, string (JSON) or byte[] (BSON).</typeparam>
+    public BsonValue Insert<T>(T document) => Write(writer => writer.Insert(DocumentForms.Encode(document)));
 
     /// <summary>Replaces the document with that _id. Returns whether it existed.</summary>
     /// <param name="upsert">Insert the document if it does not exist.</param>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     public bool Replace<T>(BsonValue id, T document, bool upsert = false) =>
-        Write(writer => Store(writer, _bucket.Types.ReplacementOf(id, document, upsert)), upsert ? document : null);
-
-    internal bool Store(Replacement replacement) => Write(writer => Store(writer, replacement));
+        Write(writer => Replace(writer, id, DocumentForms.ToDocument(document), upsert));
 
     /// <summary>Applies the update to every match. Returns the number of matches.</summary>
     public long Update<T>(BucketQuery query, T update) => Write(writer =>
     {
-        var change = Compile(ref query, update, upsert: false);
+        var change = Compile(query, update);
         return Transform(writer, query, change.Apply);
     });
 
     /// <summary>Updates every match. Without one, it inserts the fields that the filter fixes to a value, and updates those.</summary>
     public UpsertResult Upsert<T>(BucketQuery query, T update) => Write(writer =>
     {
-        var change = Compile(ref query, update, upsert: true);
+        var change = Compile(query, update);
         long matched = Transform(writer, ForUpsert(query), change.Apply);
         return new UpsertResult(matched, matched > 0 ? null : writer.Insert(Upserted(query, change)));
-    }, update);
+    });
 
     /// <summary>Updates the first match in the query's order. Returns it as it was, or the default if there was none.</summary>
     /// <param name="returnNew">Return the document as it is after the update.</param>
     /// <param name="upsert">Without a match, insert a document as <see cref="Upsert"/> does.</param>
     public T? FindAndUpdate<T>(BucketQuery query, object update, bool returnNew = false, bool upsert = false) => Write(writer =>
     {
-        var change = Compile(ref query, update, upsert);
+        var decode = DocumentForms.DecoderOf<T>();
+        var change = Compile(query, update);
         var first = First(upsert ? ForUpsert(query) : query);
         byte[]? before = null, after = null;
         writer.Rewrite(first, bson => after = DocumentWriter.KeepId(before = bson, RawBson.Encode(change.Apply(RawBson.Decode(bson)))));
         if (before is null && upsert) writer.Insert(after = Upserted(query, change));
-        return Decode<T>(first, returnNew ? after : before);
-    }, upsert ? update : null);
+        return Decode(decode, first, returnNew ? after : before);
+    });
 
     /// <summary>Deletes the first match in the query's order. Returns it, or the default if there was none.</summary>
     public T? FindAndDelete<T>(BucketQuery query) => Write(writer =>
     {
+        var decode = DocumentForms.DecoderOf<T>();
         var (first, found) = (First(query), default(T));
         writer.Rewrite(first, bson =>
         {
-            found = Decode<T>(first, bson);
+            found = Decode(decode, first, bson);
             return null;
         });
         return found;
@@ -107,7 +95,10 @@ public sealed class BucketTransaction : IDisposable
     internal bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules) =>
         Write(writer => writer.EnsureIndex(fields, unique, sparse, loadRules));
 
-    /// <summary>Lets documents expire after the date in a field, which it indexes if needed. Returns whether that is a change.</summary>
+    /// <summary>
+    /// Lets documents expire after the date in a field, which it indexes if needed. No call sees an expired document. Returns whether that
+    /// is a change.
+    /// </summary>
     /// <param name="after">Whole seconds, from zero. Null ends the expiry and keeps the index.</param>
     public bool SetExpiry(string field, TimeSpan? after) => Write(writer =>
         after < TimeSpan.Zero || after?.Ticks % TimeSpan.TicksPerSecond > 0
@@ -115,8 +106,7 @@ public sealed class BucketTransaction : IDisposable
             : writer.SetExpiry(field, after?.Ticks / TimeSpan.TicksPerSecond));
 
     /// <summary>Deletes expired documents now, without waiting for the timer. Returns their number.</summary>
-    public long DeleteExpired(long limit = long.MaxValue) => Write(writer => writer.Catalog.ExpiredAt(_bucket.ExpiryClock.Read())
-        .Aggregate(0L, (deleted, query) => deleted + writer.Rewrite(new(query with { Limit = limit - deleted }), _ => null)));
+    public long DeleteExpired(long limit = long.MaxValue) => Write(writer => writer.DeleteExpired(limit));
 
     /// <summary>Returns whether the index existed.</summary>
     public bool DropIndex(string fields) => Write(writer => writer.DropIndex(fields));
@@ -124,9 +114,10 @@ public sealed class BucketTransaction : IDisposable
     /// <summary>Sees the transaction's own writes.</summary>
     public IReadOnlyList<T> Find<T>(BucketQuery? query = null)
     {
+        var decode = DocumentForms.DecoderOf<T>();
         var found = new List<T>();
-        using var cursor = Writer.Query(new CompiledQuery(_bucket.Types.OfClass<T>(query)));
-        while (cursor.MoveNext()) found.Add(_bucket.Types.Decode<T>(cursor.CopyDocument()));
+        using var cursor = Writer.Query(new CompiledQuery(query));
+        while (cursor.MoveNext()) found.Add(decode(cursor.CopyDocument()));
         return found;
     }
 
@@ -166,8 +157,6 @@ public sealed class BucketTransaction : IDisposable
     internal T In<T>(string collection, Func<BucketTransaction, T> write) => Write(own =>
         new CollectionWriter(_pages, own).Write(collection, writer => write(new(_bucket, _pages, writer) { IsPart = true })));
 
-    internal Task<BsonDocument?> FindFirst(BucketQuery query) => Task.FromResult(Find(query with { Limit = 1 }).SingleOrDefault());
-
     internal void Commit(bool evenIfEmpty)
     {
         CheckNotWriting();
@@ -176,46 +165,30 @@ public sealed class BucketTransaction : IDisposable
             if (RehearsedBytes is null && (evenIfEmpty || _pages.HasChanges)) _bucket.Commit(_pages, catalog);
     }
 
-    private static CompiledQuery Required(BucketQuery query) => new(BucketQuery.ForWrite(query));
+    private static CompiledQuery Required(BucketQuery query) => new(query ?? throw new ArgumentNullException(nameof(query)));
 
     private static CompiledQuery First(BucketQuery query) =>
         Required(query is { Limit: null or > 1 } ? query with { Limit = 1 } : query);
 
-    private BucketQuery ForUpsert(BucketQuery query) => query is { Offset: > 0 } or { Limit: 0 }
+    private static BucketQuery ForUpsert(BucketQuery query) => query is { Offset: > 0 } or { Limit: 0 }
         ? throw BucketException.Invalid("an upsert with an offset or a limit of 0 would insert a document that exists")
-        : query.And([.. Riders.In(query.Filter, Riders.OnNew).Where(_ => !IsNumberedFromZero())]);
-
-    /// <summary>Nothing generates numbers before Version3, so two such documents show that the application chooses them.</summary>
-    private bool IsNumberedFromZero() => Get(0) is { } first && Get(1) is { } second && first.Names.SequenceEqual(second.Names);
+        : query;
 
     private static long Transform(DocumentWriter writer, BucketQuery query, Func<BsonDocument, BsonDocument?> transform) =>
         writer.Rewrite(Required(query), bson => transform(RawBson.Decode(bson)) is { } result ? RawBson.Encode(result) : null);
 
-    private DocumentUpdate Compile<T>(ref BucketQuery query, T update, bool upsert)
+    private DocumentUpdate Compile(BucketQuery query, object? update)
     {
-        (query, var change) = _bucket.Types.UpdateOf(query, update, upsert);
-        return new DocumentUpdate(change, Writer.Now) { Takeovers = new(query?.Filter) };
+        ArgumentNullException.ThrowIfNull(query);
+        return new DocumentUpdate(DocumentForms.ToDocument(update), Writer.Now) { Takeovers = new(query.Filter) };
     }
 
-    private bool Store(DocumentWriter writer, Replacement request)
+    private bool Replace(DocumentWriter writer, BsonValue id, BsonDocument document, bool upsert)
     {
-        var (id, document, upsert, loadedId, members) = request;
+        ArgumentNullException.ThrowIfNull(id);
         var replacement = new BsonDocument(document.Elements);
         if (replacement.Names.All(name => name.StartsWith('$')) && replacement.Names.Any(name => UpdateOperator.Names.Contains(name)))
             throw BucketException.Invalid("a replacement is a whole document; for operators such as $set, use an update");
-        if (loadedId is not null)
-        {
-            if (upsert && id == BsonObjectId.Empty) throw BucketException.Invalid("the id is an empty ObjectId; insert a new object");
-            bool isNew = loadedId == Replacement.New;
-            var stored = Get(isNew ? id : loadedId) ?? new BsonDocument(RawBson.IdName, id);
-            Typed.StoredTypes.Restore(replacement, stored);
-            if (isNew && stored.Any(field => field.Name != RawBson.IdName && field.Value != replacement.GetValue(field.Name, null))
-                && !(id.IsNumeric && IsNumberedFromZero()))
-                throw BucketException.Invalid(IdMember.Overwrite);
-            if (members is not null) new KeptFields(members).Add(replacement = replacement.DeepClone().AsBsonDocument, stored);
-            id = stored[RawBson.IdName];
-        }
-
         if (!replacement.TryGetValue(RawBson.IdName, out var own)) replacement.InsertAt(0, new BsonElement(RawBson.IdName, id));
         else if (id.IsBsonDocument && id.Equals(JsonInput.WrappedForm(own))) replacement[RawBson.IdName] = id;
         else if (KeyOrder.Compare(KeyBuffer.Encode(own), KeyBuffer.Encode(id)) != 0)
@@ -228,20 +201,18 @@ public sealed class BucketTransaction : IDisposable
         return existed;
     }
 
-    private byte[] Upserted(BucketQuery query, DocumentUpdate change) => RawBson.Encode(UpsertDocument.Of(
-        query.Filter, change, max => _bucket.Types.Ids.Next(max, ObjectIds.HighestAsync(max, FindFirst).GetAwaiter().GetResult())));
+    private static byte[] Upserted(BucketQuery query, DocumentUpdate change) => RawBson.Encode(UpsertDocument.Of(query.Filter, change));
 
-    private T? Decode<T>(CompiledQuery query, byte[]? bson) =>
-        bson is null ? default : _bucket.Types.Decode<T>(query.Projection?.Apply(bson) ?? bson);
+    private static T? Decode<T>(Func<byte[], T> decode, CompiledQuery query, byte[]? bson) =>
+        bson is null ? default : decode(query.Projection?.Apply(bson) ?? bson);
 
-    private T Write<T>(Func<DocumentWriter, T> write, object? upserted = null)
+    private T Write<T>(Func<DocumentWriter, T> write)
     {
         CheckNotWriting();
         _isWriting = true;
         try
         {
             var result = write(Writer);
-            _bucket.Types.Saved(upserted);
             _isWriting = false;
             return result;
         }

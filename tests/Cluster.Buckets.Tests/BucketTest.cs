@@ -11,8 +11,6 @@ public abstract class BucketTest : IDisposable
         Durability = Durability.Manual, SyncThreshold = int.MaxValue, BusyTimeout = Timeout.InfiniteTimeSpan,
     };
 
-    protected static readonly BucketOptions Newest = Manual with { Mapping = BucketMapping.Version3 };
-
     /// <summary>So small that transactions spill and checkpoints are frequent.</summary>
     protected static readonly BucketOptions Tiny = Manual with { CacheBytes = 0, CheckpointPages = 16, ChangeBytes = 12_000 };
 

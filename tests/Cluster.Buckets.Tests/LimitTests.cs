@@ -29,7 +29,7 @@ public class LimitTests : BucketTest
     {
         var bucket = Open();
         bucket.Insert(Doc(1, 1 << 20).Add("items", new BsonArray(Enumerable.Range(0, 50_000))));
-        var update = new BsonDocument("copies", new BsonArray(Enumerable.Repeat(field, 300)));
+        var update = new BsonDocument("copies", new BsonDocument("$expr", new BsonArray(Enumerable.Repeat(field, 300))));
         long before = GC.GetAllocatedBytesForCurrentThread();
         Fails(BucketError.InvalidInput, () => bucket.Update("{}", update));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 200 << 20);
@@ -52,6 +52,6 @@ public class LimitTests : BucketTest
     {
         var bucket = Open();
         bucket.InsertMany(Docs(0, 3, 12 << 20));
-        Assert.Equal(3, bucket.Update("{}", """{"pad": "$.pad"}"""));
+        Assert.Equal(3, bucket.Update("{}", """{"pad": {"$expr": "$.pad"}}"""));
     }
 }

@@ -16,7 +16,7 @@ public class ManualTests
 
     /// <summary>Their subjects are older clusters, or nodes that `cluster start` does not start.</summary>
     private static readonly string[] AboutOtherSetUps =
-        ["docs/akka/embedding.md", "docs/buckets/older-programs.md", "docs/operations/helm.md", "docs/operations/upgrading.md"];
+        ["docs/akka/embedding.md", "docs/operations/helm.md", "docs/operations/upgrading.md"];
 
     [Fact]
     public void The_budgets_list_exactly_the_Markdown_files_of_the_repository()

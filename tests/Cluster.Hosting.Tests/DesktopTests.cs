@@ -178,7 +178,7 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         });
         Assert.Contains("<html", await _http.GetStringAsync(node.HttpAddress));
         using var bucket = Bucket.Open(Path.Combine(Root, "runs.bucket"));
-        bucket.Insert(new { system = Environment.OSVersion.VersionString });
+        bucket.Insert($$"""{"system": "{{Environment.OSVersion.Platform}}"}""");
         long runs = bucket.Count();
 
         Assert.Equal($":{runs}", await node.CallAsync("""EVAL "return redis.call('incr', KEYS[1])" 1 runs"""));

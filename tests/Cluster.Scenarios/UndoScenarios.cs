@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Cluster.Buckets;
+using Cluster.Buckets.Client;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Journal;
 using Cluster.Storage.Archive.Age;
@@ -90,11 +91,13 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
     {
         await StartAsync(nodes: 1, shards: 3);
         var node = _cluster.Nodes[0];
-        using var older = BucketClient.Connect($"{node.HttpAddress}", "older", new() { Mapping = BucketMapping.Version3 });
+        using var older = BucketClient.Connect($"{node.HttpAddress}", "older");
         using var unrelated = BucketClient.Connect($"{node.HttpAddress}", "shop2");
         var stored = BsonDocument.Parse("""{"_id": "a", "long": NumberLong(1), "whole": 2.0, "at": ISODate("2026-01-31T12:00:00Z")}""");
-        await older.InsertAsync(stored);
         await older.SetExpiryAsync("ends", TimeSpan.FromHours(1));
+        using (var first = new ClusterChannel(BucketAddresses.Parse($"{node.HttpAddress}", "older"), new()) { Mapping = 1 })
+            await first.WriteAsync("transaction", new("commands", new BsonArray()), default);
+        await older.InsertManyAsync<object>([stored, """{"_id": "b", "l": [{"x": 1}, {}]}"""]);
         await unrelated.InsertAsync(new BsonDocument("noise", System.Security.Cryptography.RandomNumberGenerator.GetBytes(8 << 20)));
         await Orders.EnsureIndexAsync(order => order.Mail, unique: true);
         await Orders.InsertManyAsync(new[] { "a", "b", "c", "d" }.Select(mail => new Order(0, mail, 1, default)));
@@ -113,7 +116,8 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
         using var copy = BucketClient.Connect($"{node.HttpAddress}", "copy");
         Assert.Equal(stored.ToBson(), await copy.GetAsync<byte[]>("a"));
         Assert.Equal((await older.GetStatusAsync()).Indexes, (await copy.GetStatusAsync()).Indexes);
-        Assert.Contains("Version3", (await Assert.ThrowsAsync<BucketException>(() => copy.InsertAsync(new { A = 1 }))).Message);
+        Assert.Equal(["a"], await copy.DistinctAsync("_id", """{"l.x": null}""")); // as only the first mapping answers
+        Assert.Contains("has no expiry", await SucceedsAsync([.. at, "--bucket", "older", "--to", In("older.db")]));
         await SucceedsAsync([.. at, "--bucket", "shop", "--to", In("shop.db")]);
         Assert.Contains("4", await SucceedsAsync("bucket", "count", In("shop.db"), "--collection", nameof(Order)));
         Assert.Contains("has no bucket", await RunAsync(2, [.. into, "--bucket", "sho"]));

@@ -25,6 +25,7 @@ internal static class Programs
         new("journal.events", 1, EventsProgram.RunAsync),
         new("journal.costs", 1, JournalCosts.RunAsync),
         new("documents.costs", 2, DocumentCosts.RunAsync),
+        new("documents.json", 2, JsonProgram.RunAsync),
         new("documents.shop", 1, ShopProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),
     ];

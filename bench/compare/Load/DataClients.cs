@@ -18,7 +18,7 @@ internal sealed class DataClients : IDisposable
 
     private readonly string _sql;
     private readonly SocketsHttpHandler _handler;
-    private readonly IBucket _bucket;
+    private readonly DocumentCollection<Item> _items;
     private readonly ActorSystem _system;
     private readonly List<IActorRef> _entities = [];
     private long _lastId;
@@ -28,7 +28,7 @@ internal sealed class DataClients : IDisposable
         string url = $"https://{node.Host}:{httpPort}";
         _sql = $"Nodes={url};Database=bench;Create=true;Local Reads=false;Root Certificate=\"{certificateFile}\"";
         _handler = new SocketsHttpHandler { UseProxy = false, SslOptions = tls };
-        _bucket = BucketClient.Connect(url, "bench", new() { Handler = _handler, Mapping = BucketMapping.Version3 });
+        _items = DocumentStore.Connect(url, "bench", new() { Handler = _handler }).Collection<Item>();
         _system = ActorSystem.Create("bench", ConfigurationFactory.ParseString($$"""
             akka.loglevel = off
             akka.persistence.replicated { endpoints = ["{{node.Host}}:{{node.Port}}"], tls = on, tls-authority = "{{certificateFile}}" }
@@ -71,9 +71,9 @@ internal sealed class DataClients : IDisposable
     public async Task SelectRowAsync() => _ = await QueryAsync("SELECT value FROM items WHERE id = @value", StoredId()) as string
         ?? throw new IOException("a row is missing");
 
-    public Task InsertDocumentAsync() => _bucket.InsertAsync(new Item(Interlocked.Increment(ref _lastId), Value));
+    public Task InsertDocumentAsync() => _items.InsertAsync(new Item(Interlocked.Increment(ref _lastId), Value));
 
-    public async Task GetDocumentAsync() => _ = await _bucket.GetAsync<Item>(StoredId()) ?? throw new IOException("a document is missing");
+    public async Task GetDocumentAsync() => _ = await _items.GetAsync(StoredId()) ?? throw new IOException("a document is missing");
 
     public Task PersistAsync(int client) => _entities[client].Ask<long>(new JournalBench.Work(Until: 0), Connection.Patience);
 

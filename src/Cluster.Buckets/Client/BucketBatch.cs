@@ -6,23 +6,24 @@ namespace Cluster.Buckets;
 /// <summary>The writes of one <see cref="IBucket.CommitAsync"/>. Each sees those before it.</summary>
 public sealed class BucketBatch
 {
-    private readonly CommandArguments _arguments;
     private BsonArray? _commands = [];
 
-    internal BucketBatch(CommandArguments arguments) => _arguments = arguments;
+    internal BucketBatch()
+    {
+    }
 
-    public BucketBatch Insert<T>(T document) => Add("insert", _arguments.Insert([document]));
+    public BucketBatch Insert<T>(T document) => Add("insert", CommandArguments.Insert([document]));
 
     public BucketBatch Replace<T>(BsonValue id, T document, bool upsert = false) =>
-        Add("replace", _arguments.Replace(id, document, upsert));
+        Add("replace", CommandArguments.Replace(id, document, upsert));
 
     /// <param name="expect">With another number of matches, the batch fails with <see cref="BucketError.UnexpectedCount"/>.</param>
     public BucketBatch Update(BucketQuery query, object update, bool upsert = false, long? expect = null) =>
-        Add("update", _arguments.Update(query, update, upsert).Add("expect", expect));
+        Add("update", CommandArguments.Update(query, update, upsert).Add("expect", expect));
 
     /// <inheritdoc cref="Update"/>
     public BucketBatch Delete(BucketQuery query, long? expect = null) =>
-        Add("delete", CommandArguments.Matches(query).Add("expect", expect));
+        Add("delete", CommandArguments.Query(query).Add("expect", expect));
 
     internal BsonDocument Close() => new("commands", Interlocked.Exchange(ref _commands, null));
 

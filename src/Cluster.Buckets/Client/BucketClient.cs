@@ -1,7 +1,5 @@
-using System.Linq.Expressions;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
 using static Cluster.Buckets.Client.CommandArguments;
@@ -17,8 +15,6 @@ public sealed class BucketClient : IBucket
 
     private BucketClient(IBucketChannel channel) => _channel = channel;
 
-    private TypedDocuments Types => _channel.Types;
-
     /// <summary>Opens or creates a file.</summary>
     public static IBucket Open(string path, BucketOptions? options = null) =>
         new BucketClient(new FileChannel(Bucket.Open(path, options), ownsBucket: true));
@@ -32,34 +28,23 @@ public sealed class BucketClient : IBucket
 
     /// <summary>For a bucket of a cluster. It connects with the first request, and the first write creates the bucket.</summary>
     /// <param name="nodes">HTTP ports, such as "a:8379,b:8379" or "https://a:8379,https://b:8379".</param>
-    public static IBucket Connect(string nodes, string name, BucketClientOptions? options = null)
-    {
-        options ??= new();
-        if (!Enum.IsDefined(options.Mapping)) throw new ArgumentOutOfRangeException(nameof(options), "Unknown Mapping.");
-        return new BucketClient(new ClusterChannel(BucketAddresses.Parse(nodes, name), options));
-    }
-
-    public BucketQuery Where<T>(Expression<Func<T, bool>> filter) => Types.QueryOf(filter);
-
-    public string FieldOf<T>(Expression<Func<T, object?>> member) => Types.FieldOf(member);
+    public static IBucket Connect(string nodes, string name, BucketClientOptions? options = null) =>
+        new BucketClient(new ClusterChannel(BucketAddresses.Parse(nodes, name), options ?? new()));
 
     public async Task<T?> GetAsync<T>(BsonValue id, CancellationToken cancellation = default) =>
         await FindAsync<T>(BucketQuery.ById(id), cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false);
 
     public IAsyncEnumerable<T> FindAsync<T>(BucketQuery? query = null, CancellationToken cancellation = default) =>
-        _channel.ReadAsync("find", Query(Types.OfClass<T>(query) ?? new()), cancellation).Select(Types.Decode<T>);
-
-    public IAsyncEnumerable<T> FindAsync<T>(Expression<Func<T, bool>> filter, CancellationToken cancellation = default) =>
-        FindAsync<T>(Where(filter), cancellation);
+        _channel.ReadAsync("find", Query(query ?? new()), cancellation).Select(DocumentForms.DecoderOf<T>());
 
     public async Task<long> CountAsync(BucketQuery? query = null, CancellationToken cancellation = default) =>
-        (await ReadAsync<BsonDocument>("count", Query(query ?? new()), cancellation).ConfigureAwait(false))?["count"].ToInt64() ?? 0;
+        (await ReadAsync("count", Query(query ?? new()), cancellation).ConfigureAwait(false))?["count"].ToInt64() ?? 0;
 
     public async Task<IReadOnlyList<BsonValue>> DistinctAsync(
         string field, BucketQuery? query = null, CancellationToken cancellation = default)
     {
         var arguments = Query(query ?? new()).Add("field", field);
-        return [.. (await ReadAsync<BsonDocument>("distinct", arguments, cancellation).ConfigureAwait(false))?["values"].AsBsonArray ?? []];
+        return [.. (await ReadAsync("distinct", arguments, cancellation).ConfigureAwait(false))?["values"].AsBsonArray ?? []];
     }
 
     public async Task<QueryPlan> ExplainAsync(BucketQuery query, CancellationToken cancellation = default) =>
@@ -72,44 +57,39 @@ public sealed class BucketClient : IBucket
         _channel.WatchAsync(collection: null, after, cancellation);
 
     public Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default) =>
-        WriteAsync("insert", write => write.Insert([document]), reply => reply["ids"][0], cancellation);
+        WriteAsync("insert", Insert([document]), reply => reply["ids"][0], cancellation);
 
     public Task<IReadOnlyList<BsonValue>> InsertManyAsync<T>(IEnumerable<T> documents, CancellationToken cancellation = default) =>
         WriteAsync<IReadOnlyList<BsonValue>>(
-            "insert", write => write.Insert(documents), reply => [.. reply["ids"].AsBsonArray], cancellation);
+            "insert", Insert(documents), reply => [.. reply["ids"].AsBsonArray], cancellation);
 
     public Task<bool> ReplaceAsync<T>(BsonValue id, T document, bool upsert = false, CancellationToken cancellation = default) =>
-        WriteAsync("replace", write => write.Replace(id, document, upsert), reply => reply["existed"].AsBoolean, cancellation);
+        WriteAsync("replace", Replace(id, document, upsert), reply => reply["existed"].AsBoolean, cancellation);
 
     public Task<long> UpdateAsync(BucketQuery query, object update, CancellationToken cancellation = default) =>
-        WriteAsync("update", write => write.Update(query, update, upsert: false), reply => reply["matched"].ToInt64(), cancellation);
+        WriteAsync("update", Update(query, update, upsert: false), reply => reply["matched"].ToInt64(), cancellation);
 
     public Task<UpsertResult> UpsertAsync(BucketQuery query, object update, CancellationToken cancellation = default) => WriteAsync(
-        "update", write => write.Update(query, update, upsert: true),
+        "update", Update(query, update, upsert: true),
         reply => new UpsertResult(reply["matched"].ToInt64(), reply.GetValue("insertedId", null)), cancellation);
 
     public Task<T?> FindAndUpdateAsync<T>(
         BucketQuery query, object update, bool returnNew = false, bool upsert = false, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", write => write.Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>(), cancellation);
+        WriteAsync("find-and-modify", Update(query, update, upsert).Add("new", returnNew), DocumentOf<T>(), cancellation);
 
     public Task<T?> FindAndDeleteAsync<T>(BucketQuery query, CancellationToken cancellation = default) =>
-        WriteAsync("find-and-modify", Matches(query).Add("remove", true), DocumentOf<T>(), cancellation);
+        WriteAsync("find-and-modify", Query(query).Add("remove", true), DocumentOf<T>(), cancellation);
 
     public Task<long> DeleteAsync(BucketQuery query, CancellationToken cancellation = default) =>
-        WriteAsync("delete", Matches(query), reply => reply["deleted"].ToInt64(), cancellation);
+        WriteAsync("delete", Query(query), reply => reply["deleted"].ToInt64(), cancellation);
 
     public Task<IReadOnlyList<BsonDocument>> CommitAsync(Action<BucketBatch> add, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(add);
+        var batch = new BucketBatch();
+        add(batch);
         return WriteAsync<IReadOnlyList<BsonDocument>>(
-            "transaction", Fill, reply => [.. reply["results"].AsBsonArray.Cast<BsonDocument>()], cancellation);
-
-        BsonDocument Fill(CommandArguments write)
-        {
-            var batch = new BucketBatch(write);
-            add(batch);
-            return batch.Close();
-        }
+            "transaction", batch.Close(), reply => [.. reply["results"].AsBsonArray.Cast<BsonDocument>()], cancellation);
     }
 
     public Task<bool> EnsureIndexAsync(string fields, bool unique = false, bool sparse = false, CancellationToken cancellation = default)
@@ -128,51 +108,21 @@ public sealed class BucketClient : IBucket
         return WriteAsync("set-expiry", arguments.Add("field", field), reply => reply["changed"].AsBoolean, cancellation);
     }
 
-    public Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues = false, CancellationToken cancellation = default) =>
-        _channel.ConvertAsync(typeOf ?? throw new ArgumentNullException(nameof(typeOf)), nativeValues, cancellation);
-
     public void Dispose() => _channel.Dispose();
 
     public ValueTask DisposeAsync() => new(WorkerPool.Shared.RunAsync(Dispose));
 
-    private Func<BsonDocument, T?> DocumentOf<T>()
+    private static Func<BsonDocument, T?> DocumentOf<T>()
     {
-        Types.MapOf<T>(); // so that the request names the mapping
-        return reply => reply["document"] is BsonDocument document ? Types.Decode<T>(RawBson.Encode(document)) : default;
+        var decode = DocumentForms.DecoderOf<T>();
+        return reply => reply["document"] is BsonDocument document ? decode(RawBson.Encode(document)) : default;
     }
 
     private ValueTask<T?> ReadAsync<T>(string command, BsonDocument arguments, CancellationToken cancellation) =>
-        _channel.ReadAsync(command, arguments, cancellation).Select(BucketCommands.Replies.Decode<T>).SingleOrDefaultAsync(cancellation);
+        _channel.ReadAsync(command, arguments, cancellation).Select(Replies.Decode<T>).SingleOrDefaultAsync(cancellation);
 
-    internal static FindFirst Finder(IBucketChannel channel, CancellationToken cancellation) => query => channel
-        .ReadAsync("find", Query(query with { Limit = 1 }), cancellation).Select(bson => RawBson.Decode(bson))
-        .SingleOrDefaultAsync(cancellation).AsTask();
-
-    /// <summary>Repeats a write whose generated number another writer has taken. One of them always succeeds.</summary>
-    private Task<T> WriteAsync<T>(
-        string command, Func<CommandArguments, BsonDocument> fill, Func<BsonDocument, T> read, CancellationToken cancellation)
-    {
-        var write = new CommandArguments(Types, Finder(_channel, cancellation));
-        return RunAsync(fill(write));
-
-        async Task<T> RunAsync(BsonDocument arguments)
-        {
-            while (true)
-            {
-                await write.Objects.PrepareAsync().ConfigureAwait(false);
-                try
-                {
-                    var result = await WriteAsync(command, arguments, read, cancellation).ConfigureAwait(false);
-                    write.Objects.Complete();
-                    return result;
-                }
-                catch (BucketException e) when (e.Error == BucketError.DuplicateKey && write.Objects.NeedsNumbers)
-                {
-                    if (!await write.Objects.HasLostNumberAsync().ConfigureAwait(false)) throw;
-                }
-            }
-        }
-    }
+    private ValueTask<BsonDocument?> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
+        _channel.ReadAsync(command, arguments, cancellation).Select(bson => RawBson.Decode(bson)).SingleOrDefaultAsync(cancellation);
 
     private async Task<T> WriteAsync<T>(string command, BsonDocument arguments, Func<BsonDocument, T> read, CancellationToken cancellation)
         => read(await _channel.WriteAsync(command, arguments, cancellation).ConfigureAwait(false));

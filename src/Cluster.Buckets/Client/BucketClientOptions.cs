@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Cluster.Buckets;
 
 /// <summary>How to reach a cluster. A class, because a record would print the password.</summary>
@@ -18,19 +16,6 @@ public sealed class BucketClientOptions
 
     /// <summary>For a private certificate authority, a client certificate or a proxy. The caller disposes it.</summary>
     public HttpMessageHandler? Handler { get; init; }
-
-    /// <inheritdoc cref="BucketOptions.Json"/>
-    public JsonSerializerOptions? Json { get; init; }
-
-    /// <inheritdoc cref="BucketOptions.NativeValues"/>
-    public bool NativeValues { get; init; }
-
-    /// <summary>An empty bucket records it with the first write, and then refuses typed calls under another.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    public BucketMapping Mapping { get; init; } = BucketMapping.Version2;
-
-    /// <summary>Typed calls give the results of release 0.3.0 where 0.4.0 has changed them (docs/buckets/older-programs.md).</summary>
-    public bool ResultsOf030 { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 }

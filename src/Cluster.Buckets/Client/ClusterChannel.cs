@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using Cluster.Sqlite.Client;
 using Cluster.Storage.Checksums;
@@ -41,11 +40,8 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfLessThan(options.RetryFor, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.AttemptTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
-        BucketOptions.CheckResultsOf030(options.ResultsOf030, options.Mapping);
         (_nodes, _options) = (nodes, options);
         _name = nodes.Current.Segments[^1].TrimEnd('/');
-        Types = new(options.Json, () => new(options.Mapping, options.NativeValues) { IsOf030 = options.ResultsOf030 });
-        if (options.Mapping != BucketMapping.Version2) _ = Types.Mapping; // A chosen one is named from the first request on.
         var handler = options.Handler ?? new SocketsHttpHandler
         {
             UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = options.AttemptTimeout / 3,
@@ -56,7 +52,8 @@ internal sealed class ClusterChannel : IBucketChannel
         _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(pair));
     }
 
-    public TypedDocuments Types { get; private set; }
+    /// <summary>The <see cref="MappingByte"/> that its requests name. Only a restore names one.</summary>
+    public byte? Mapping { get; init; }
 
     private long Now => _options.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -135,14 +132,6 @@ internal sealed class ClusterChannel : IBucketChannel
         }
     }
 
-    public async Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation)
-    {
-        using var untyped = new ClusterChannel(_nodes, _options) { Types = new(null, () => Types.Mapping) };
-        var conversion = new Conversion(_options.Json, Types.Mapping, nativeValues, typeOf, BucketClient.Finder(untyped, cancellation));
-        await ClusterMapping.ConvertAsync(untyped, conversion, cancellation).ConfigureAwait(false);
-        Types = conversion.Target;
-    }
-
     public void Dispose() => _http.Dispose();
 
     /// <summary>For a client whose only timeout is that of connecting.</summary>
@@ -191,10 +180,9 @@ internal sealed class ClusterChannel : IBucketChannel
         var body = new ArrayBufferWriter<byte>();
         JsonText.Write(body, RawValue.Document(RawBson.Encode(arguments)), JsonForm.Exact);
         var (query, isInDoubt) = (isWrite ? NewWriteQuery() : "?exact=true", false);
-        byte? mapping = Types.IsUsed ? Types.Mapping.Mark : null;
         for (var failover = _nodes.RetryFor(_options.RetryFor, PauseAfter); ;)
         {
-            var (reply, failure) = await AttemptAsync(failover.Node, command, query, mapping, body.WrittenMemory, cancellation)
+            var (reply, failure) = await AttemptAsync(failover.Node, command, query, body.WrittenMemory, cancellation)
                 .ConfigureAwait(false);
             if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
             // An older node refuses an operator or an argument that it lacks before it looks for the receipt.
@@ -222,11 +210,11 @@ internal sealed class ClusterChannel : IBucketChannel
         cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);
 
     private async Task<(ReplyLines?, Failure?)> AttemptAsync(
-        Uri node, string command, string query, byte? mapping, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+        Uri node, string command, string query, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, node.AbsoluteUri + command + query);
         request.Content = new ReadOnlyMemoryContent(body);
-        if (mapping is not null) request.Headers.Add(ClusterMapping.Header, $"{mapping}");
+        if (Mapping is not null) request.Headers.Add(MappingByte.Header, $"{Mapping}");
         // A node that refuses a body while it is being sent closes the connection, and its reason is lost.
         if (body.Length > LargeBodyBytes) request.Headers.ExpectContinue = true;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -1,14 +1,11 @@
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;
 
-/// <summary>Writes what <see cref="BucketArguments"/> reads, for one write.</summary>
-internal sealed class CommandArguments(TypedDocuments types, FindFirst find)
+/// <summary>Writes what <see cref="BucketArguments"/> reads.</summary>
+internal static class CommandArguments
 {
-    public ObjectWrite Objects { get; } = new(types, find, isInTransaction: false);
-
     public static BsonDocument Query(BucketQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
@@ -24,26 +21,15 @@ internal sealed class CommandArguments(TypedDocuments types, FindFirst find)
         return arguments;
     }
 
-    public static BsonDocument Matches(BucketQuery query) => Query(BucketQuery.ForWrite(query));
+    public static BsonDocument Insert<T>(IEnumerable<T> documents) =>
+        new("documents", new BsonArray(documents.Select(document => DocumentForms.ToDocument(document))));
 
-    public BsonDocument Insert<T>(IEnumerable<T> documents) => new("documents", new BsonArray(documents.Select(Objects.Insert)));
-
-    public BsonDocument Replace<T>(BsonValue id, T document, bool upsert)
+    public static BsonDocument Replace<T>(BsonValue id, T document, bool upsert)
     {
-        Objects.Avoid(id);
-        if (upsert) Objects.Upserted.Add(document);
-        var ready = types.ReplacementOf(id, document, upsert);
-        var arguments = new BsonDocument
-        {
-            ["id"] = ready.Id, ["document"] = ready.Document, ["upsert"] = upsert, ["loadedId"] = ready.LoadedId ?? BsonNull.Value,
-        };
-        return arguments.Add("members", ready.Members, ready.Members is not null);
+        ArgumentNullException.ThrowIfNull(id);
+        return new() { ["id"] = id, ["document"] = DocumentForms.ToDocument(document), ["upsert"] = upsert };
     }
 
-    public BsonDocument Update(BucketQuery query, object update, bool upsert)
-    {
-        if (upsert) Objects.Upserted.Add(update);
-        (query, var change) = types.UpdateOf(query, update, upsert);
-        return Matches(query).Add("update", change).Add("upsert", upsert);
-    }
+    public static BsonDocument Update(BucketQuery query, object update, bool upsert) =>
+        Query(query).Add("update", UpdateExpressions.WithQuotedText(DocumentForms.ToDocument(update))).Add("upsert", upsert);
 }

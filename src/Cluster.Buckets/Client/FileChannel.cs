@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Writes;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
@@ -11,11 +10,6 @@ namespace Cluster.Buckets.Client;
 internal sealed class FileChannel(Bucket bucket, bool ownsBucket) : IBucketChannel
 {
     private readonly WriteQueue _writes = new(commit => commit(bucket), bucket.BusyTimeout);
-
-    public TypedDocuments Types => bucket.Types;
-
-    public Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation) =>
-        WorkerPool.Shared.RunAsync(() => bucket.Convert(typeOf, nativeValues), cancellation);
 
     public async IAsyncEnumerable<byte[]> ReadAsync(
         string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)

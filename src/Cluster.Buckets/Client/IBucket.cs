@@ -1,32 +1,18 @@
-using System.Linq.Expressions;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;
 
 /// <summary>
 /// A bucket in a file or in a cluster (docs/buckets/cluster.md). Thread-safe. <see cref="BucketClient"/> opens one.
-/// A document is a BsonDocument, a string (JSON), a byte[] (BSON), or a type for System.Text.Json.
+/// A document is a BsonDocument, a string (JSON) or a byte[] (BSON). For objects of your own classes, use <see cref="DocumentStore"/>.
 /// </summary>
 public interface IBucket : IAsyncDisposable, IDisposable
 {
-    /// <summary>Translates a condition on the members of a type.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    BucketQuery Where<T>(Expression<Func<T, bool>> filter);
-
-    /// <summary>The stored name of a member, for sorts, updates and indexes.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    string FieldOf<T>(Expression<Func<T, object?>> member);
-
     /// <summary>The default value if there is no such document.</summary>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<T?> GetAsync<T>(BsonValue id, CancellationToken cancellation = default);
 
     /// <summary>Streams the matches of one committed state.</summary>
     IAsyncEnumerable<T> FindAsync<T>(BucketQuery? query = null, CancellationToken cancellation = default);
-
-    /// <summary>Streams the documents that meet a condition.</summary>
-    /// <remarks>For older programs. New ones keep objects in the collections of a <see cref="DocumentStore"/>.</remarks>
-    IAsyncEnumerable<T> FindAsync<T>(Expression<Func<T, bool>> filter, CancellationToken cancellation = default);
 
     Task<long> CountAsync(BucketQuery? query = null, CancellationToken cancellation = default);
 
@@ -40,16 +26,13 @@ public interface IBucket : IAsyncDisposable, IDisposable
     /// <summary>Streams the changes after a cursor: that of the status, or of the last change that was handled.</summary>
     IAsyncEnumerable<BucketChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default);
 
-    /// <summary>Returns the document's _id. One without gets an ObjectId, or an id of the type of its id member.</summary>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
+    /// <summary>Returns the document's _id. One without gets an ObjectId.</summary>
     Task<BsonValue> InsertAsync<T>(T document, CancellationToken cancellation = default);
 
     /// <summary>Inserts all documents or none. Returns their ids.</summary>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<IReadOnlyList<BsonValue>> InsertManyAsync<T>(IEnumerable<T> documents, CancellationToken cancellation = default);
 
     /// <summary>Returns whether the document existed.</summary>
-    /// <remarks>For objects of your own classes, new programs use the collections of a <see cref="DocumentStore"/>.</remarks>
     Task<bool> ReplaceAsync<T>(BsonValue id, T document, bool upsert = false, CancellationToken cancellation = default);
 
     /// <summary>Returns the number of matches.</summary>
@@ -77,14 +60,6 @@ public interface IBucket : IAsyncDisposable, IDisposable
     /// <summary>Returns whether the index existed.</summary>
     Task<bool> DropIndexAsync(string fields, CancellationToken cancellation = default);
 
-    /// <summary>Deletes documents that long after the date in a field. Null ends that. Returns whether it changed anything.</summary>
+    /// <summary>Lets documents expire that long after the date in a field. Null ends that. Returns whether that is a change.</summary>
     Task<bool> SetExpiryAsync(string field, TimeSpan? after, CancellationToken cancellation = default);
-
-    /// <summary>Stores every document as the newest mapping stores a <typeparamref name="T"/>. Stop the other writers first.</summary>
-    Task ConvertAsync<T>(bool nativeValues = false, CancellationToken cancellation = default) =>
-        ConvertAsync(_ => typeof(T), nativeValues, cancellation);
-
-    /// <summary>The same for a bucket with several types. A document whose type is null stays as it is.</summary>
-    Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues = false, CancellationToken cancellation = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement ConvertAsync.");
 }

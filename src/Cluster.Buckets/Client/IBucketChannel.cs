@@ -1,5 +1,4 @@
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;
@@ -7,10 +6,6 @@ namespace Cluster.Buckets.Client;
 /// <summary>Takes <see cref="BucketCommands"/> to a bucket.</summary>
 internal interface IBucketChannel : IDisposable
 {
-    TypedDocuments Types { get; }
-
-    Task ConvertAsync(Func<BsonDocument, Type?> typeOf, bool nativeValues, CancellationToken cancellation);
-
     /// <summary>Yields BSON. It may yield nothing at all for a bucket that was never written.</summary>
     IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation);
 

@@ -49,8 +49,12 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
 
     public async Task<BsonDocument> RunAsync(IBucketChannel channel, CancellationToken cancellation) =>
         Finish(Guard is null && Check is null
-            ? await channel.WriteAsync(Command, Arguments, (LoadedKeys.Added, AddRulesTo([])), cancellation).ConfigureAwait(false)
+            ? await channel.WriteAsync(Command, WithRules(Arguments, AddRulesTo([])), cancellation).ConfigureAwait(false)
             : (await SendCheckedAsync(channel, [this], isBatch: false, cancellation).ConfigureAwait(false))[0]);
+
+    /// <summary>The arguments of a write that first adds load rules, by collection, to the unique indexes.</summary>
+    public static BsonDocument WithRules(BsonDocument arguments, BsonDocument rules) =>
+        rules.ElementCount == 0 ? arguments : new BsonDocument(arguments.Elements).Add(LoadedKeys.Added, rules);
 
     /// <param name="rules">By collection.</param>
     public BsonDocument AddRulesTo(BsonDocument rules) => TextRules is { ElementCount: > 0 }
@@ -74,7 +78,7 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
                 {
                     checking = position;
                     var matches = rehearsed.TryGetValue(position, out var found)
-                        ? found?.ToAsyncEnumerable()
+                        ? found.ToAsyncEnumerable()
                         : write.Check?.ReadMatchesAsync(channel, cancellation);
                     bool widens = sent is not null;
                     steps.Add(position, matches is null ? write : await write.CheckedAsync(matches, widens).ConfigureAwait(false));

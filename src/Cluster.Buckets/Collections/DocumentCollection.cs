@@ -89,7 +89,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     {
         var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
         var index = Fields(members).Add("unique", unique).Add(CollectionCommands.Argument, Name);
-        var reply = await Handle.Channel.WriteAsync("index", index, (LoadedKeys.Argument, rules), cancellation).ConfigureAwait(false);
+        if (rules.ElementCount > 0) index.Add(LoadedKeys.Argument, rules);
+        var reply = await Handle.Channel.WriteAsync("index", index, cancellation).ConfigureAwait(false);
         return reply["created"].AsBoolean;
     }
 
@@ -104,7 +105,7 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// <summary>The position after the newest change.</summary>
     public async Task<ChangeCursor> GetChangeCursorAsync(CancellationToken cancellation = default) =>
         await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is { } status
-            ? BucketCommands.Replies.Decode<BucketStatus>(status).ChangeCursor
+            ? Replies.Decode<BucketStatus>(status).ChangeCursor
             : default;
 
     /// <summary>Streams the changes after a cursor. Fails with <see cref="BucketError.ChangeGap"/> if some are not retained.</summary>

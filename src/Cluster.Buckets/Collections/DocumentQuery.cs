@@ -80,7 +80,7 @@ public class DocumentQuery<T> where T : class
     /// <summary>Runs the query and reports which index has answered it.</summary>
     public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default) =>
         await Handle.ReadOneAsync("explain", Arguments(_steps), cancellation).ConfigureAwait(false) is { } reply
-            ? BucketCommands.Replies.Decode<QueryPlan>(reply)
+            ? Replies.Decode<QueryPlan>(reply)
             : new QueryPlan("scan", [], false, 0, 0);
 
     /// <summary>Changes the named members of every match, in one transaction. Returns the number of matches.</summary>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Conversion;
 using Cluster.Buckets.Typed;
 using Cluster.Storage.Threading;
 using MongoDB.Bson;
@@ -69,7 +70,7 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// The class of a stored document. The document goes to the collection with that class's name. For the indexes of a bucket without
     /// documents, it gets an empty one.
     /// </param>
-    /// <param name="json">The option Json with which the bucket was written, if any.</param>
+    /// <param name="json">The options of the serializer with which a program stored its objects in the bucket, if any.</param>
     public async Task ConvertBucketAsync(
         Func<BsonDocument, Type> typeOf, JsonSerializerOptions? json = null, CancellationToken cancellation = default)
     {
@@ -102,5 +103,5 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     }
 
     private ValueTask<BucketStatus?> ReadStatusAsync(CancellationToken cancellation) => _channel
-        .ReadAsync("status", [], cancellation).Select(BucketCommands.Replies.Decode<BucketStatus>).SingleOrDefaultAsync(cancellation);
+        .ReadAsync("status", [], cancellation).Select(Replies.Decode<BucketStatus>).SingleOrDefaultAsync(cancellation);
 }

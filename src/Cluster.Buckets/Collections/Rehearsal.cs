@@ -10,12 +10,12 @@ namespace Cluster.Buckets.Collections;
 /// </summary>
 internal static class Rehearsal
 {
-    /// <summary>The matches of each checked write that follows another of its collection. They are null if the node cannot tell.</summary>
-    public static async Task<Dictionary<int, List<byte[]>?>> RunAsync(
+    /// <summary>The matches of each checked write that follows another of its collection.</summary>
+    public static async Task<Dictionary<int, List<byte[]>>> RunAsync(
         IBucketChannel channel, IReadOnlyList<CollectionWrite> writes, CancellationToken cancellation)
     {
         var written = new HashSet<string?>();
-        var matches = new Dictionary<int, List<byte[]>?>();
+        var matches = new Dictionary<int, List<byte[]>>();
         foreach (var (position, write) in writes.Index())
             if (!written.Add(write.Collection) && write.Check is not null) matches[position] = [];
         try
@@ -25,16 +25,12 @@ internal static class Rehearsal
                 var replies = await StepsFor(writes, unfinished, matches).SendAsync(channel, cancellation).ConfigureAwait(false);
                 foreach (var (position, reply) in replies.Where(step => step.Reply.Contains("found")))
                 {
-                    matches[position]!.AddRange(reply["found"].AsBsonArray.Select(found => RawBson.Encode(found.AsBsonDocument)));
+                    matches[position].AddRange(reply["found"].AsBsonArray.Select(found => RawBson.Encode(found.AsBsonDocument)));
                     if (!reply["more"].AsBoolean) unfinished.Remove(position);
                 }
             }
 
             return matches;
-        }
-        catch (BucketException e) when (e.Message.EndsWith($", not {CollectionCommands.Rehearse}", StringComparison.Ordinal))
-        {
-            return matches.ToDictionary(own => own.Key, _ => (List<byte[]>?)null); // a node of 0.5.0
         }
         catch (BucketException e) when (e.Error == BucketError.UnknownOutcome)
         {
@@ -44,14 +40,14 @@ internal static class Rehearsal
 
     /// <summary>A reply has room for only so many documents. The next rehearsal skips those.</summary>
     private static TransactionSteps StepsFor(
-        IReadOnlyList<CollectionWrite> writes, HashSet<int> unfinished, Dictionary<int, List<byte[]>?> matches)
+        IReadOnlyList<CollectionWrite> writes, HashSet<int> unfinished, Dictionary<int, List<byte[]>> matches)
     {
         var steps = new TransactionSteps();
         int last = unfinished.Max();
         for (int position = 0; position <= last; position++)
         {
             if (unfinished.Contains(position))
-                steps.Add(position, new(CollectionCommands.Rehearse, writes[position].Check!.MatchesAfter(matches[position]!.Count)));
+                steps.Add(position, new(CollectionCommands.Rehearse, writes[position].Check!.MatchesAfter(matches[position].Count)));
             if (position < last) steps.Add(position, writes[position]);
         }
 

@@ -25,8 +25,8 @@ internal sealed class TransactionSteps
     {
         try
         {
-            var reply = await channel.WriteAsync("transaction", new("commands", Commands), (LoadedKeys.Added, _addedRules), cancellation)
-                .ConfigureAwait(false);
+            var arguments = CollectionWrite.WithRules(new("commands", Commands), _addedRules);
+            var reply = await channel.WriteAsync("transaction", arguments, cancellation).ConfigureAwait(false);
             return [.. _positions.Zip(reply["results"].AsBsonArray.Cast<BsonDocument>())];
         }
         catch (BucketException e) when (e.IsFinal && e.CommandIndex is { } step)

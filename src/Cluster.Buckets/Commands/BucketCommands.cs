@@ -1,5 +1,3 @@
-using Cluster.Buckets.Client;
-using Cluster.Buckets.Legacy;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Commands;
@@ -15,9 +13,6 @@ internal static class BucketCommands
     public const string WriteNames = StepNames + " transaction vacuum";
 
     public static readonly string[] Reads = ReadNames.Split(' '), Writes = WriteNames.Split(' ');
-
-    /// <summary>Replies do not depend on the options for the application's types.</summary>
-    public static readonly TypedDocuments Replies = new(null, () => new(BucketMapping.Version2, IsNative: false));
 
     private const string StepNames =
         "insert replace update delete find-and-modify index drop-index set-expiry delete-expired drop-collection";
@@ -161,11 +156,10 @@ internal static class BucketCommands
                 return transaction => new("ids", AtMost(idMax, transaction.InsertMany(documents)));
             case "replace":
                 var (id, document, upsert) = (arguments.Required("id"), arguments.Document("document"), arguments.Flag("upsert"));
-                var loadedId = arguments.Optional("loadedId");
-                var members = arguments.Optional("members") is null ? null : arguments.Document("members");
-                var replacement = new Replacement(id, document, upsert, loadedId, members);
+                // A client of release 0.6.0 sends null here, unless it replaces an object.
+                if (arguments.Optional("loadedId") is not null) throw DocumentForms.TypedCall();
                 return DocumentVersion.Guard(
-                    arguments, BucketQuery.ById(id).Filter, transaction => new("existed", transaction.Store(replacement)));
+                    arguments, BucketQuery.ById(id).Filter, transaction => new("existed", transaction.Replace(id, document, upsert)));
             case "update" or "delete":
                 var (query, expected) = (arguments.Query(needsFilter: true), arguments.Number("expect"));
                 if (name == "delete")
@@ -180,7 +174,6 @@ internal static class BucketCommands
             case "find-and-modify":
                 var modify = ParseModify(arguments);
                 return transaction => new("document", (BsonValue?)modify(transaction) ?? BsonNull.Value);
-            case ClusterMapping.ConvertStep: return ClusterMapping.ParseStep(arguments);
             case "set-expiry":
                 var (field, after) = (arguments.Text("field"), arguments.Flag("off") ? (TimeSpan?)null : arguments.Seconds("seconds"));
                 return transaction => new("changed", transaction.SetExpiry(field, after));

@@ -1,4 +1,3 @@
-using Cluster.Buckets.Client;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Commands;
@@ -16,17 +15,11 @@ internal static class CollectionCommands
 
     private const int RehearsedBytesMax = RawBson.SizeMax;
 
-    /// <summary>Whether a command, or a step of a transaction, may store what earlier releases cannot read.</summary>
-    public static bool AreUsedBy(BsonDocument arguments) =>
-        arguments.Contains(Argument) || arguments.GetValue("command", "") == EndConversion
-        || (arguments.GetValue("commands", null) is BsonArray steps && steps.OfType<BsonDocument>().Any(AreUsedBy));
-
     /// <summary>Null for a command that a bucket's own documents have too.</summary>
     public static Func<BucketTransaction, BsonDocument>? Parse(string name) => name switch
     {
         Drop => open => new("existed", open.Writer.Drop()),
         NextId => open => new("id", open.Writer.NextId()),
-        ClusterMapping.ConvertStep => throw BucketException.Invalid("a collection has no mapping to convert"),
         _ => null,
     };
 

@@ -125,9 +125,6 @@ internal static class Functions
         ("Date", []) => time.Date,
         ("TimeOfDay", []) => time.TimeOfDay,
         ("UtcDateTime" or "ToUniversalTime", []) => time,
-        ("ToLocalTime", [string id]) => TimeZoneInfo.TryFindSystemTimeZoneById(id, out var zone)
-            ? TimeZoneInfo.ConvertTimeFromUtc(time, zone)
-            : throw BucketException.Invalid($"the bucket's machine lacks the time zone {id}; install its time zone data"),
         ("AddYears", [int years]) => time.AddYears(years),
         ("AddMonths", [int months]) => time.AddMonths(months),
         ("AddDays", [int days]) => time.AddDays(days),

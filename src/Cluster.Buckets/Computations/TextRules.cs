@@ -7,7 +7,7 @@ internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)
 {
     public static readonly TextRules Ordinal = new(CultureInfo.InvariantCulture, CompareOptions.Ordinal);
 
-    /// <summary>The order of a sort. A node of 0.5.0 ignores the name, and goes by UTF-16 units.</summary>
+    /// <summary>The order of a sort.</summary>
     public static readonly TextRules ByCodePoints = Ordinal with { Name = "code-points" };
 
     public string Name { get; private init; } = Culture.Name;

@@ -41,11 +41,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>Precedes that, with the seconds and a colon. Earlier releases, which would keep the documents, refuse it too.</summary>
     private const string ExpiryMark = "$ttl";
 
-    /// <summary>The mapping of objects that is in use. In a file, an option or an inference may stand in for the recorded one.</summary>
+    /// <summary>The <see cref="MappingByte"/>; 0 if the bucket records none.</summary>
     public byte Mapping { get; init; }
-
-    /// <summary>The mapping in page 0; 0 if it records none.</summary>
-    public byte Recorded { get; init; }
 
     /// <summary>Release 0.2.0 has built no such index.</summary>
     public bool HasNewIndex => Array.Exists(Indexes, index => index.Version != KeyVersion.First);
@@ -72,9 +69,6 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     public long Writes => Counters.LastChange + Collections.Writes;
 
     public bool HasExpiry => Array.Exists(Indexes, index => index.ExpirySeconds is not null);
-
-    public IEnumerable<BucketQuery> ExpiredAt(DateTimeOffset now) =>
-        from index in Indexes where index.ExpirySeconds is not null select index.ExpiredAt(now);
 
     /// <summary>The catalog that a request means. A bucket has either documents of its own or collections, and refuses the other.</summary>
     public Catalog Select(IPageReader pages, string? collection)
@@ -105,7 +99,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     {
         if (pages.PageCount == 0) return Empty;
         var meta = new MetaPage(pages.Read(0));
-        return Read(meta.Catalog, name: null) with { Sequence = meta.Commit.Sequence, Mapping = meta.Mapping, Recorded = meta.Mapping };
+        return Read(meta.Catalog, name: null) with { Sequence = meta.Commit.Sequence, Mapping = meta.Mapping };
     }
 
     public static Catalog Read(ReadOnlySpan<byte> bytes, string? name)
@@ -132,7 +126,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
     public void Write(MetaPage meta)
     {
-        meta.Mapping = Recorded;
+        meta.Mapping = Mapping;
         meta.Catalog.Clear();
         int end = Write(meta.Catalog) + sizeof(int);
         if (end + TrimmedSize <= meta.Catalog.Length) EncodeTrimmed().CopyTo(meta.Catalog[end..]);

@@ -21,7 +21,7 @@ internal sealed class DocumentWriter
     private readonly string? _collection;
     private CatalogCounters _counters;
     private long _lastId;
-    private byte _recorded;
+    private DateTimeOffset? _expiryTime;
 
     /// <summary>For each index, while many documents are rewritten.</summary>
     private PendingEntries[]? _pending;
@@ -33,7 +33,6 @@ internal sealed class DocumentWriter
         _options = options;
         _collection = catalog.Name;
         _lastId = catalog.LastId;
-        _recorded = catalog.Recorded;
         Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
         bool isWatched = _collection is not null && !CollectionList.IsStaged(_collection) && options.ChangeBytes > 0;
@@ -44,23 +43,19 @@ internal sealed class DocumentWriter
     public DateTimeOffset Now { get; }
 
     /// <inheritdoc cref="Catalog.Mapping"/>
-    public byte Mapping { get; private set; }
+    public byte Mapping { get; set; }
 
     public CollectionList Collections { get; set; }
 
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
     {
         Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections, Trimmed = _changes.Trimmed,
-        // Without a new index, a file that records nothing would be taken for one of release 0.2.0.
-        Recorded = _recorded == 0 && _indexes.TrueForAll(index => index.Version == KeyVersion.First) ? Mapping : _recorded,
     };
 
-    /// <param name="recorded">What page 0 gets, if that is another mapping.</param>
-    public void UseMapping(byte mark, byte? recorded = null)
-    {
-        Mapping = mark;
-        _recorded = recorded ?? mark;
-    }
+    /// <summary>At one moment for the whole transaction, so that no document expires between two of its steps.</summary>
+    private ExpiredDocuments? Expired => _indexes.Exists(static index => index.ExpirySeconds is not null)
+        ? ExpiredDocuments.Of(Catalog, () => _expiryTime ??= _options.ExpiryClock!.Read())
+        : null;
 
     /// <summary>The writer of a collection, in the same transaction.</summary>
     public DocumentWriter For(Catalog collection) => new(_pages, collection, _options, _cancellation);
@@ -68,7 +63,7 @@ internal sealed class DocumentWriter
     public QueryCursor Query(CompiledQuery query)
     {
         ApplyPending();
-        return new(_pages, Catalog, query, _cancellation);
+        return new(_pages, Catalog, query, Expired, _cancellation);
     }
 
     public BsonValue Insert(ReadOnlySpan<byte> document)
@@ -79,6 +74,7 @@ internal sealed class DocumentWriter
         var id = RawBson.IdOf(document);
         if (id.Type == BsonType.Array) throw BucketException.Invalid("_id must not be an array");
         Initialize();
+        DeleteExpiredHolders(Expired, record: 0, document);
         Store(++_counters.LastRecord, [], document);
         var value = RawBson.Decode(id);
         if (_collection is not null && value.IsNumeric) _lastId = Math.Max(_lastId, ExactNumber.Floor(value));
@@ -102,6 +98,20 @@ internal sealed class DocumentWriter
         using (var matches = Query(query))
             while (matches.MoveNext()) records.Add(matches.Record);
         if (inAnyOrder && query.Sort is []) records.Sort();
+        return Rewrite(records, rewrite);
+    }
+
+    /// <summary>Returns the number of deleted documents.</summary>
+    public long DeleteExpired(long limit)
+    {
+        if (limit < 0) throw BucketException.Invalid("the limit must not be negative");
+        var records = Expired?.Records(_pages, Catalog).Take(int.CreateSaturating(limit));
+        return Rewrite([.. records ?? []], _ => null);
+    }
+
+    private long Rewrite(List<long> records, Func<byte[], byte[]?> rewrite)
+    {
+        var expired = Expired;
         if (records.Count > 1) _pending = [.. _indexes.Select(_ => new PendingEntries())];
         using var memory = new MemoryTurn(MemoryBudget.OfProcess);
         foreach (long record in records)
@@ -109,6 +119,7 @@ internal sealed class DocumentWriter
             _cancellation.ThrowIfCancellationRequested();
             byte[] before = Load(record);
             byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
+            DeleteExpiredHolders(expired, record, after);
             if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
             long pendingBytes = _pending?.Sum(entries => entries.Bytes) ?? 0;
             if (pendingBytes > PendingBytesMax || !memory.TryCoverSpare(pendingBytes)) ApplyPending();
@@ -135,6 +146,7 @@ internal sealed class DocumentWriter
         }
 
         QueryCursor.CheckDirections(_pages, Catalog, OrderedField.ParseList(fields), _cancellation);
+        if (unique) DeleteExpired(long.MaxValue); // They must not count as duplicates.
         Initialize();
         _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes)
         {
@@ -160,8 +172,6 @@ internal sealed class DocumentWriter
             throw BucketException.Invalid($"expiry needs one field other than _id, not {field}");
         var index = StoredIndex.Find(_indexes, field);
         if (index?.ExpirySeconds == seconds) return false;
-        if (seconds is not null && _newIndexes == KeyVersion.First)
-            throw BucketException.Invalid("expiry needs feature level 7; upgrade all nodes and run `cluster level raise`");
         if (index is null) EnsureIndex(field, unique: false, sparse: false);
         int position = index is null ? _indexes.Count - 1 : _indexes.IndexOf(index);
         _indexes[position] = _indexes[position] with { ExpirySeconds = seconds };
@@ -298,6 +308,36 @@ internal sealed class DocumentWriter
         using var documents = new TreeCursor(_pages, _counters.DocumentRoot);
         NumberKey.GoTo(documents, record);
         return documents.Value.ToArray();
+    }
+
+    /// <summary>An expired document gives up its unique keys: it is deleted when another document needs one of them.</summary>
+    /// <param name="record">That of the document; 0 for a new one.</param>
+    private void DeleteExpiredHolders(ExpiredDocuments? expired, long record, ReadOnlySpan<byte> document)
+    {
+        if (expired is null || document.IsEmpty) return;
+        var keys = new List<byte[]>();
+        for (int i = 0; i < _indexes.Count; i++)
+        {
+            if (!_indexes[i].IsUnique) continue;
+            _indexes[i].GetKeys(document, record, keys);
+            foreach (byte[] key in keys)
+            {
+                if (HolderOf(i, key) is not { } holder || holder == record) continue;
+                byte[] held = Load(holder);
+                if (!expired.Contains(held)) continue;
+                ApplyPending(); // This write may have let it expire, and its new keys may still wait.
+                Store(holder, held, []);
+            }
+        }
+    }
+
+    /// <summary>The record that has a key of a unique index; null if the key is free.</summary>
+    private long? HolderOf(int position, byte[] key)
+    {
+        var index = _indexes[position];
+        _pending?[position].Apply(_trees, index);
+        using var entries = new TreeCursor(_pages, index.Root);
+        return entries.Find(key) ? index.RecordAt(entries) : null;
     }
 
     /// <summary>An empty span stands for no document.</summary>

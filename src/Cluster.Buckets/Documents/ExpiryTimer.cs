@@ -1,6 +1,6 @@
 namespace Cluster.Buckets.Documents;
 
-/// <summary>Deletes the expired documents of a file in ordinary transactions. A replica gets those, and never asks its own clock.</summary>
+/// <summary>Deletes the expired documents of a file in ordinary transactions. A replica gets those from its primary.</summary>
 internal sealed class ExpiryTimer(Bucket bucket, BucketOptions options) : IDisposable
 {
     private const int DocumentsPerCommit = 1000;
@@ -34,7 +34,7 @@ internal sealed class ExpiryTimer(Bucket bucket, BucketOptions options) : IDispo
         if (!_running.TryEnter()) return;
         try
         {
-            while (!_stop.IsCancellationRequested && bucket.HasExpired && !bucket.Status.IsReplica)
+            while (!_stop.IsCancellationRequested && !bucket.IsReplica && bucket.HasExpired)
                 bucket.Write(transaction => transaction.DeleteExpired(DocumentsPerCommit), _stop.Token);
             Failure = null;
         }

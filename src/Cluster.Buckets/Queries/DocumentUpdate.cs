@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Patterns;
 using MongoDB.Bson;
 
@@ -24,10 +23,9 @@ internal sealed class DocumentUpdate
         if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected an operator such as $set");
         var filters = new FilterParser();
         _expressions = new UpdateExpressions(now, filters);
-        Template = new(JsonInput.AsDocument(update.GetValue(UpsertTemplate.Operator, new BsonDocument()), UpsertTemplate.Operator));
         _defaults = [.. JsonInput.AsDocument(update.GetValue(Defaults, new BsonDocument()), Defaults)
             .Select(field => (FieldPath.Parse(field.Name), new Computation(field.Value, filters)))];
-        foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults or UpsertTemplate.Operator)))
+        foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults)))
         {
             var (name, fields) = element.Name is ['$', ..] ? (element.Name, element.Value) : ("$set", new BsonDocument(element));
             if (!UpdateOperator.Names.Contains(name))
@@ -36,7 +34,7 @@ internal sealed class DocumentUpdate
             {
                 var path = FieldPath.Parse(field.Name);
                 _steps.Add(new(name, path,
-                    name == "$set" ? _expressions.Compile(field.Value, 1) : new UpdateOperator(name, path, filters).Compile(field.Value)));
+                    name == "$set" ? _expressions.Compile(field.Value) : new UpdateOperator(name, path, filters).Compile(field.Value)));
             }
         }
 
@@ -47,8 +45,6 @@ internal sealed class DocumentUpdate
         if (!_steps.TrueForAll(step => step.Operator is "$set" or "$unset"))
             _steps = SortDisjoint(_steps, step => step.Path, "the update changes");
     }
-
-    public UpsertTemplate Template { get; }
 
     /// <summary>They run before all steps.</summary>
     public Takeovers Takeovers { get; init; } = new(filter: null);

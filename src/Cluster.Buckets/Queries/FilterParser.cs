@@ -38,7 +38,7 @@ internal sealed class FilterParser(bool isVersion1 = false)
         {
             var (name, value) = (filter.GetElement(i).Name, filter[i]);
             if (name == "$and") parts.AddRange(Branches(name, value, depth, hasThis).SelectMany(branch => branch.Parts));
-            else if (Riders.Read(filter.GetElement(i)) is { } rider) parts.AddRange(ParseRider(rider, depth));
+            else if (Riders.Read(filter.GetElement(i)) is { } rider) parts.AddRange(ParseRider(rider));
             else if (name == "$or") parts.Add(new OrFilter(Branches(name, value, depth, hasThis)));
             else if (name == "$nor") parts.Add(new NotFilter(new OrFilter(Branches(name, value, depth, hasThis))));
             else if (name == OnInsert) JsonInput.AsDocument(value, name);
@@ -98,11 +98,12 @@ internal sealed class FilterParser(bool isVersion1 = false)
 
     private static KeyInterval Beginning(string text) => KeyInterval.Prefix(KeyBuffer.Encode(text)[..^KeyBuffer.TerminatorSize]);
 
-    private IEnumerable<Filter> ParseRider(BsonDocument rider, int depth)
+    private static IEnumerable<Filter> ParseRider(BsonDocument rider)
     {
-        var also = Parse(rider.GetValue(Riders.Also, null) as BsonDocument, depth + 1);
+        if (rider.Names.FirstOrDefault(kind => kind is not (Riders.Shaped or Riders.Fits or Riders.Takes)) is { } other)
+            throw BucketException.Invalid($"unknown rider {other}; expected {Riders.Shaped}, {Riders.Fits} or {Riders.Takes}");
         var shapes = rider.GetValue(Riders.Shaped, null) as BsonDocument ?? [];
-        return also.Parts.Concat(shapes.Select(own => new ShapeFilter(FieldPath.Parse(own.Name), own.Value)));
+        return shapes.Select(own => new ShapeFilter(FieldPath.Parse(own.Name), own.Value));
     }
 
     private AndFilter[] Branches(string name, BsonValue value, int depth, bool hasThis) => value is BsonArray { Count: > 0 } branches
@@ -179,7 +180,6 @@ internal sealed class FilterParser(bool isVersion1 = false)
                 return Elements(path, ParseField(FieldPath.Self, operand, depth), asDocuments: false);
             case "$elemMatch": return Elements(path, Parse(operand.AsBsonDocument, depth), asDocuments: true);
             case "$any": return Elements(path, Parse(operand.AsBsonDocument, depth, hasThis: true), asDocuments: false);
-            case NameCheck.Operator: return operand == BsonBoolean.True ? new NameCheck(path) : throw Needs("true");
             case TypeCheck.Operator: return new TypeCheck(path, operand);
             case "$options": throw Needs("$regex");
             default:

@@ -1,31 +1,6 @@
-using System.Text;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
-
-/// <summary>Matches everything, but fails on a document that has the field only in another case.</summary>
-internal sealed class NameCheck(FieldPath path) : Filter, IValueTest
-{
-    public const string Operator = "$checkName";
-
-    private readonly FieldPath _parent = new(string.Join('.', path.Names[..^1]));
-    private readonly byte[] _name = Encoding.UTF8.GetBytes(path.Names[^1]);
-
-    public override bool Matches(RawValue root) => !_parent.Any(root, this);
-
-    public bool Accepts(RawValue value)
-    {
-        if (!value.IsContainer || value.Field(_name).Exists) return false;
-        foreach (var part in value)
-        {
-            if (value.Type == BsonType.Array) Accepts(part);
-            else if (Encoding.UTF8.GetString(part.Name) is var name && name.Equals(path.Names[^1], StringComparison.OrdinalIgnoreCase))
-                throw BucketException.Invalid($"the filter tests {path}, but a document calls it {name}; use the stored names in Json");
-        }
-
-        return false;
-    }
-}
 
 /// <summary>Matches everything, but fails on a single value that does not compare with the sample.</summary>
 internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(path)
@@ -34,7 +9,7 @@ internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(
 
     private readonly byte _rank = KeyBuffer.Encode(sample)[0];
 
-    /// <summary>A filter that fails on every document. It does on earlier releases too, which only lack the reason.</summary>
+    /// <summary>A filter that fails on every document.</summary>
     public static BsonDocument Refusal(string reason) => new(RawBson.IdName, new BsonDocument(Operator, new BsonJavaScript(reason)));
 
     public override bool Matches(RawValue root) => !base.Matches(root);
@@ -51,6 +26,6 @@ internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(
         if (value.Type == sample.BsonType || value.IsContainer || value.Type == BsonType.Null || KeyBuffer.Encode(value)[0] == _rank)
             return false;
         throw BucketException.Invalid($"the filter tests {Path} as {sample.BsonType}, but a document has it as {value.Type}; "
-            + "check NativeValues and the converters, or convert the stored values");
+            + "check the converters, or convert the stored values");
     }
 }

@@ -1,4 +1,3 @@
-using Cluster.Buckets.Legacy;
 using Cluster.Buckets.Patterns;
 using Cluster.Storage.Memory;
 
@@ -16,6 +15,7 @@ internal sealed class QueryCursor : IDisposable
     private readonly IEnumerator<long> _matches;
     private readonly CancellationToken _cancellation;
     private readonly AndFilter _filter;
+    private readonly ExpiredDocuments? _expired;
     private IndexScan[] _scans;
     private double _examinedMax = double.PositiveInfinity;
     private long _examined;
@@ -27,20 +27,23 @@ internal sealed class QueryCursor : IDisposable
     /// <summary>The current match while its document has not been read; otherwise 0.</summary>
     private long _unread;
 
-    public QueryCursor(IPageReader pages, Catalog catalog, CompiledQuery query, CancellationToken cancellation = default)
+    /// <param name="expired">The documents that match no query.</param>
+    public QueryCursor(
+        IPageReader pages, Catalog catalog, CompiledQuery query, ExpiredDocuments? expired, CancellationToken cancellation = default)
     {
         catalog = catalog.Select(pages, query.Collection);
         foreach (var other in query.OtherIds)
         {
-            using var exact = new QueryCursor(pages, catalog, query.FilterAlone, cancellation);
+            using var exact = new QueryCursor(pages, catalog, query.FilterAlone, expired, cancellation);
             if (exact.MoveNext()) break;
             query = query.WithId(other);
         }
 
-        if (Mapping.Read(catalog.Mapping).Version == BucketMapping.Version1) query = query.UnderVersion1;
+        if (MappingByte.IsVersion1(catalog.Mapping)) query = query.UnderVersion1;
         CheckDirections(pages, catalog, query.Sort, cancellation);
         (_pages, _query, _cancellation) = (pages, query, cancellation);
         _catalog = catalog;
+        _expired = expired;
         var plan = QueryPlanner.Plan(pages, query, catalog.Indexes);
         _scans = plan.Scans;
         _filter = plan.Filter!;
@@ -74,7 +77,8 @@ internal sealed class QueryCursor : IDisposable
 
         bool Occurs(FieldPath path)
         {
-            using var holders = new QueryCursor(pages, catalog, new(null) { Filter = new([new ExistsFilter(path)]) }, cancellation);
+            var query = new CompiledQuery(null) { Filter = new([new ExistsFilter(path)]) };
+            using var holders = new QueryCursor(pages, catalog, query, expired: null, cancellation);
             return holders.MoveNext();
         }
     }
@@ -151,7 +155,7 @@ internal sealed class QueryCursor : IDisposable
     /// <summary>Passes the part of the offset that needs no document. Returns the record at which the scan begins.</summary>
     private long SkipUnread()
     {
-        if (_query is not { Offset: > 0, Filter.Parts: [], Sort: [] }) return 0;
+        if (_expired is not null || _query is not { Offset: > 0, Filter.Parts: [], Sort: [] }) return 0;
         (long first, _position) = RecordOffsets.Locate(_pages, _catalog, _query.Offset, _cancellation);
         return first;
     }
@@ -227,6 +231,7 @@ internal sealed class QueryCursor : IDisposable
     {
         _cancellation.ThrowIfCancellationRequested();
         _examined++;
+        if (_expired?.Contains(Document.Value) == true) return false;
         Pattern.BeginDocument();
         _isTesting = true;
         bool matches = isProven || _query.Filter.Parts.Count == 0 || _query.Filter.Matches(RawValue.Document(Document.Value));

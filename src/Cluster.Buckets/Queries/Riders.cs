@@ -2,22 +2,10 @@ using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
 
-/// <summary>Parts of a filter that a node of release 0.3.0 takes for true, so that it still serves the programs of that release.</summary>
+/// <summary>Parts of a filter in which a DocumentStore sends the rules of its classes (docs/formats/bucket-computation.md).</summary>
 internal static class Riders
 {
-    /// <summary>A further condition.</summary>
-    public const string Also = "also";
-
-    /// <summary>A further condition for writes, after all others.</summary>
-    public const string OnWrite = "onWrite";
-
-    /// <summary>A further condition for an upsert, unless the application numbers its documents from 0.</summary>
-    public const string OnNew = "onNew";
-
-    /// <summary>The type marker of the document that an upsert inserts.</summary>
-    public const string Marker = "marker";
-
-    /// <summary>A further condition: each of these paths has a value that fits its shape. A node of 0.5.0 takes it for true too.</summary>
+    /// <summary>A further condition: each of these paths has a value that fits its shape.</summary>
     public const string Shaped = "shaped";
 
     /// <summary>In a computation: whether the result of a program fits a shape.</summary>

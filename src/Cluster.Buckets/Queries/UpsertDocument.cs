@@ -5,14 +5,13 @@ namespace Cluster.Buckets.Queries;
 /// <summary>Builds the document that an upsert inserts: the fields that a valid filter fixes to one value, and then the update.</summary>
 internal static class UpsertDocument
 {
-    public static BsonDocument Of(BsonDocument filter, DocumentUpdate update, Func<long, BsonValue> nextNumber)
+    public static BsonDocument Of(BsonDocument filter, DocumentUpdate update)
     {
-        var document = update.Template.Begin();
-        foreach (var marker in Riders.In(filter, Riders.Marker)) document.Merge(marker, overwriteExistingElements: true);
+        var document = new BsonDocument();
         foreach (var (path, value) in DocumentUpdate.SortDisjoint(FixedBy(filter), field => field.Path, "the filter of the upsert fixes"))
             DocumentUpdate.Set(document, path, value.DeepClone());
         var wanted = document.GetValue(RawBson.IdName, null)?.DeepClone();
-        update.Template.Finish(update.Apply(document, isNew: true), nextNumber);
+        update.Apply(document, isNew: true);
         var id = document.GetValue(RawBson.IdName, null) ?? ObjectId.GenerateNewId();
         if (wanted is not null && KeyOrder.Compare(KeyBuffer.Encode(wanted), KeyBuffer.Encode(id)) != 0)
             throw BucketException.Invalid($"_id cannot change from {wanted.ToJson()}, which the filter of the upsert gives");

@@ -14,8 +14,8 @@ internal readonly record struct BatchPage(PageVersion Version, long? BaseSequenc
 internal sealed record DecodedBatch(ReplicationCursor From, ReplicationCursor To, BatchPage[] Pages);
 
 /// <summary>The bytes of a replication batch (docs/formats/bucket-batch.md). Reading needs only the key to match.</summary>
-/// <param name="allowsCopies">Whether every receiver reads deltas with copies.</param>
-internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key, Func<bool>? allowsCopies = null)
+/// <param name="copies">Whether deltas copy bytes within a page.</param>
+internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key, bool copies = false)
 {
     private const uint Magic = 0x50524243; // "CBRP"
     private const ushort Version = 1;
@@ -48,7 +48,7 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key, Func<b
         ReplicationCursor from, ReplicationCursor to, ReadOnlySpan<PageVersion> versions, IPageReader pages, IPageReader? basis)
     {
         var traits = (to.IsPartial ? Traits.Partial : 0) | (deltas ? Traits.Deltas : 0) | (key is null ? 0 : Traits.Signed);
-        if (basis is not null && allowsCopies?.Invoke() == true) traits |= Traits.Copies;
+        if (basis is not null && copies) traits |= Traits.Copies;
         bool isPlain = !deltas && !compress;
         byte[] batch = isPlain ? Allocate(versions.Length * Page.Size) : Pack(versions, pages, basis, ref traits);
         var body = batch.AsSpan(SealedBlock.Size..^SignatureSize);

@@ -27,8 +27,6 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>The one that all copies on this node share.</summary>
     public PageCache? Cache { get; init; }
 
-    public required IFeatures Features { get; init; }
-
     /// <summary>The latest time of a request that a deleted bucket of this name may have run; 0 if there is none.</summary>
     public Func<Task<long>> ReadHorizonAsync { get; init; } = () => Task.FromResult(0L);
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
-using Cluster.Buckets.Bson;
 using Cluster.Buckets.Writes;
 using Cluster.Server.PageLogs;
 using Cluster.Storage;
@@ -151,8 +150,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
         var options = new BucketOptions
         {
             Durability = Durability.Manual, DeltaBatches = true, CompressBatches = true, CommitLog = commit,
-            NewIndexes = () => context.Features.Allows(Feature.SecondIndexKeys) ? KeyVersion.Second : KeyVersion.First,
-            AllowsCopies = () => context.Features.Allows(Feature.DeltaCopies), ChangeBytes = context.ChangeBytes, Time = context.Time,
+            DeltaCopies = true, ChangeBytes = context.ChangeBytes, Time = context.Time,
             ChangeDocumentBytes = context.ChangeDocumentBytes,
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,

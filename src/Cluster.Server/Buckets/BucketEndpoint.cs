@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
-using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Http;
@@ -29,8 +28,6 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
 
     private ClusterBuckets Buckets =>
         host.Self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
-
-    private bool KeepsState => host.Self.Topology.Features.Allows(Feature.BucketState);
 
     private CancellationToken Aborted => context.RequestAborted;
 
@@ -161,8 +158,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
-            if (isDrop)
-                await bucket.DeleteAsync(KeepsState ? time => Buckets.RegisterAsync(name, horizon: time) : null).ConfigureAwait(false);
+            if (isDrop) await bucket.DeleteAsync(time => Buckets.RegisterAsync(name, horizon: time)).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
             else reply = await bucket.WriteAsync(head, write.Within(MemoryBudget.OfProcess)).ConfigureAwait(false);
             Buckets.Forwarding.OpenOnReplicas(name, bucket, shard, now: isDrop || head.Position == 0);
@@ -175,26 +171,9 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
     {
         var (write, mayCreate, steps) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
-        if (steps.Contains(ClusterMapping.ConvertStep)) Require(Feature.BucketState, "a conversion");
-        if (request.UsesCollections) Require(Feature.DocumentCollections, "a collection");
-        if (write.Request is not null) Require(Feature.BucketReceipts, $"a write with a {RequestStamp.Parameter}");
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
         if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);
-        return request.Mapping is not { } client ? write : write with
-        {
-            Run = open =>
-            {
-                byte mark = ClusterMapping.Check(open.Writer.Catalog, client);
-                if (KeepsState) open.Writer.UseMapping(mark);
-                return write.Run(open);
-            },
-        };
-    }
-
-    private void Require(Feature feature, string what)
-    {
-        if (!host.Self.Topology.Features.Allows(feature))
-            throw new BucketException(BucketError.Unavailable, $"{what} needs {Features.Lacking(feature, ';')}");
+        return write;
     }
 
     private async Task ReadAsync(BucketRequest request, BucketCommand command)

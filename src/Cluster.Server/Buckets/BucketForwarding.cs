@@ -1,5 +1,6 @@
 using System.Net;
 using Cluster.Buckets.Client;
+using Cluster.Buckets.Documents;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Microsoft.AspNetCore.Http;
@@ -33,7 +34,7 @@ internal sealed class BucketForwarding(PageLogHost host, ILogger log)
             GivesUp = () => shard.Leadership.Leader != leader.Id,
         };
         if (BucketRequest.NeedsDocument(context)) request.Headers["If-Match"] = "*";
-        if (context.Request.Headers[ClusterMapping.Header] is [var mapping]) request.Headers[ClusterMapping.Header] = mapping;
+        if (context.Request.Headers[MappingByte.Header] is [var mapping]) request.Headers[MappingByte.Header] = mapping;
         try
         {
             return await host.ForwardAsync(request, (reply, end) => TryRelayAsync(reply, context.Response, end), context.RequestAborted)

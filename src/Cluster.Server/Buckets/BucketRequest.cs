@@ -1,9 +1,8 @@
 using System.Text;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
-using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
-using Cluster.Buckets.Legacy;
+using Cluster.Buckets.Documents;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;
@@ -51,10 +50,10 @@ internal sealed class BucketRequest
 
     public string Command { get; }
 
-    /// <summary>That of a client which maps objects.</summary>
-    public Mapping? Mapping => _context.Request.Headers[ClusterMapping.Header] is not [var text] ? null
-        : byte.TryParse(text, out byte mark) && Mapping.Read(mark) is var named && Enum.IsDefined(named.Version) ? named
-        : throw new BadHttpRequestException($"unknown {ClusterMapping.Header} {text}");
+    /// <summary>A restore names it in a transaction without commands. Any other request with it is a typed call of an old client.</summary>
+    private byte? Mapping => _context.Request.Headers[MappingByte.Header] is not [var text] ? null
+        : byte.TryParse(text, out byte mapping) && MappingByte.IsKnown(mapping) ? mapping
+        : throw new BadHttpRequestException($"unknown {MappingByte.Header} {text}");
 
     public bool IsOneDocument => _id.Length > 0;
 
@@ -69,37 +68,36 @@ internal sealed class BucketRequest
     /// <summary>Set by <see cref="Parse"/>.</summary>
     public JsonForm Form { get; private set; }
 
-    /// <summary>Set by <see cref="ParseWrite"/>.</summary>
-    public bool UsesCollections { get; private set; }
-
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
     public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
 
     /// <summary>For a read or a vacuum.</summary>
-    public BucketCommand Parse(ReadOnlyMemory<byte> body)
-    {
-        var command = BucketCommands.Parse(Command, ReadArguments(body));
-        return Mapping is not { } client || Command is "status" or "changes" ? command : (bucket, cancellation) =>
-        {
-            ClusterMapping.Check(bucket.ReadCatalog(), client);
-            return command(bucket, cancellation);
-        };
-    }
+    public BucketCommand Parse(ReadOnlyMemory<byte> body) =>
+        Mapping is null ? BucketCommands.Parse(Command, ReadArguments(body)) : throw DocumentForms.TypedCall();
 
     public (BucketWrite Write, bool MayCreate, IEnumerable<string> Steps) ParseWrite(ReadOnlyMemory<byte> body)
     {
         var arguments = ReadArguments(body);
         var stamp = arguments.TryGetValue(RequestStamp.Parameter, out var id) ? StampOf(id, body.Span) : null;
         arguments.Remove(RequestStamp.Parameter);
-        var run = BucketCommands.ParseWrite(Command, arguments);
-        UsesCollections = CollectionCommands.AreUsedBy(arguments);
+        var run = Mapping is { } mapping ? Recording(mapping, arguments) : BucketCommands.ParseWrite(Command, arguments);
         string? collection = new BucketArguments(arguments).Collection();
         var write = new BucketWrite(
             NeedsDocument(_context) ? open => run(WithDocument(open, collection)) : run, stamp, _context.RequestAborted);
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
         // A receipt needs a bucket.
         return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
+    }
+
+    private Func<BucketTransaction, BsonDocument> Recording(byte mapping, BsonDocument arguments)
+    {
+        if (Command != "transaction" || arguments != new BsonDocument("commands", new BsonArray())) throw DocumentForms.TypedCall();
+        return open =>
+        {
+            MappingByte.Record(open.Writer, mapping);
+            return new("results", new BsonArray());
+        };
     }
 
     private BucketTransaction WithDocument(BucketTransaction open, string? collection) =>

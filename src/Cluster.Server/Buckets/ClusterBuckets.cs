@@ -50,19 +50,16 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private readonly ExpiryClock _expiryClock;
     private readonly PageLogHost _host;
     private readonly NodeHandle _self;
-    private readonly IFeatures _features;
     private readonly ILoggerFactory _logs;
     private readonly string _folder;
     private readonly Task _upkeep;
     private readonly int _openMax;
     private volatile string? _sweepProblem;
 
-    public ClusterBuckets(
-        ClusterSettings settings, PageLogHost host, IFeatures features, TimeProvider time, ILoggerFactory logs)
+    public ClusterBuckets(ClusterSettings settings, PageLogHost host, TimeProvider time, ILoggerFactory logs)
     {
         var self = host.Self;
         _host = host;
-        _features = features;
         (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
         _openMax = (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax);
@@ -151,8 +148,6 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
     public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
     {
-        if (!_self.Topology.Features.Allows(Feature.SystemKeys))
-            throw Unavailable($"buckets need {Features.Lacking(Feature.SystemKeys, ';')}");
         long start = Environment.TickCount64;
         for (int attempt = 1; ; attempt++)
         {
@@ -191,7 +186,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         var bucket = new ClusterBucket(new BucketContext(
             LogOf(name), _self.NodeId, CopyFolder(name), _self.WriteTimeout, _logs.CreateLogger($"bucket/{name}"), _stop.Token)
         {
-            Features = _features, ChangeBytes = _settings.ChangeBytes, Time = _time,
+            ChangeBytes = _settings.ChangeBytes, Time = _time,
             ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock, Cache = _cache,
             ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
                 Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),

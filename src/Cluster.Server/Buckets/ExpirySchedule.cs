@@ -28,7 +28,7 @@ internal sealed class ExpirySchedule : IAsyncDisposable
         {
             if (!await timer.WaitForNextTickAsync().ConfigureAwait(false)) return;
         }
-        while (host.Self.Backend is null || !host.Self.Topology.Features.Allows(Feature.BucketExpiry));
+        while (host.Self.Backend is null);
 
         var names = BucketLog.Of(host.Self.Backend.Router, BucketExpiry.Names);
         using var follower = host.Watch.Follow(names, () => host.ShardOf(BucketExpiry.Names), interval / 4);

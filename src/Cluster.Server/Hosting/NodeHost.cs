@@ -225,7 +225,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfLostWrites(_storage.LostWrites, _settings.NodeName));
         _health.SpareDiskBytes = () => _storage.Environment.Space?.SpareBytes ?? long.MaxValue;
         _pageLogs = new PageLogHost(_resp.Node, _peers);
-        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _pageLogs, _features, _clocks.Hybrid.TimeOfDay, _logs)));
+        _buckets = new(() => Monitored(new ClusterBuckets(_settings, _pageLogs, _clocks.Hybrid.TimeOfDay, _logs)));
         _health.AlarmSources.Enqueue(() => NodeAlarms.OfBuckets(_buckets.IsValueCreated ? _buckets.Value.Alarms : [], _settings.NodeName));
         bool hasBuckets = Directory.Exists(ClusterBuckets.FolderOf(_settings));
         _health.Rebuilding = () =>

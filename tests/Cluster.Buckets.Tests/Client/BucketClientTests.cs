@@ -1,4 +1,5 @@
 using System.Net;
+using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 
 namespace Cluster.Buckets.Tests.Client;
@@ -27,6 +28,28 @@ public class BucketClientTests : BucketTest
 
         void Run(int steps) =>
             bucket.Write(BucketCommands.ParseWrite("transaction", new("commands", new BsonArray(Enumerable.Repeat(step, steps)))));
+    }
+
+    [Fact]
+    public void An_update_quotes_the_text_that_a_node_of_0_6_0_would_compute()
+    {
+        var update = BsonDocument.Parse("{a: '$.x', $set: {b: [{c: '$$now'}, '$x'], d: {$plus: ['$.n']}}, $push: {e: '$.x'}}");
+        Assert.Equal(
+            BsonDocument.Parse(
+                "{a: {$literal: '$.x'}, $set: {b: [{c: {$literal: '$$now'}}, '$x'], d: {$plus: ['$.n']}}, $push: {e: '$.x'}}"),
+            CommandArguments.Update(new(), update, upsert: false)["update"]);
+    }
+
+    [Fact]
+    public void A_replace_of_a_client_of_0_6_0_is_served_unless_it_is_typed()
+    {
+        var bucket = Open();
+        Replace("null");
+        Assert.Contains("ConvertBucketAsync", Fails(BucketError.InvalidInput, () => Replace("1")).Message);
+        Assert.Equal(1, bucket.Count());
+
+        void Replace(string loadedId) => bucket.Write(
+            BucketCommands.ParseWrite("replace", BsonDocument.Parse($"{{id: 1, document: {{}}, upsert: true, loadedId: {loadedId}}}")));
     }
 
     private sealed class NotFound(string message) : HttpMessageHandler

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Cluster.Buckets.Commands;
 using Cluster.TestSupport;
 
@@ -6,18 +5,6 @@ namespace Cluster.Buckets.Tests.Documents;
 
 public class DocumentTests : BucketTest
 {
-    [Fact]
-    public async Task A_typed_document_gets_an_id_and_comes_back_unchanged()
-    {
-        var bucket = Open();
-        var person = new Person(default, "Zoë", 1234567890.1234567890123m, ulong.MaxValue, DateTimeOffset.UnixEpoch, 0.1 + 0.2);
-        person = person with { Id = bucket.Insert(person).AsObjectId };
-        Assert.NotEqual(default, person.Id);
-        Assert.Equal([person], await bucket.FindAsync<Person>("""{"name": "Zoë"}""").ToListAsync());
-        Assert.True(bucket.Replace(person.Id, person with { Name = "Ada" }));
-        Assert.Equal("Ada", bucket.Get<Person>(person.Id)!.Name);
-    }
-
     [Theory]
     [InlineData("{n: {$plus: ['$.n', 2147483647]}}", "n", "2147483648")]
     [InlineData("{n: {$minus: ['$.missing', 0.5, '$.list.1']}}", "n", "-2.5")]
@@ -25,6 +12,11 @@ public class DocumentTests : BucketTest
     [InlineData("{t: {$plus: [{$isoDateTime: '2026-01-01T01:00:00+01:00'}, 1000]}}", "t", "ISODate('2026-01-01T00:00:01Z')")]
     [InlineData("{t: {$minus: ['$$now', '$$now']}}", "t", "NumberLong(0)")]
     [InlineData("{s: {$literal: '$.n'}}", "s", "'$.n'")]
+    [InlineData("{s: '$.n'}", "s", "'$.n'")]
+    [InlineData("{$set: {s: '$$now'}}", "s", "'$$now'")]
+    [InlineData("{$set: {a: {b: ['$.n', '$.', {$plus: ['$.n']}]}}}", "a", "{b: ['$.n', '$.', 1]}")]
+    [InlineData("{$set: {a: {$expr: {b: '$.list'}}}}", "a", "{b: [1, 2]}")]
+    [InlineData("{s: {$concat: ['$.s', {$literal: '$.s'}]}}", "s", "'x$.s'")]
     [InlineData("{'list.2': 3, $unset: ['list.0']}", "list", "[null, 2, 3]")]
     public void An_update_evaluates_its_expressions(string update, string field, string expected)
     {
@@ -128,7 +120,7 @@ public class DocumentTests : BucketTest
         var large = Doc(1, (16 << 20) - Doc(1, 0).ToBson().Length);
         bucket.InsertMany([large, deep]);
         Assert.Equal([large, deep], bucket.Find());
-        Fails(BucketError.InvalidInput, () => bucket.Update(BucketQuery.ById(1), new { more = 1 }));
+        Fails(BucketError.InvalidInput, () => bucket.Update(BucketQuery.ById(1), """{"more": 1}"""));
         Fails(BucketError.InvalidInput, () => bucket.Insert(new BsonDocument("a", deep)));
         Fails(BucketError.InvalidInput, () => bucket.EnsureIndex(new string('a', 6000)));
     }
@@ -162,10 +154,11 @@ public class DocumentTests : BucketTest
     {
         var bucket = Open();
         string prefix = new('k', 2000);
-        bucket.InsertMany<object>([new { }, new { }, new { k = prefix + 1 }, new { k = prefix + 2 }, """{"k": [1, 1, 2]}"""]);
+        bucket.InsertMany<object>(
+            ["{}", "{}", new BsonDocument("k", prefix + 1), new BsonDocument("k", prefix + 2), """{"k": [1, 1, 2]}"""]);
         Assert.Contains("sparse", Fails(BucketError.DuplicateKey, () => bucket.EnsureIndex("k", unique: true)).Message);
         Assert.True(bucket.EnsureIndex("k", unique: true, sparse: true));
-        Fails(BucketError.DuplicateKey, () => bucket.Insert(new { k = prefix + 1 }));
+        Fails(BucketError.DuplicateKey, () => bucket.Insert(new BsonDocument("k", prefix + 1)));
         Fails(BucketError.DuplicateKey, () => bucket.Insert("""{"k": 2.0}"""));
         bucket.Verify();
     }
@@ -339,7 +332,4 @@ public class DocumentTests : BucketTest
         Assert.InRange(reads, 10, 20);
         Assert.Equal(200, bucket.Delete("{}"));
     }
-
-    private sealed record Person(
-        [property: JsonPropertyName("_id")] ObjectId Id, string Name, decimal Sum, ulong Big, DateTimeOffset At, double X);
 }

@@ -18,14 +18,16 @@ public class ExpiryTests : BucketTest
         CatchUp(primary, replica);
         Assert.Equal(3600, replica.Status.Indexes[1].ExpireAfterSeconds);
         ahead.Step(9 * Hour);
-        Assert.Equal((6, null), (replica.Count(), replica.ExpiryFailure));
+        Assert.Equal((3, 3, null), (replica.Count(), replica.CountExpired(), replica.ExpiryFailure));
         clock.Step(Hour);
         Assert.Equal([2, 3, 4, 5], primary.Distinct("_id"));
+        Assert.Equal(0, primary.CountExpired());
         CatchUp(primary, replica);
         AssertSamePages(primary, replica);
         replica.Promote();
         ahead.Step(Hour);
         Assert.Equal([3, 4, 5], replica.Distinct("_id"));
+        Assert.Equal(0, replica.CountExpired());
     }
 
     [Fact]
@@ -36,7 +38,6 @@ public class ExpiryTests : BucketTest
         {
             old.EnsureIndex("at", unique: true);
             old.Insert(Doc(1).Add("at", clock.GetUtcNow().UtcDateTime));
-            Assert.Contains("feature level 7", Fails(BucketError.InvalidInput, () => old.SetExpiry("at", Hour)).Message);
         }
 
         using (var upgraded = Open(options: Manual with { Time = clock }))
@@ -61,9 +62,9 @@ public class ExpiryTests : BucketTest
         Assert.IsType<BucketException>(bucket.ExpiryFailure);
         Assert.Equal(5, bucket.DeleteExpired(5));
         clock.Step(Hour);
-        Assert.Equal((0, null), (bucket.Count(), bucket.ExpiryFailure));
+        Assert.Equal((0, null), (bucket.CountExpired(), bucket.ExpiryFailure));
         Assert.True(bucket.SetExpiry("at", null));
-        bucket.Insert(new { at = DateTime.UnixEpoch });
+        bucket.Insert(new BsonDocument("at", DateTime.UnixEpoch));
         Assert.Equal(0, bucket.DeleteExpired());
     }
 

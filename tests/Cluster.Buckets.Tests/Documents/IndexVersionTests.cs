@@ -1,3 +1,5 @@
+using Cluster.TestSupport.Storage;
+
 namespace Cluster.Buckets.Tests.Documents;
 
 /// <summary>The keys-v files of tests/fixtures/bucket-indexes have the same documents and indexes, in each version of keys.</summary>
@@ -10,8 +12,16 @@ public class IndexVersionTests : BucketTest
     [InlineData(2)]
     public void Stored_indexes_of_each_version_give_the_same_answers_and_take_writes(int version)
     {
-        var bucket = OpenGolden($"keys-v{version}", Manual with { Mapping = BucketMapping.Version2 });
+        var bucket = OpenGolden($"keys-v{version}");
         bucket.Verify();
+
+        // The mapping that a file with the first keys is taken to have would change some of these filters.
+        using (var transaction = bucket.BeginTransaction())
+        {
+            transaction.Writer.Mapping = 2;
+            transaction.Commit(evenIfEmpty: true);
+        }
+
         Assert.Equal("2", Ids(bucket, """{"l.n": null}"""));
         Assert.Equal("1", Ids(bucket, """{"l.p": "a", "l.n": 2}"""));
         Assert.Equal("1 3", Ids(bucket, """{"v": {"$gt": {"$numberDecimal": "1.000000000000000001"}}}"""));
@@ -30,7 +40,7 @@ public class IndexVersionTests : BucketTest
         bucket.Vacuum();
         bucket.Insert(Crossed);
         Fails(BucketError.DuplicateKey, () => bucket.Insert("""{"l": {"p": "b", "n": 2}}"""));
-        bucket.Insert(new { l = Enumerable.Range(0, 1000).Select(i => new { p = i, n = i }) });
+        bucket.Insert(new BsonDocument("l", new BsonArray(Enumerable.Range(0, 1000).Select(i => new BsonDocument("p", i).Add("n", i)))));
         Assert.InRange(bucket.Status.Pages, 1, 40);
         bucket.Verify();
     }
@@ -51,7 +61,7 @@ public class IndexVersionTests : BucketTest
     [Fact]
     public void A_stored_index_knows_its_expiry_and_which_field_has_arrays()
     {
-        var bucket = OpenGolden("expiry", new() { ReadOnly = true });
+        var bucket = OpenGolden("expiry", new() { ReadOnly = true, Time = new ManualTimeProvider(DateTimeOffset.UnixEpoch) });
         bucket.Verify();
         Assert.Equal(new BucketIndex("at", false, false) { ExpireAfterSeconds = 3600 }, bucket.Status.Indexes[2]);
         var query = new BucketQuery("""{"tags": 1, "at": {"$gt": {"$date": 0}}}""") { Sort = "-at", Hint = "tags,-at" };

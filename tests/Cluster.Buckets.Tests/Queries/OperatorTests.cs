@@ -32,13 +32,21 @@ public class OperatorTests : BucketTest
         Assert.Null(bucket.FindAndDelete<string>("{}"));
     }
 
-    [Fact]
-    public void A_document_that_cannot_be_returned_is_not_deleted()
+    [Theory]
+    [Trait("Tier", "2")]
+    [InlineData("1")]
+    [InlineData("""["var", 1]""")]
+    [InlineData("""["IsMatch", ["value", "String", "a"], "(?=a)", 0]""")]
+    [InlineData("""["culture", "no culture", 0]""")]
+    [InlineData("""["Launch", ["var", 0]]""")]
+    [InlineData("""["load", "Int32", ["var", 0]]""")]
+    [InlineData("""["Select", L, ["Select", L, ["Select", L, L]]]""")]
+    public void A_malformed_or_endless_computation_is_refused(string program)
     {
         var bucket = Open();
-        bucket.Insert(Doc(1));
-        Assert.Throws<System.Text.Json.JsonException>(() => bucket.FindAndDelete<Dictionary<string, int>>("{}"));
-        Assert.Equal([1], bucket.Distinct("n"));
+        bucket.Insert(new BsonDocument("list", new BsonArray(new int[1000])));
+        program = program.Replace(" L", """["load", "List", ["get", ["var", 0], ["list"], false, null]]""");
+        Fails(BucketError.InvalidInput, () => bucket.Count($$"""{"$compute": {{program}}}"""));
     }
 
     [Fact]

@@ -88,7 +88,7 @@ public class CallbackReplicationTests : BucketTest
     {
         var (primary, replica, attempts) = (Open(), Open("replica"), 0);
         var sent = Connect(primary, batch => ++attempts <= 2 ? NetworkError : Apply(replica, batch));
-        primary.Insert(new { test = "data" });
+        primary.Insert(new BsonDocument("test", "data"));
         Assert.Equal([NetworkError, NetworkError, Ok, Ok], [primary.Flush(), primary.Flush(), primary.Flush(), primary.Flush()]);
         Assert.Equal(4, sent.Count(batch => batch.Data.SequenceEqual(sent[0].Data))); // An idle flush repeats the last batch.
         AssertSamePages(primary, replica);
@@ -245,7 +245,7 @@ public class CallbackReplicationTests : BucketTest
         var resume = NoTimers with { ReplicaCursor = _ => Task.FromResult(replica.ReplicationCursor) };
         var sent = Connect(primary, batch => Apply(replica, batch), resume);
         primary.Flush();
-        primary.Update(BucketQuery.ById(5), new { n = 0 });
+        primary.Update(BucketQuery.ById(5), new BsonDocument("n", 0));
         primary.Flush();
         Assert.InRange(Assert.Single(sent).Data.Length, 64, 500);
         AssertSamePages(primary, replica);

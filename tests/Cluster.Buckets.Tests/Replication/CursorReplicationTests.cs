@@ -12,7 +12,7 @@ public class CursorReplicationTests : BucketTest
         {
             primary.InsertMany(Docs(0, 300, 3000));
             Assert.Equal(primary.Status.Pages, CatchUp(primary, replica));
-            primary.Update(BucketQuery.ById(7), new { n = 9 });
+            primary.Update(BucketQuery.ById(7), new BsonDocument("n", 9));
         }
 
         using (Bucket primary = Open(), replica = Open("replica")) Assert.Equal(3, CatchUp(primary, replica));
@@ -75,7 +75,7 @@ public class CursorReplicationTests : BucketTest
         for (int round = 0; Array.Exists(replicas, replica => replica.Status.Sequence == 0); round++)
         {
             Assert.InRange(round, 0, 60);
-            primary.Update(new BsonDocument(), new { n = 100 + round });
+            primary.Update(new BsonDocument(), new BsonDocument("n", 100 + round));
             states[primary.Status.Sequence] = string.Concat(primary.Find<string>());
             foreach (var replica in replicas.Take(round + 1).Where(replica => replica.Status.Sequence == 0))
                 Apply(replica, primary.ReadReplicationBatch(replica.ReplicationCursor, 30_000)!);
@@ -97,7 +97,7 @@ public class CursorReplicationTests : BucketTest
         for (int round = 0; replica.Status.Sequence == 0; round++)
         {
             Assert.InRange(round, 0, 60);
-            primary.Update(new BsonDocument(), new { n = 100 + round });
+            primary.Update(new BsonDocument(), new BsonDocument("n", 100 + round));
             var batch = primary.ReadReplicationBatch(replica.ReplicationCursor, 30_000)!;
             if (round is 0 or > 6) Apply(replica, batch);
         }

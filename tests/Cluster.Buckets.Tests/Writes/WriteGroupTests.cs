@@ -132,7 +132,7 @@ public class WriteGroupTests : BucketTest
 
     private BucketOptions Logged(Bucket replica, Action<byte[]> seen) => Manual with
     {
-        Time = _clock, DeltaBatches = true, CompressBatches = true, AllowsCopies = () => true,
+        Time = _clock, DeltaBatches = true, CompressBatches = true, DeltaCopies = true,
         CommitLog = batches =>
         {
             foreach (var batch in batches)

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Buckets;
-using Cluster.Buckets.Tests.Zoo;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Health;
+using MongoDB.Bson;
 using Xunit;
 
 namespace Cluster.Scenarios.Buckets;
@@ -11,32 +11,6 @@ namespace Cluster.Scenarios.Buckets;
 public sealed class BucketClientScenarios(BucketClientScenarios.Server server) : BucketContract, IClassFixture<BucketClientScenarios.Server>
 {
     private readonly string _name = $"{Guid.NewGuid()}";
-
-    [Theory]
-    [Trait("Tier", "2")]
-    [InlineData(5, false)]
-    [InlineData(6, true)]
-    public async Task Typed_operations_equal_LINQ_on_a_list(int seed, bool hasIndexes)
-    {
-        await using var bucket = OpenNewest();
-        await ZooRun.RunAsync(bucket, seed, 2 * ZooRun.Round, hasIndexes);
-    }
-
-    [Fact]
-    public async Task Clients_that_insert_at_once_generate_different_numbers()
-    {
-        await using IBucket first = OpenNewest(), second = OpenNewest();
-        var pets = Enumerable.Range(0, 30).Select(age => new Pet { Age = age }).ToList();
-        await Task.WhenAll(pets.Select(pet => (pet.Age % 2 == 0 ? first : second, pet.Age % 3) switch
-        {
-            (var bucket, 0) => (Task)bucket.InsertAsync(pet),
-            (var bucket, 1) => bucket.UpsertAsync(bucket.Where<Pet>(other => other.Age == pet.Age), pet),
-            (var bucket, _) => bucket.CommitAsync(batch => batch.Insert(pet)),
-        }));
-        var found = await first.FindAsync<Pet>(new BucketQuery { Sort = "age" }).ToListAsync();
-        Assert.Equal(pets.Count, found.DistinctBy(pet => pet.Id).Count());
-        Assert.Equal(pets, found.Select(pet => pet.Age % 3 == 1 ? pet with { Id = 0 } : pet));
-    }
 
     [Fact]
     public async Task A_write_whose_replies_are_lost_counts_once_and_returns_its_first_reply()
@@ -65,50 +39,29 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
     }
 
     [Fact]
-    public async Task A_bucket_refuses_objects_of_another_mapping_until_it_is_converted()
-    {
-        await using IBucket older = Open(), newest = OpenNewest(), converter = Open(), untyped = Open();
-        await older.InsertManyAsync<Pet>([new Dog(), new Cat { Id = 5 }]);
-        Assert.Contains("Version2", (await Assert.ThrowsAsync<BucketException>(() => newest.InsertAsync(new Pet { Id = 9 }))).Message);
-        var twin = await untyped.InsertAsync("""{"id": 5}""");
-        Assert.Equal(BucketError.DuplicateKey, (await Assert.ThrowsAsync<BucketException>(() => converter.ConvertAsync<Pet>())).Error);
-        await older.DeleteAsync(BucketQuery.ById(twin));
-        await converter.ConvertAsync<Pet>();
-        Assert.Equal(new Dog { Id = 6 }, await newest.GetAsync<Pet>(6));
-        Assert.Equal(7, await converter.InsertAsync(new Pet()));
-        Assert.Contains("Version3", (await Assert.ThrowsAsync<BucketException>(() => older.GetAsync<Pet>(5))).Message);
-        Assert.Equal(3, await untyped.CountAsync());
-    }
-
-    [Fact, Trait("Tier", "2")]
-    public async Task A_conversion_that_a_write_interrupts_loses_nothing_and_can_be_repeated()
-    {
-        await using IBucket older = Open(), untyped = Open();
-        using var writing = new WritingHandler(() => untyped.UpdateAsync("{}", """{"age": 7}"""));
-        await using var converter = Open(new() { User = "app", Password = "pä:ss", Handler = writing, RetryFor = Poll.Patience });
-        await older.InsertManyAsync(Enumerable.Range(0, 3).Select(_ => new Pet { Name = new('x', 1 << 20) }));
-        Assert.Equal(BucketError.UnexpectedCount, (await Assert.ThrowsAsync<BucketException>(() => converter.ConvertAsync<Pet>())).Error);
-        Assert.Contains("partly", (await Assert.ThrowsAsync<BucketException>(() => older.GetAsync<Pet>(1))).Message);
-        await converter.ConvertAsync<Pet>();
-        Assert.Equal([(1L, 7), (2, 7), (3, 7)], await converter.FindAsync<Pet>().Select(pet => (pet.Id, pet.Age)).Order().ToListAsync());
-    }
-
-    [Fact]
-    public async Task Saving_an_object_keeps_the_unknown_fields_as_they_are_at_that_moment()
-    {
-        await using var bucket = OpenNewest();
-        var pet = await bucket.GetAsync<Pet>(await bucket.InsertAsync("""{"_id": 1, "hits": 1, "old": 1}"""));
-        await bucket.CommitAsync(batch => batch.Update("{}", """{"$inc": {"hits": 1}, "$unset": "old"}""").Replace(1, pet));
-        Assert.Equal("""{"_id":1,"hits":2,"id":1,"name":"","age":0}""", await bucket.GetAsync<string>(1));
-    }
-
-    [Fact]
-    public async Task By_default_a_deletion_by_an_unset_id_is_refused()
+    public async Task A_typed_call_of_an_earlier_client_is_refused_and_only_a_restore_records_a_mapping()
     {
         await using var bucket = Open();
-        await bucket.InsertManyAsync([new Pet(), new(), new()]);
-        var refusal = await Assert.ThrowsAsync<BucketException>(() => bucket.DeleteAsync(bucket.Where<Pet>(pet => pet.Id == 0)));
-        Assert.Contains("Version3", refusal.Message);
+        const string Nothing = """{"commands": []}""", Deletion = """{"commands": [{"command": "delete", "filter": {}}]}""";
+        await bucket.EnsureIndexAsync("n");
+        Assert.Equal(HttpStatusCode.OK, await SendAsync(HttpMethod.Post, $"/transaction?requestId={Guid.CreateVersion7()}", Nothing, "1"));
+        await bucket.InsertAsync("""{"a": [{"x": 1}, {}]}""");
+        Assert.Equal(0, await bucket.CountAsync("""{"a.x": null}"""));
+
+        Assert.Equal(HttpStatusCode.BadRequest, await SendAsync(HttpMethod.Post, "/transaction", Nothing, mapping: "2"));
+        Assert.Equal(HttpStatusCode.BadRequest, await SendAsync(HttpMethod.Post, "/transaction", Deletion, mapping: "1"));
+        Assert.Equal(HttpStatusCode.BadRequest, await SendAsync(HttpMethod.Post, "/delete", """{"filter": {}}""", mapping: "1"));
+        Assert.Equal(HttpStatusCode.BadRequest, await SendAsync(HttpMethod.Post, "/find", "{}", mapping: "1"));
+        Assert.Equal(1, await bucket.CountAsync());
+    }
+
+    [Fact]
+    public async Task Text_in_an_update_over_HTTP_is_data()
+    {
+        await using var bucket = Open();
+        await bucket.InsertAsync("""{"_id": 1, "secret": "s"}""");
+        await SendAsync(HttpMethod.Post, "/update", """{"filter": {}, "update": {"$set": {"name": "$.secret"}}}""");
+        Assert.Equal("$.secret", (await bucket.GetAsync<BsonDocument>(1))!["name"]);
     }
 
     [Fact]
@@ -171,7 +124,8 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
         await node.StartAsync();
         await using var bucket = BucketClient.Connect($"127.0.0.1:{node.HttpPort}", "b", new() { RetryFor = Poll.Patience });
         await bucket.SetExpiryAsync("at", TimeSpan.FromDays(1));
-        await bucket.InsertManyAsync(Enumerable.Repeat(DateTime.UnixEpoch, 1500).Append(DateTime.UtcNow).Select(at => new { at }));
+        await bucket.InsertManyAsync(
+            Enumerable.Repeat(DateTime.UnixEpoch, 1500).Append(DateTime.UtcNow).Select(at => new BsonDocument("at", at)));
         await node.ConfigureAsync("cluster.buckets.expiry-interval", "100ms");
         await node.KillAsync();
         Directory.Delete(Path.Combine(folder.Path, "buckets"), recursive: true);
@@ -184,17 +138,16 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
 
     protected override IBucket Open() => Open(new() { User = "app", Password = "pä:ss", RetryFor = Poll.Patience });
 
-    private IBucket OpenNewest() =>
-        Open(new() { User = "app", Password = "pä:ss", RetryFor = Poll.Patience, Mapping = BucketMapping.Version3 });
-
     private IBucket Open(BucketClientOptions options) => BucketClient.Connect($"127.0.0.1:{server.Port}", _name, options);
 
-    private async Task<HttpStatusCode> SendAsync(HttpMethod method, string path, string body = "", string? ifMatch = null)
+    private async Task<HttpStatusCode> SendAsync(
+        HttpMethod method, string path, string body = "", string? mapping = null, string? ifMatch = null)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{server.Port}/api/buckets/{_name}{path}");
         (request.Content, request.Headers.Authorization) = (new StringContent(body), new("Basic", Convert.ToBase64String("app:pä:ss"u8)));
         if (ifMatch is not null) request.Headers.Add("If-Match", ifMatch);
+        if (mapping is not null) request.Headers.Add("Cluster-Mapping", mapping);
         using var reply = await http.SendAsync(request);
         return reply.StatusCode;
     }
@@ -226,16 +179,6 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
     private sealed class WrongClock(int hours) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddHours(hours);
-    }
-
-    private sealed class WritingHandler(Func<Task> afterTransaction) : DelegatingHandler(new SocketsHttpHandler { UseProxy = false })
-    {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            var reply = await base.SendAsync(request, cancellationToken);
-            if (request.RequestUri!.Segments[^1] == "transaction") await afterTransaction();
-            return reply;
-        }
     }
 
     private sealed class LosingHandler(int replies, Func<Task>? meanwhile = null)

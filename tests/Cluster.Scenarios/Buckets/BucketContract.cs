@@ -9,27 +9,48 @@ public abstract class BucketContract
 {
     protected const string Increment = """{"$inc": {"n": 1}}""";
 
+    private const string One = """{"_id": 1}""";
+
     [Fact]
     public async Task A_bucket_that_was_never_written_is_empty()
     {
         await using var bucket = Open();
-        Assert.Null(await bucket.GetAsync<Order>(1));
+        Assert.Null(await bucket.GetAsync<string>(1));
         Assert.Empty(await bucket.DistinctAsync("a"));
         Assert.Equal("_id", Assert.Single((await bucket.GetStatusAsync()).Indexes).Fields);
         Assert.Equal((0, 0), (await bucket.CountAsync(), await bucket.UpdateAsync("{}", Increment)));
     }
 
     [Fact]
-    public async Task An_object_gets_an_id_by_which_it_is_found_saved_and_deleted()
+    public async Task A_document_gets_an_id_by_whose_text_it_is_found_and_deleted()
     {
         await using var bucket = Open();
-        var order = new Order { Name = "é\n\"$x", Price = 1.10m, At = DateTime.UnixEpoch };
-        var id = await bucket.InsertAsync(order);
-        Assert.Equal(order, await bucket.GetAsync<Order>(order.Id));
-        Assert.True(await bucket.ReplaceAsync(order.Id, order with { Price = 2 }, upsert: true));
-        Assert.Equal(id, (await bucket.FindAsync<BsonDocument>().SingleAsync())["_id"]);
-        Assert.Equal(order.Name, (await bucket.FindAsync<Order>(o => o.Price > 1.5m && o.At == order.At).SingleAsync()).Name);
-        Assert.Equal(1, await bucket.DeleteAsync(BucketQuery.ById(order.Id)));
+        var id = await bucket.InsertAsync(new BsonDocument("name", "é\n\"$x"));
+        Assert.True(await bucket.ReplaceAsync(id, new BsonDocument("name", "é\n\"$y")));
+        Assert.Equal("é\n\"$y", (await bucket.GetAsync<BsonDocument>($"{id}"))!["name"]);
+        Assert.Equal(1, await bucket.DeleteAsync(BucketQuery.ById($"{id}")));
+    }
+
+    [Fact]
+    public async Task Text_in_an_update_is_data_outside_an_operator()
+    {
+        await using var bucket = Open();
+        await bucket.InsertAsync("""{"_id": 1, "secret": "s"}""");
+        await bucket.UpdateAsync(One, """{"$set": {"a": "$.secret", "b": ["$$now"], "c": {"$expr": "$.secret"}}}""");
+        Assert.Equal("""{"_id":1,"secret":"s","a":"$.secret","b":["$$now"],"c":"s"}""", await bucket.GetAsync<string>(1));
+    }
+
+    [Fact]
+    public async Task An_expired_document_is_gone_for_every_call_before_it_is_deleted()
+    {
+        await using var bucket = Open();
+        await bucket.SetExpiryAsync("at", TimeSpan.FromHours(1));
+        await bucket.InsertAsync("""{"_id": 1, "n": 5, "at": {"$date": 0}}""");
+        Assert.Null(await bucket.GetAsync<string>(1));
+        Assert.Equal((0, 0), (await bucket.CountAsync(), (await bucket.GetStatusAsync()).Documents));
+        Assert.Equal((0, 0), (await bucket.UpdateAsync("{}", Increment), await bucket.DeleteAsync("{}")));
+        await bucket.InsertAsync(One);
+        Assert.Equal("""{"_id":1}""", await bucket.FindAsync<string>().SingleAsync());
     }
 
     [Fact]
@@ -52,7 +73,8 @@ public abstract class BucketContract
     public async Task Queries_take_every_option_and_stream_long_results()
     {
         await using var bucket = Open();
-        await bucket.InsertManyAsync(Enumerable.Range(0, 300).Select(i => new { _id = i, n = i % 2, pad = new string('x', 1000) }));
+        await bucket.InsertManyAsync(
+            Enumerable.Range(0, 300).Select(i => new BsonDocument { ["_id"] = i, ["n"] = i % 2, ["pad"] = new string('x', 1000) }));
         Assert.True(await bucket.EnsureIndexAsync("n"));
         var query = new BucketQuery("""{"n": 1}""") { Sort = "-_id", Offset = 1, Limit = 1, Pick = ["n"], Hint = "n" };
         Assert.Equal("""{"_id":297,"n":1}""", await bucket.FindAsync<string>(query).SingleAsync());
@@ -60,7 +82,7 @@ public abstract class BucketContract
         Assert.Equal([0, 1], await bucket.DistinctAsync("n"));
         Assert.Equal((300, 150), (await bucket.FindAsync<byte[]>().CountAsync(), await bucket.CountAsync(query.Filter)));
         Assert.True(await bucket.DropIndexAsync("n"));
-        Assert.True(await bucket.SetExpiryAsync(bucket.FieldOf<Order>(o => o.At), TimeSpan.FromHours(1)));
+        Assert.True(await bucket.SetExpiryAsync("at", TimeSpan.FromHours(1)));
         Assert.Equal(3600, (await bucket.GetStatusAsync()).Indexes.Single(index => index.Fields == "at").ExpireAfterSeconds);
         Assert.True(await bucket.SetExpiryAsync("at", null));
     }
@@ -87,22 +109,11 @@ public abstract class BucketContract
     public async Task A_refusal_names_its_cause_and_its_document()
     {
         await using var bucket = Open();
-        var duplicate = await Assert.ThrowsAsync<BucketException>(() => bucket.InsertManyAsync([new { Id = 7 }, new { Id = 7 }]));
+        var duplicate = await Assert.ThrowsAsync<BucketException>(() => bucket.InsertManyAsync([One, One]));
         Assert.Equal((BucketError.DuplicateKey, 1, 0), (duplicate.Error, duplicate.DocumentIndex, await bucket.CountAsync()));
         Assert.Contains("$nope", (await Assert.ThrowsAsync<BucketException>(() => bucket.CountAsync("""{"a": {"$nope": 1}}"""))).Message);
     }
 
     /// <summary>A new bucket.</summary>
     protected abstract IBucket Open();
-
-    private sealed record Order
-    {
-        public string? Id { get; set; }
-
-        public required string Name { get; init; }
-
-        public decimal Price { get; init; }
-
-        public DateTime At { get; init; }
-    }
 }

@@ -50,7 +50,7 @@ public class CollectionScenarios(ITestOutputHelper output)
             await LinesAsync(leader, "GET /shop/verify");
 
             await using var old = BucketClient.Connect(nodes, "old", new() { RetryFor = Poll.Patience });
-            await old.InsertAsync(new Note(0, "a"));
+            await old.InsertAsync("""{"id": 0, "text": "a"}""");
             await using var converted = DocumentStore.Connect(nodes, "old", options);
             await converted.ConvertBucketAsync(_ => typeof(Note));
             Assert.Equal([new Note(1, "a")], await converted.Collection<Note>().ToListAsync());

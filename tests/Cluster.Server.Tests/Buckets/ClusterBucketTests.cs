@@ -5,7 +5,6 @@ using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Buckets;
 using Cluster.Server.Tests.Support;
-using Cluster.Storage.Levels;
 using Cluster.TestSupport;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -302,10 +301,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         await using (var a = Node("a")) await InsertAsync(a, 1, bytes: 50_000);
         TaskCompletionSource reached = new(TaskCreationOptions.RunContinuationsAsynchronously), resume = new();
         _keys.OnRead = bytes => bytes >= 50_000 && reached.TrySetResult() ? resume.Task : Task.CompletedTask;
-        var context = new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, "b"), Patience, NullLogger.Instance, default)
-        {
-            Features = Features.All,
-        };
+        var context = new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, "b"), Patience, NullLogger.Instance, default);
         var open = new OpenBuckets(1, _ => new(context with { CatchUpTimeout = TimeSpan.FromMilliseconds(50) }), TimeSpan.Zero);
         var request = open.UseAsync("b", b => writes ? InsertAsync(b, 2) : IdsAsync(b), default);
         Assert.Contains("catching up", (await Assert.ThrowsAnyAsync<Exception>(() => request.WaitAsync(Patience))).Message);
@@ -337,7 +333,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     private ClusterBucket Node(string name, long snapshotAfterBytes) => new(
         new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
         {
-            Features = Features.All, SnapshotAfterBytes = snapshotAfterBytes,
+            SnapshotAfterBytes = snapshotAfterBytes,
         });
 
     private void Damage(int page, int offset = 100)

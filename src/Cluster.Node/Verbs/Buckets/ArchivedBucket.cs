@@ -5,7 +5,7 @@ using Cluster.Server.Buckets;
 
 namespace Cluster.Node.Verbs.Buckets;
 
-/// <summary>A bucket at a past moment, as a temporary file. That is a replica, so its documents do not expire.</summary>
+/// <summary>A bucket at a past moment, as a temporary file. That is a replica, so it deletes no expired documents.</summary>
 internal sealed class ArchivedBucket : IDisposable
 {
     private readonly ArchivedKeys _keys;

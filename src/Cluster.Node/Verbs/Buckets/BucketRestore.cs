@@ -1,9 +1,9 @@
 using Cluster.Buckets;
 using Cluster.Buckets.Client;
-using Cluster.Buckets.Legacy;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.PageLogs;
 using Cluster.Sqlite.Client;
+using MongoDB.Bson;
 
 namespace Cluster.Node.Verbs.Buckets;
 
@@ -15,8 +15,11 @@ internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWrit
         if (Path.Exists(path)) throw new NodeRefusedException($"--to: {path} exists; name a new file");
         var beside = moment with { Scratch = Path.GetDirectoryName(Path.GetFullPath(path)) };
         using var archived = await ArchivedBucket.ReadAsync(beside, name, cancellation).ConfigureAwait(false);
+        bool hadExpiry = archived.Bucket.HasExpiry;
+        if (hadExpiry) archived.Bucket.PromoteWithoutExpiry();
         archived.MoveTo(path);
         output.WriteLine($"{path} is the bucket {name} as it was at {moment.Request}; `cluster bucket` reads it");
+        if (hadExpiry) output.WriteLine("the file has no expiry, so that it shows all those documents");
         return ExitCode.Ok;
     }
 
@@ -32,7 +35,8 @@ internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWrit
             using (var check = new ClusterChannel(nodes, new() { Handler = handler, RetryFor = TimeSpan.FromSeconds(10) }))
                 await check.ReadAllAsync("status", [], cancellation).ConfigureAwait(false);
             using var archived = await ArchivedBucket.ReadAsync(moment, name, cancellation).ConfigureAwait(false);
-            using var target = Connect(nodes, handler, archived.Bucket);
+            using var target = new ClusterChannel(nodes, new() { Handler = handler });
+            if (collection is null) await PassOnMappingAsync(archived.Bucket, target, nodes, handler).ConfigureAwait(false);
             return await WriteAsync(archived.Bucket, target, collection, onlyMissing, $"{targetName} at {address}").ConfigureAwait(false);
         }
         catch (BucketException e)
@@ -42,16 +46,16 @@ internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWrit
         }
     }
 
-    /// <summary>The requests name the mapping of an older bucket. The target takes it, or refuses if it has another.</summary>
-    private ClusterChannel Connect(NodeRing nodes, HttpMessageHandler handler, Bucket past)
+    /// <summary>The target takes the mapping of the archived documents, or refuses if it has another.</summary>
+    private async Task PassOnMappingAsync(Bucket past, ClusterChannel target, NodeRing nodes, HttpMessageHandler handler)
     {
-        byte recorded = past.ReadCatalog() is { Collections.IsPublished: false } own ? own.Recorded : (byte)0;
-        if (recorded == 0) return new ClusterChannel(nodes, new() { Handler = handler });
-        var mapping = Mapping.Read(recorded);
-        if (mapping.IsUnsettled) throw new NodeRefusedException($"{name} was being converted at {moment.Request}; choose another moment");
-        var channel = new ClusterChannel(nodes, new() { Handler = handler, Mapping = mapping.Version, NativeValues = mapping.IsNative });
-        _ = channel.Types.Mapping; // It is named once it was used.
-        return channel;
+        if (past.ReadCatalog().Collections.IsPublished || past.RecordedMapping == 0) return;
+        var nothing = new BsonDocument("commands", new BsonArray());
+
+        // Only a bucket that exists records it.
+        await target.WriteAsync("transaction", nothing, cancellation).ConfigureAwait(false);
+        using var naming = new ClusterChannel(nodes, new() { Handler = handler }) { Mapping = past.RecordedMapping };
+        await naming.WriteAsync("transaction", nothing, cancellation).ConfigureAwait(false);
     }
 
     private async Task<int> WriteAsync(Bucket past, ClusterChannel target, string? collection, bool onlyMissing, string place)
@@ -71,11 +75,8 @@ internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWrit
             output.WriteLine($"{restore.Written} {what} were written to {place} as they were at {moment.Request}{kept}");
         }
 
-        if (CountExpired(past) is > 0 and var expired)
-            moment.Errors.WriteLine($"cluster: {expired} of them have expired, and will be deleted again; --to FILE keeps them");
+        if (past.CountExpired() is > 0 and var expired)
+            moment.Errors.WriteLine($"cluster: {expired} documents have expired since, and stay deleted; --to FILE has them");
         return failures == 0 ? ExitCode.Ok : ExitCode.Failed;
     }
-
-    private static int CountExpired(Bucket past) => past.ReadCatalog().ExpiredAt(TimeProvider.System.GetUtcNow())
-        .SelectMany(query => past.Find(query with { Pick = [] })).Select(document => document[0]).Distinct().Count();
 }

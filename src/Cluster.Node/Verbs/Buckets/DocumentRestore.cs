@@ -41,7 +41,7 @@ internal sealed class DocumentRestore(
             BsonValue[] ids = [.. _refused.Select(refusal => refusal.Id)];
             before = ids.Length;
             _refused.Clear();
-            await WriteAllAsync(ids.Select(PastDocument)).ConfigureAwait(false);
+            await WriteAllAsync(ids.SelectMany(PastDocument)).ConfigureAwait(false);
         }
 
         foreach (var (id, reason) in _refused) Fail($"the document {JsonText.OfValue(id, JsonForm.Relaxed)}", reason);
@@ -49,15 +49,17 @@ internal sealed class DocumentRestore(
         // The rules come last, because documents from before them may share a key.
         foreach (byte[] rules in past.IndexesOf(collection).Select(index => index.LoadRules).OfType<byte[]>())
         {
-            var added = (LoadedKeys.Added, new BsonDocument(collection, RawBson.Decode(rules)));
-            await target.WriteAsync("transaction", new("commands", new BsonArray()), added, cancellation).ConfigureAwait(false);
+            var added = new BsonDocument(collection, RawBson.Decode(rules));
+            var arguments = new BsonDocument { ["commands"] = new BsonArray(), [LoadedKeys.Added] = added };
+            await target.WriteAsync("transaction", arguments, cancellation).ConfigureAwait(false);
         }
     }
 
     /// <summary>A failed step of a transaction is named by its number, which means nothing here.</summary>
     private static string ReasonOf(BucketException e) => e.CommandIndex is null ? e.Message : e.Message.Split("): ", 2)[^1];
 
-    private BsonDocument PastDocument(BsonValue id) => past.Find(new(BucketQuery.ById(id).Filter) { Collection = collection }).Single();
+    /// <summary>Empty if it has expired meanwhile.</summary>
+    private IEnumerable<BsonDocument> PastDocument(BsonValue id) => past.Find(new(BucketQuery.ById(id).Filter) { Collection = collection });
 
     private BsonDocument In(BsonDocument arguments) => arguments.Add(CollectionCommands.Argument, collection, collection is not null);
 
@@ -73,7 +75,7 @@ internal sealed class DocumentRestore(
     private async Task CreateIndexesAsync()
     {
         var status = await target.ReadAllAsync("status", In([]), cancellation).ConfigureAwait(false);
-        var present = status.SelectMany(own => BucketCommands.Replies.Decode<BucketStatus>(own).Indexes).Select(own => own.Fields).ToList();
+        var present = status.SelectMany(own => Replies.Decode<BucketStatus>(own).Indexes).Select(own => own.Fields).ToList();
         foreach (var index in past.IndexesOf(collection).Skip(1).Where(index => !present.Contains(index.Name)))
         {
             try

@@ -4,7 +4,7 @@ using MongoDB.Bson.Serialization.Attributes;
 
 namespace Cluster.Buckets.Tests.Zoo;
 
-/// <summary>Releases 0.2.0 and 0.3.0 wrote tests/fixtures/bucket-zoo with <see cref="Write"/>, so keep what this file stores.</summary>
+/// <summary>Releases 0.2.0 and 0.3.0 stored <see cref="Golden"/> in tests/fixtures/bucket-zoo, so keep these classes and values.</summary>
 internal static class Models
 {
     public static readonly DateTime Start = new(2025, 12, 30, 22, 0, 0, DateTimeKind.Utc);
@@ -41,11 +41,6 @@ internal static class Models
             yield return (new Note(i % 2 == 0 ? null : $"note {i}", r.Pick(Words), Start, [1, 2]), typeof(Note));
             yield return (new Login { Name = r.Pick(Words), Typed = "secret", Hint = "pet" }, typeof(Login));
         }
-    }
-
-    public static void Write(Bucket bucket)
-    {
-        foreach (var (value, type) in Golden()) typeof(Bucket).GetMethod("Insert")!.MakeGenericMethod(type).Invoke(bucket, [value]);
     }
 }
 
@@ -151,8 +146,6 @@ internal sealed class Account
     public Money Balance { get; private set; } = new(0, "EUR");
 
     public static Account Open(string owner, Money balance) => new() { Owner = owner, Balance = balance };
-
-    public void Reset(Money balance) => Balance = balance;
 }
 
 internal sealed class Login

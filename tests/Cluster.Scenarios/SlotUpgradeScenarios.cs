@@ -16,7 +16,7 @@ public class SlotUpgradeScenarios
         foreach (var node in cluster.All) node.Program = PastRelease.Program;
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
-        await RunAsync("CLUSTER REPLSLOT CREATE 0 audit", "SET confirmed 1", "CLUSTER REPLSLOT ADVANCE 0 audit 1000000 NOW");
+        await RunAsync("CLUSTER REPLSLOT CREATE 0 audit", "SET early 1", "DEL early", "CLUSTER REPLSLOT ADVANCE 0 audit 1000000 NOW");
         await RunAsync("SET gone 1", "DEL gone", "SADD set 1");
 
         var leader = await cluster.LeaderOfMostAsync();

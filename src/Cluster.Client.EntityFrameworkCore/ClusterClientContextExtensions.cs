@@ -32,13 +32,13 @@ public static class ClusterClientContextExtensions
         return builder.AddDatabaseCheck(database);
     }
 
-    /// <summary>Takes the place of <c>UseSqlite</c>, as for a factory. Your own EF Core services stay. It adds no health check.</summary>
+    /// <summary>Takes the place of <c>UseSqlite</c>, as for a factory. It adds no health check.</summary>
     public static DbContextOptionsBuilder UseClusterSqlite(
         this DbContextOptionsBuilder options, ClusterClient client, string database,
         Action<SqliteDbContextOptionsBuilder>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(client);
-        Redirection.AddTo(options.UseSqlite(client.GetDatabase(database).ConnectionString, configure), keepsOwn: true);
+        Redirection.AddTo(options.UseSqlite(client.GetDatabase(database).ConnectionString, configure));
         return options;
     }
 
@@ -54,6 +54,6 @@ public static class ClusterClientContextExtensions
     {
         options.UseSqlite(builder.ClientIn(services).GetDatabase(database).ConnectionString);
         configure?.Invoke(options);
-        Redirection.AddTo(options, keepsOwn: true);
+        Redirection.AddTo(options);
     };
 }

@@ -66,12 +66,12 @@ internal sealed partial class ClientSettings
 
     private int? MaxStalenessMillis { get; }
 
-    /// <summary>With every switch that gives the behaviour of a file.</summary>
+    /// <summary>A missing database is created, as a file is.</summary>
     public string ForSql(string database) => new DbConnectionStringBuilder
     {
         ["Nodes"] = HttpAddresses, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
         ["Default Timeout"] = (int?)Timeout?.TotalSeconds, ["Local Reads"] = LocalReads, ["Max Staleness"] = MaxStalenessMillis,
-        ["Create"] = true, ["Strict Readers"] = true, ["Keep Sessions"] = true,
+        ["Create"] = true,
     }.ConnectionString;
 
     /// <param name="kind">What a file cannot serve.</param>

@@ -65,9 +65,6 @@ public sealed class ClusterSqliteConnection : DbConnection
     /// <summary>Also in one that was begun with SQL.</summary>
     internal bool IsInTransaction => Transaction is not null || _session is { IsInTransaction: true };
 
-    /// <summary>A transaction that was left open must not keep the write lock.</summary>
-    internal bool KeepsSession => _database is { Settings.KeepsSessions: true } && !IsInTransaction;
-
     internal bool HasTemporary => _session is { HasTemporary: true };
 
     protected override DbProviderFactory DbProviderFactory => ClusterSqliteFactory.Instance;
@@ -92,7 +89,6 @@ public sealed class ClusterSqliteConnection : DbConnection
         finally
         {
             (_isOpen, Transaction) = (false, null);
-            if (_database?.Settings.ActsAs030 == true) EndSession();
             _session?.Close();
             OnStateChange(new(ConnectionState.Open, ConnectionState.Closed));
         }
@@ -142,6 +138,9 @@ public sealed class ClusterSqliteConnection : DbConnection
         .ExecuteAsync(SqlText.Split(sql), new(isAsync: false, Session.Timeout(DefaultTimeout)) { IsAside = true })
         .GetAwaiter().GetResult()[0].Rows;
 
+    /// <inheritdoc cref="Session.PassOn"/>
+    internal void PassSessionOn() => _session?.PassOn();
+
     /// <summary>Rolls an open transaction back, without waiting.</summary>
     internal void EndSession()
     {
@@ -176,7 +175,7 @@ public sealed class ClusterSqliteConnection : DbConnection
     {
         if (level is IsolationLevel.Chaos or IsolationLevel.Snapshot) throw new ArgumentException($"SQLite lacks the level {level}.");
         if (Transaction is not null) throw new InvalidOperationException("The connection has a transaction already. Use a savepoint.");
-        deferred |= level == IsolationLevel.ReadUncommitted && !Remote.Settings.ActsAs030;
+        deferred |= level == IsolationLevel.ReadUncommitted;
         await RunAsync(deferred ? "BEGIN" : "BEGIN IMMEDIATE", isAsync, cancellation).ConfigureAwait(false);
         return Transaction = new(this);
     }

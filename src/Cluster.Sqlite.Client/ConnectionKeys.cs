@@ -55,6 +55,12 @@ internal sealed class ConnectionKeys
         _ => throw Invalid($"needs true or false for {names[0]}"),
     };
 
+    /// <summary>Accepts keys that have no effect. No message lists them.</summary>
+    public void Ignore(params string[] names)
+    {
+        foreach (string name in names) _unread.Remove(name.Replace(" ", ""));
+    }
+
     public void RefuseOthers()
     {
         if (_unread.Keys.FirstOrDefault() is not { } key) return;

@@ -33,15 +33,7 @@ internal sealed class ConnectionSettings
         ForeignKeys = keys.Flag("Foreign Keys");
         Pooling = keys.Flag("Pooling") ?? true;
         Create = keys.Flag("Create") ?? false;
-        StrictReaders = keys.Flag("Strict Readers") ?? false;
-        KeepsSessions = keys.Flag("Keep Sessions") ?? false;
-        ActsAs030 = keys.Take("Compatibility") switch
-        {
-            null => false,
-            "0.3" or "0.3.0" => true,
-            _ => throw ConnectionKeys.Invalid("needs 0.3 for Compatibility, or no such key"),
-        };
-
+        keys.Ignore("Strict Readers", "Keep Sessions"); // Both always hold.
         keys.RefuseOthers();
         if (Nodes.Length == 0 || Database.Trim('.') == "")
             throw ConnectionKeys.Invalid("needs Nodes and Database, as in Nodes=host:8379;Database=app");
@@ -70,14 +62,6 @@ internal sealed class ConnectionSettings
     public bool Pooling { get; }
 
     public bool Create { get; }
-
-    public bool StrictReaders { get; }
-
-    /// <summary>As on a file, a session outlives the return of its context to EF Core's pool, and any time while it is closed.</summary>
-    public bool KeepsSessions { get; }
-
-    /// <summary>Closing ends the session, each transaction that is not deferred takes the write lock, and results report no keys.</summary>
-    public bool ActsAs030 { get; }
 
     /// <summary>Whether it is a connection string of Microsoft.Data.Sqlite.</summary>
     public static bool NamesFile(string? text)

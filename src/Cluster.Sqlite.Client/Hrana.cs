@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using static SQLitePCL.raw;
@@ -22,14 +21,14 @@ internal sealed record StatementResult(
 internal sealed record Position(string DatabaseId, long Txid, string? Snapshot = null);
 
 /// <param name="Results">Of the statements before the one that failed.</param>
-/// <param name="IsResting">The baton holds all of the stream's state. Null from a writer of 0.3.0, which knows no sessions.</param>
+/// <param name="IsResting">The baton holds all of the stream's state.</param>
 internal sealed record PipelineReply(
-    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool? IsResting,
+    string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool IsResting,
     string? Snapshot);
 
 /// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
 internal readonly record struct SessionFields(
-    bool SwitchesKeys, bool Holds, string? Snapshot, bool Releases, Guid? Id, Guid? Interrupts, Guid? Abandons, Guid? Client);
+    bool SwitchesKeys, bool Holds, string? Snapshot, Guid? Id, Guid? Interrupts, Guid? Abandons, Guid? Client);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
@@ -49,7 +48,6 @@ internal static class Hrana
         if (fields.SwitchesKeys) json.WriteBoolean("switches_keys", true);
         if (fields.Holds) json.WriteBoolean("holds", true);
         if (fields.Holds) json.WriteString("snapshot", fields.Snapshot);
-        if (fields.Releases) json.WriteBoolean("releases", true);
         if (fields.Id is { } id) json.WriteString("id", id);
         if (fields.Interrupts is { } interrupted) json.WriteString("interrupts", interrupted);
         if (fields.Abandons is { } abandoned) json.WriteString("abandons", abandoned);
@@ -110,7 +108,7 @@ internal static class Hrana
 
         var txid = reply.GetProperty("txid");
         var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64(), snapshot) : null;
-        bool? isResting = reply.TryGetProperty("is_resting", out var resting) ? resting.GetBoolean() : null;
+        bool isResting = reply.GetProperty("is_resting").GetBoolean();
         if (error is { IsOfSilence: false }) body.Dispose();
         return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot);
     }
@@ -181,24 +179,13 @@ internal static class Hrana
     {
         var columns = result.GetProperty("cols").EnumerateArray()
             .Select(c => new Column(c.Text("name")!, c.Text("decltype"), c.Text("table"), c.Text("origin"))).ToArray();
-        var rows = result.TryGetProperty("packed_rows", out var range)
-            ? PackedRows.Read(body, rowsAt + range[0].GetInt64(), rowsAt + range[1].GetInt64(), columns.Length)
-            : [.. result.GetProperty("rows").EnumerateArray().Select(row => row.EnumerateArray().Select(ReadValue).ToArray())];
+        var range = result.GetProperty("packed_rows");
+        var rows = PackedRows.Read(body, rowsAt + range[0].GetInt64(), rowsAt + range[1].GetInt64(), columns.Length);
         bool isQuery = columns.Length > 0 && result.GetProperty("is_readonly").GetBoolean();
         long? changes = isQuery ? null : result.GetProperty("affected_row_count").GetInt64();
         snapshot = !result.TryGetProperty("has_snapshot", out var has) ? null : has.GetBoolean() ? snapshot : "";
         return new(columns, rows, changes, body, Snapshot: snapshot);
     }
-
-    private static object ReadValue(JsonElement value) => value.Text("type") switch
-    {
-        "null" => DBNull.Value,
-        "integer" => long.Parse(value.Text("value")!, CultureInfo.InvariantCulture),
-        "float" => double.Parse(JsonMarshal.GetRawUtf8Value(value.GetProperty("value")), CultureInfo.InvariantCulture),
-        "text" => value.Text("value")!,
-        "blob" => value.GetProperty("base64").GetBytesFromBase64(),
-        var type => throw new JsonException($"a value has the type '{type}'"),
-    };
 
     private static ClusterSqliteException ReadError(JsonElement error)
     {

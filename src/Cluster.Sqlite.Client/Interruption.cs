@@ -2,7 +2,7 @@ namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// Cancels a request that may leave a stream on the writer. Only its reply has the baton that ends the stream and frees the write lock.
-/// So the request goes on, and a second one asks the writer to interrupt it. A writer before 0.5.0 ignores that.
+/// So the request goes on, and a second one asks the writer to interrupt it.
 /// </summary>
 internal sealed class Interruption : IDisposable
 {

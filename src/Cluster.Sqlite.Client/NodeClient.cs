@@ -15,9 +15,6 @@ internal sealed record Request<T>(
 /// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and never sends a request twice.</summary>
 internal sealed class NodeClient(ConnectionSettings settings)
 {
-    /// <summary>A node has to watch the writer file for commits once it has told its path.</summary>
-    public const string Status = "?path=false";
-
     private const int MemoryBytesMax = 32 << 20;
 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);

@@ -17,7 +17,7 @@ internal sealed class Presence(RemoteDatabase database, NodeClient nodes)
     /// <summary>The node ends its reply after that time, and the call adds its grace.</summary>
     private const int HoldSeconds = 5;
 
-    /// <summary>The pauses after a failure that may pass, and after any other. A node of 0.5.0 or older lacks the route.</summary>
+    /// <summary>The pauses after a failure that may pass, and after any other.</summary>
     private const int RetryMillis = 250, RefusedMillis = 10_000;
 
     private static readonly SemaphoreSlim Places = new(RunningMax);

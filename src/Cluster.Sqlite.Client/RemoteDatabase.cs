@@ -50,7 +50,7 @@ internal sealed class RemoteDatabase
     /// <summary>It holds nothing on a node, and there are never more than were in use at once.</summary>
     public void Return(Session session)
     {
-        if (Settings is { Pooling: true, ActsAs030: false }) _pool.Push(session);
+        if (Settings.Pooling) _pool.Push(session);
     }
 
     /// <param name="begins">It may begin a transaction, and has no baton that works only once.</param>

@@ -22,7 +22,6 @@ internal sealed class ReplicaCheck
 
     private readonly NodeClient _client;
     private readonly Uri _node;
-    private readonly bool _needsState;
     private readonly byte[] _request;
     private readonly SharedProbe<string?> _probe;
 
@@ -34,15 +33,14 @@ internal sealed class ReplicaCheck
     public ReplicaCheck(NodeClient client, Uri node, ConnectionSettings settings)
     {
         (_client, _node, _probe) = (client, node, new(ExchangeAsync, settings.TimeoutSeconds));
-        _needsState = settings.StrictReaders;
-        var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}/replica{(_needsState ? "?state=true" : "")}");
+        var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}/replica?state=true");
         string user = settings.Credentials is { } credentials ? $"Authorization: {credentials}\r\n" : "";
         _request = Encoding.UTF8.GetBytes($"GET {url.PathAndQuery} HTTP/1.1\r\nHost: {url.Authority}\r\n{user}\r\n");
     }
 
     /// <summary>
-    /// <see cref="Behind"/>, the <see cref="ReplicaFile.Name"/> of a file that is current, or null without an answer. For strict readers
-    /// a space and the name of its state follow.
+    /// <see cref="Behind"/>, or null without an answer. If the file is current, its <see cref="ReplicaFile.Name"/>, a space and the name of
+    /// its state.
     /// </summary>
     public Task<string?> AskAsync(Call call) =>
         Environment.TickCount64 < Volatile.Read(ref _pausedUntil) ? Task.FromResult<string?>(null) : _probe.AskAsync(call);
@@ -78,13 +76,10 @@ internal sealed class ReplicaCheck
                 length += count > 0 ? count : throw new EndOfStreamException();
             }
 
+            if (answer.Split(' ') is not ([Behind] or [_, _, _])) throw new IOException("the reply names no state");
             idle.Push(stream);
             if (!Interlocked.Exchange(ref _isSweepDue, true)) _ = SweepAsync();
-            if (!_needsState || answer.Split(' ') is [Behind] or [_, _, _]) return answer;
-
-            // During an upgrade from 0.5.0, only the writer names a state.
-            Volatile.Write(ref _pausedUntil, Environment.TickCount64 + PauseMillis);
-            return null;
+            return answer;
         }
         catch (Exception error) when (error is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {

@@ -5,7 +5,7 @@ using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;
 
-/// <summary>Runs queries on a replica file, for one caller at a time. Disposal ends its transaction and returns it to its pool.</summary>
+/// <summary>Runs queries on a replica file, for one caller at a time. Disposal returns it to its pool.</summary>
 internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : IDisposable
 {
     private const long ResultBytesMax = 1L << 30, MemoryBytesMax = 8 << 20;
@@ -22,17 +22,14 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
     public string? Snapshot { get; set; }
 
     /// <summary>Null after an error or at the limit. The writer then gives the answer, or the error that counts.</summary>
-    /// <param name="holds">Later queries see the same state.</param>
-    public List<StatementResult>? TryRun(Statement[] queries, Call call, bool holds = false)
+    public List<StatementResult>? TryRun(Statement[] queries, Call call)
     {
         var rows = new RowBuffer(folder: null, bytes => bytes <= MemoryBytesMax);
         (_call, _startedAt) = (call, Stopwatch.GetTimestamp());
         List<StatementResult>? results = null;
         try
         {
-            var connection = _connection ?? Open();
-            if (holds) SqliteException.ThrowExceptionForRC(sqlite3_exec(connection.Handle, "BEGIN"), connection.Handle);
-            return results = Run(connection, queries, rows, call);
+            return results = Run(_connection ?? Open(), queries, rows, call);
         }
         catch (Exception error) when (error is SqliteException or RowBufferException or InsufficientMemoryException)
         {
@@ -57,9 +54,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
 
     public void Dispose()
     {
-        if (_connection?.Handle is not { } db) return;
-        if (sqlite3_get_autocommit(db) != 0 || sqlite3_exec(db, "ROLLBACK") == SQLITE_OK) pool.Return(this);
-        else Close();
+        if (_connection is not null) pool.Return(this);
     }
 
     private SqliteConnection Open()

@@ -43,17 +43,16 @@ internal sealed class ReplicaLocator(NodeClient client, ConnectionSettings setti
         return current?.Has(floor) == true ? current.File : null;
     }
 
-    /// <summary>The file if it has every commit that was acknowledged before now. Only a node since 0.5.0 can tell.</summary>
+    /// <summary>The file if it has every commit that was acknowledged before now.</summary>
     public async Task<(bool IsKnown, ReplicaFile? File, string? State)> CheckAsync(Call call)
     {
-        if (_found is not { File.Opening: not null } replica) return default;
+        if (_found is not { } replica) return default;
         if (!_checks.TryGetValue(replica.Node, out var check))
             check = _checks.GetOrAdd(replica.Node, new ReplicaCheck(client, replica.Node, settings));
         string? answer = await check.AskAsync(call).ConfigureAwait(false);
         if (answer is null or ReplicaCheck.Behind) return (answer is not null, null, null);
-        int nameEnd = settings.StrictReaders ? answer.LastIndexOf(' ') : answer.Length;
-        if (answer[..nameEnd] == replica.File.Name && replica.IsHere())
-            return (true, replica.File, settings.StrictReaders ? answer[(nameEnd + 1)..] : null);
+        int nameEnd = answer.LastIndexOf(' ');
+        if (answer[..nameEnd] == replica.File.Name && replica.IsHere()) return (true, replica.File, answer[(nameEnd + 1)..]);
         _found = null;
         return (true, null, null);
     }
@@ -75,7 +74,7 @@ internal sealed class ReplicaLocator(NodeClient client, ConnectionSettings setti
         try
         {
             var request = new Request<Replica>(
-                HttpMethod.Get, NodeClient.Status, body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
+                HttpMethod.Get, "", body => Replica.Read(node, JsonElement.Parse(body.Read(0, body.Length))));
             var replica = await client.SendAsync(request, new(isAsync, timeoutSeconds: 1), cancellation, node).ConfigureAwait(false);
             return replica.Position.Txid > 0 && replica.IsHere() ? replica : null;
         }
@@ -89,7 +88,7 @@ internal sealed class ReplicaLocator(NodeClient client, ConnectionSettings setti
     {
         public static Replica Read(Uri node, JsonElement status)
         {
-            long? opening = status.TryGetProperty("replicaOpening", out var number) ? number.GetInt64() : null;
+            long opening = status.GetProperty("replicaOpening").GetInt64();
             return new(
                 node, new(status.Text("replicaPath") ?? "", status.Text("replicaToken") ?? "", opening),
                 new(status.Text("id") ?? "", status.GetProperty("replicaTxid").GetInt64()));

@@ -1,8 +1,8 @@
 namespace Cluster.Sqlite.Client;
 
 /// <param name="Token">Changes when the node starts.</param>
-/// <param name="Opening">Changes when the node opens the file again, which may be a new one. Null from a node before 0.5.0.</param>
-internal sealed record ReplicaFile(string Path, string Token, long? Opening)
+/// <param name="Opening">Changes when the node opens the file again, which may be a new one.</param>
+internal sealed record ReplicaFile(string Path, string Token, long Opening)
 {
     /// <summary>What its node calls this opening of the file.</summary>
     public string Name { get; } = FormattableString.Invariant($"{Token} {Opening}");
@@ -35,7 +35,7 @@ internal sealed class ReplicaPool(bool isOn)
     public void Return(ReplicaConnection connection)
     {
         // On Windows, an open file keeps the node from deleting its folder.
-        if (!isOn || connection.File.Opening is null || OperatingSystem.IsWindows())
+        if (!isOn || OperatingSystem.IsWindows())
         {
             connection.Close();
             return;

@@ -163,8 +163,7 @@ internal sealed class ResultReader(
     public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
         CopyPart(ConvertOnce<string>(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
 
-    public override DataTable GetSchemaTable() =>
-        new SchemaTable(Set, connection, reportsKeys: !session.Settings.ActsAs030).Build(GetDataTypeName);
+    public override DataTable GetSchemaTable() => new SchemaTable(Set, connection).Build(GetDataTypeName);
 
     public static object Plain(object value) => value is RawText raw ? raw.Text : value;
 

@@ -4,7 +4,7 @@ using System.Data.Common;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>Describes a result as Microsoft.Data.Sqlite does, except where a DataTable would then change values or drop rows.</summary>
-internal sealed class SchemaTable(StatementResult result, ClusterSqliteConnection connection, bool reportsKeys)
+internal sealed class SchemaTable(StatementResult result, ClusterSqliteConnection connection)
 {
     /// <summary>Keys are compared in memory.</summary>
     private const int ComparedRowsMax = 100_000;
@@ -31,7 +31,7 @@ internal sealed class SchemaTable(StatementResult result, ClusterSqliteConnectio
         table.Columns.Add(SchemaTableColumn.BaseTableName, typeof(string));
         table.Columns.Add(SchemaTableColumn.BaseColumnName, typeof(string));
         table.Columns.Add(SchemaTableColumn.IsKey, typeof(bool));
-        var keys = reportsKeys ? Keys() : [];
+        var keys = Keys();
         foreach (var (i, column) in result.Columns.Index())
         {
             var type = CommonType(i) ?? AffinityOf(typeName(i));

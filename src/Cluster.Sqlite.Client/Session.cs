@@ -8,8 +8,7 @@ namespace Cluster.Sqlite.Client;
 /// I1. A command is repeated, and an error is transient, only if nothing of that command was or can be committed.
 /// I2. No statement of a transaction runs outside it. After the loss of its stream, all fail until the application ends it.
 /// I3. A new stream gets the pragmas of the lost one. What cannot be brought back causes an error where it is needed.
-/// I4. With Strict Readers, a statement under an open reader runs in the state of that reader's query and the connection's own commits,
-///     or fails.
+/// I4. A statement under an open reader runs in the state of that reader's query and the connection's own commits, or fails.
 /// I5. The queries of a shared snapshot see one state, or fail.
 /// I6. While a transaction has a lane, its requests and the code between them need no thread of the runtime's pool.
 /// I7. A request that fails leaves no transaction behind: the writer is told to end it, with or without its baton.
@@ -41,9 +40,6 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     public bool HasTemporary => _state.HasTemporary;
 
-    /// <summary>False if the last reply came from a writer of 0.3.0.</summary>
-    public bool CanSwitchKeys { get; private set; }
-
     /// <summary>Lets PRAGMA foreign_keys act inside a transaction. Call <see cref="SetForeignKeys"/> after that has ended.</summary>
     public bool SwitchesKeys { get; set; }
 
@@ -58,7 +54,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         if (database.Settings.ForeignKeys is { } isOn) SetForeignKeys(isOn);
     }
 
-    /// <summary>The application may never come back, so the stream is left to the writer's idle limits.</summary>
+    /// <summary>The application may never come back, so an open transaction is left to the writer's idle limit.</summary>
     public void Close()
     {
         _isOpen = false;
@@ -66,7 +62,6 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         {
             _state.Close();
             Interlocked.Exchange(ref _lane, null)?.Dispose();
-            if (_baton is not null && !_isResting && !NeedsStream) Abandon(); // It has a place on a writer of 0.3.0.
         });
     }
 
@@ -99,7 +94,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     }
 
     /// <summary>I5, for the commands until the result is disposed. A transaction has a snapshot of its own.</summary>
-    public SharedSnapshot ShareSnapshot(bool mayBeLocal) => _snapshot.Shared = new(this, mayBeLocal && !Settings.StrictReaders);
+    public SharedSnapshot ShareSnapshot() => _snapshot.Shared = new(this);
 
     public void EndSharing()
     {
@@ -112,6 +107,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     /// <summary>As on a file, the longer of a command's timeout and busy_timeout holds.</summary>
     public int Timeout(int seconds) => seconds == 0 ? 0 : Math.Max(seconds, _state.BusySeconds);
+
+    /// <summary>The session goes to another user with all its state, as a context of EF Core's pool does.</summary>
+    public void PassOn() => _ = InTurnAsync(_state.PassOn);
 
     /// <summary>Ends a transaction and temporary objects, switches the integrity checks on, and returns the rest to the pool.</summary>
     public void Dispose() => _ = InTurnAsync(() =>
@@ -128,7 +126,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     /// <summary>Any thread. It does not wait.</summary>
     public void KeepStreamAlive()
     {
-        bool isInUse = _isOpen || (Settings.KeepsSessions && !IsInTransaction);
+        bool isInUse = _isOpen || !IsInTransaction;
         if (isInUse && NeedsStream && Environment.TickCount64 - _sentAt >= KeepAlive.IntervalMillis && _turn.TryEnter()) _ = PingAsync();
     }
 
@@ -277,7 +275,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             {
                 call.Cancellation.ThrowIfCancellationRequested();
                 _state.Admit(statements); // I2, I3
-                var results = await TryReadLocallyAsync(statements, call, shared).ConfigureAwait(false)
+                var results = await TryReadLocallyAsync(statements, call).ConfigureAwait(false)
                     ?? await SendAsync(statements, call, shared).ConfigureAwait(false);
                 shared?.HasBegun = true;
                 return results;
@@ -295,41 +293,30 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     }
 
     /// <summary>Null if the writer has to answer.</summary>
-    private async Task<List<StatementResult>?> TryReadLocallyAsync(Statement[] statements, Call call, SharedSnapshot? shared)
+    private async Task<List<StatementResult>?> TryReadLocallyAsync(Statement[] statements, Call call)
     {
         bool runsAnywhere = _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere);
-        if (shared?.Replica is { } held) // I5
-            return (runsAnywhere ? held.TryRun(statements, call) : null) ?? throw ClusterSqliteException.SnapshotLost();
-        bool needsWriter = shared is null ? _snapshot.Holds : shared.HasBegun || !shared.MayBeLocal;
-        if (!runsAnywhere || needsWriter || await database.TryOpenReplicaAsync(call).ConfigureAwait(false) is not { } replica) return null;
-
-        // A connection that fails closes itself.
-        if (replica.TryRun(statements, call, holds: shared is not null) is not { } results) return null;
-        if (shared is null) replica.Dispose();
-        else shared.Replica = replica;
-        return results;
+        if (!runsAnywhere || _snapshot.Holds) return null; // I4, I5
+        using var replica = await database.TryOpenReplicaAsync(call).ConfigureAwait(false);
+        return replica?.TryRun(statements, call);
     }
 
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call, SharedSnapshot? shared = null)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        var fields = _snapshot.FieldsFor(shared) with { SwitchesKeys = SwitchesKeys };
+        var fields = _snapshot.Fields with { SwitchesKeys = SwitchesKeys };
         var reply = await ExchangeAsync(settings, statements, fields, call).ConfigureAwait(false);
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);
         var effective = reply.Error is { MayKeepRows: true } ? statements.Take(results.Count + 1) : done;
         reply.Error?.FollowsCommit = _state.MayCommit(effective);
-        if (mayHaveCommitted && Settings.StrictReaders) _snapshot.Shared?.HasWritten = true;
-        (_baton, _isResting, CanSwitchKeys, _unsent) = (reply.Baton, reply.IsResting == true, reply.IsResting is not null, []);
+        if (mayHaveCommitted) _snapshot.Shared?.HasWritten = true;
+        (_baton, _isResting, _unsent) = (reply.Baton, reply.IsResting, []);
         _state.Ran(done, _baton is null ? null : reply.IsInTransaction);
         _snapshot.Follow(fields.Holds ? reply.Snapshot : null);
-        if (!_snapshot.IsHeld && _baton is not null && !reply.IsInTransaction && reply.IsResting is { } rests) _state.HasTemporary = !rests;
+        if (!_snapshot.IsHeld && _baton is not null && !reply.IsInTransaction) _state.HasTemporary = !reply.IsResting;
         if (_baton is null || reply.Results.Count < settings.Length) Abandon(); // I3
-
-        // A writer of 0.3.0 refuses some settings. The application gets that error once.
-        if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_AUTH } && settings.ElementAtOrDefault(reply.Results.Count) is { } bad)
-            _state.Forget(bad);
         if (results.Count < statements.Length)
         {
             if (reply.Error is { SqliteErrorCode: SQLitePCL.raw.SQLITE_INTERRUPT }) call.Cancellation.ThrowIfCancellationRequested();
@@ -340,8 +327,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
                 : ClusterSqliteException.Unknown($"only {results.Count} of {statements.Length} statements ran. {reply.Error?.Message}");
         }
 
-        // I5. A writer of 0.3.0 knows no snapshots, and none begins with a setting that an interceptor sends.
-        bool isUnheld = shared is { IsEnding: false } && !_snapshot.IsHeld && reply.IsResting is not null
+        // I5. No snapshot begins with a setting that an interceptor sends.
+        bool isUnheld = shared is not null && !_snapshot.IsHeld
             && !Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Setting);
         return isUnheld ? throw ClusterSqliteException.SnapshotLost(mayHaveCommitted) : results;
     }
@@ -365,7 +352,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
             // A cancellation that comes after the commit has no effect.
             bool isUnfinished = hasTransaction && (reply.IsInTransaction || reply.Error is not null);
             if (!isUnfinished || !call.Cancellation.IsCancellationRequested) return reply;
-            (_baton, _isResting) = (reply.Baton, reply.IsResting == true);
+            (_baton, _isResting) = (reply.Baton, reply.IsResting);
             throw new OperationCanceledException(call.Cancellation);
         }
         catch (Exception failure)

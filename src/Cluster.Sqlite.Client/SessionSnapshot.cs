@@ -16,7 +16,7 @@ internal sealed class SessionSnapshot(RemoteDatabase database)
 
     public SharedSnapshot? Shared { get; set; }
 
-    private bool IsStrict => database.Settings.StrictReaders;
+    public SessionFields Fields => new() { Holds = _holds, Snapshot = _name };
 
     /// <summary>Returns the argument of EndReader.</summary>
     public object BeginReader(string name)
@@ -37,7 +37,7 @@ internal sealed class SessionSnapshot(RemoteDatabase database)
         lock (_readers)
         {
             if (reader is not null && !_readers.Remove(reader)) return false;
-            if (Shared is not null || (IsStrict && _readers.Count > 0)) return false;
+            if (Shared is not null || _readers.Count > 0) return false;
         }
 
         _holds = false;
@@ -53,14 +53,11 @@ internal sealed class SessionSnapshot(RemoteDatabase database)
     public void Choose(Statement[] statements, Call call, SharedSnapshot? shared)
     {
         if (shared is { HasBegun: true }) return;
-        bool inherits = IsStrict && ChooseForReaders(statements, call);
+        bool inherits = ChooseForReaders(statements, call);
         if (shared is null) return;
         (shared.IsInherited, _holds) = (inherits, true);
         if (!inherits) _name = null;
     }
-
-    public SessionFields FieldsFor(SharedSnapshot? shared) =>
-        new() { Holds = _holds, Snapshot = _name, Releases = shared is { IsEnding: true } && !IsStrict };
 
     /// <param name="held">The name of what the writer holds now, or null.</param>
     public void Follow(string? held)

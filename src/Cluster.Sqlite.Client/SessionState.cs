@@ -6,10 +6,14 @@ namespace Cluster.Sqlite.Client;
 internal sealed class SessionState
 {
     private readonly Dictionary<string, Statement> _settings = [];
+    private readonly TemporaryObjects _temporary = new();
     private bool _wasBegun; // by BEGIN. In a transaction that SAVEPOINT began, RELEASE may commit.
     private Counters _counters;
     private Counters _lostCounters;
     private bool _hasLostTemporary;
+
+    /// <summary>The present user has created none of the temporary objects, and may not even know of them.</summary>
+    private bool _isTemporaryInherited;
     private bool _wasLossReported;
     private bool _wasClosedAfterLoss;
 
@@ -59,7 +63,8 @@ internal sealed class SessionState
             throw ClusterSqliteException.NotCommitted("the transaction was rolled back by a failover, a timeout or a cancellation");
         }
 
-        if (_hasLostTemporary)
+        if (_hasLostTemporary && _isTemporaryInherited) GoOnWithoutTemporary();
+        if (_hasLostTemporary || _temporary.LacksOneFor(statements))
             throw Loss("A failover, timeout or cancellation has ended the connection's temporary objects or data_version. Reopen it.");
         var lost = _lostCounters;
         foreach (var statement in statements)
@@ -77,7 +82,8 @@ internal sealed class SessionState
         {
             if (statement.Sets != Counters.None) _counters |= statement.Sets | Counters.Total;
             _lostCounters &= ~statement.Sets;
-            HasTemporary |= statement.CreatesTemporary;
+            if (statement.CreatesTemporary) (HasTemporary, _isTemporaryInherited) = (true, false);
+            _temporary.Ran(statement);
             _wasBegun |= statement.Kind == StatementKind.Begin;
             IsInTransaction |= _wasBegun || statement.Verb == "SAVEPOINT";
             if (statement.Kind is StatementKind.Commit or StatementKind.Rollback) EndTransaction();
@@ -90,9 +96,10 @@ internal sealed class SessionState
         if (isInTransaction == false) EndTransaction();
     }
 
-    public void Forget(Statement setting) => _settings.Remove(setting.Pragma!.Value.Name);
-
     public void LoseStream() => (IsTransactionLost, _hasLostTemporary, _lostCounters) = (IsInTransaction, HasTemporary, _counters);
+
+    /// <summary>From now on, a loss of the temporary objects fails only a command that may need one of them.</summary>
+    public void PassOn() => _isTemporaryInherited = true;
 
     public void EndTransaction() => IsInTransaction = IsTransactionLost = _wasBegun = _wasClosedAfterLoss = false;
 
@@ -105,8 +112,15 @@ internal sealed class SessionState
 
     public void AcceptLoss()
     {
-        if (_hasLostTemporary) HasTemporary = _hasLostTemporary = false;
+        if (_hasLostTemporary) GoOnWithoutTemporary();
+        _temporary.ForgetLost();
         (_lostCounters, _wasLossReported) = (_lostCounters & ~Counters.Total, false);
+    }
+
+    private void GoOnWithoutTemporary()
+    {
+        _temporary.Lose();
+        HasTemporary = _hasLostTemporary = false;
     }
 
     private ClusterSqliteException Loss(string message)

@@ -40,10 +40,12 @@ internal sealed class Statement
         "FULLFSYNC", "CHECKPOINT_FULLFSYNC", "JOURNAL_MODE", "LOCKING_MODE",
     ];
 
+    private readonly List<string> _tokens;
+
     /// <param name="tokens">Words are in upper case.</param>
     public Statement(string sql, List<string> tokens)
     {
-        Sql = sql;
+        (Sql, _tokens) = (sql, tokens);
         Verb = tokens[0];
         if (tokens is ["PRAGMA", _, ".", ..]) tokens.RemoveRange(1, 2);
         if (tokens is ["PRAGMA", var name, "=" or "(", var value, ..]) Pragma = (Bare(name), Bare(value));
@@ -72,6 +74,7 @@ internal sealed class Statement
             else if (next == "(") Uses |= CounterOf(Bare(token));
         }
 
+        if (CreatesTemporary) Creates = ObjectOf(tokens);
         RunsAnywhere = Kind == StatementKind.Query && Uses == Counters.None
             && !tokens.Exists(token => token.Contains("PRAGMA_", StringComparison.OrdinalIgnoreCase));
     }
@@ -94,6 +97,11 @@ internal sealed class Statement
 
     public bool CreatesTemporary { get; }
 
+    /// <summary>The temporary object that it creates.</summary>
+    public TemporaryObject? Creates { get; }
+
+    public bool DropsIfExists => _tokens is ["DROP", _, "IF", "EXISTS", ..];
+
     /// <summary>It begins a transaction, and takes the write lock at once.</summary>
     public bool BeginsWriting { get; }
 
@@ -109,6 +117,19 @@ internal sealed class Statement
         "TOTAL_CHANGES" => Counters.Total,
         _ => Counters.None,
     };
+
+    public bool Mentions(string name) => _tokens.Exists(token => Bare(token) == name);
+
+    /// <summary>Reads CREATE … KIND [IF NOT EXISTS] [SCHEMA.]NAME.</summary>
+    private static TemporaryObject? ObjectOf(List<string> tokens)
+    {
+        int kindAt = tokens.FindIndex(token => token is "TABLE" or "VIEW" or "TRIGGER" or "INDEX");
+        if (kindAt < 0) return null;
+        var rest = tokens[(kindAt + 1)..];
+        if (rest is ["IF", "NOT", "EXISTS", ..]) rest.RemoveRange(0, 3);
+        if (rest is [_, ".", ..]) rest.RemoveRange(0, 2);
+        return rest is [var name, ..] ? new(Bare(name), IsTrigger: tokens[kindAt] == "TRIGGER") : null;
+    }
 
     private static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
 }

@@ -100,7 +100,7 @@ internal sealed class WriterShortcut(NodeClient client, Uri[] nodes)
     private async Task<(bool IsWriter, long Generation)?> AskAsync(Uri? only)
     {
         using var limit = new CancellationTokenSource(PatienceMillis);
-        var request = new Request<(bool, long)>(HttpMethod.Get, NodeClient.Status, Read);
+        var request = new Request<(bool, long)>(HttpMethod.Get, "", Read);
         var asking = client.SendAsync(request, Call.InBackground(), limit.Token, only);
         await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return asking.IsCompletedSuccessfully ? asking.Result : null;

@@ -12,8 +12,7 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 /// I1. A migration commits together with its row in the history.
 /// I2. It starts under the write lock, with the history that the migrator expects. It returns in that state too, for the next one and for
 ///     the seeder.
-/// I3. Foreign keys are on and off for the same statements as on a file. A writer of 0.3.0 cannot switch them inside a transaction.
-///     There the whole migration runs without them, and must not add a broken reference.
+/// I3. Foreign keys are on and off for the same statements as on a file.
 /// </summary>
 internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurrentDbContext current) : MigrationCommandExecutor(strategy)
 {
@@ -34,9 +33,6 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
             ? base.ExecuteNonQueryAsync(migrationCommands, connection, executionState, commitTransaction, isolationLevel, cancellationToken)
             : MigrateAsync(migrationCommands, executionState, Connection.StartCall(isAsync: true, cancellationToken));
 
-    private static bool TurnsKeysOff(MigrationCommand command) => command.TransactionSuppressed
-        && SqlText.Split(command.CommandText).Any(sql => sql.Pragma is (Statement.ForeignKeys, "0" or "OFF" or "FALSE" or "NO"));
-
     private static bool IsVacuum(MigrationCommand command) =>
         command.TransactionSuppressed && SqlText.Split(command.CommandText) is [{ Verb: "VACUUM" }];
 
@@ -44,22 +40,12 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
     {
         var session = Connection.Client.Session;
         bool hasKeys = await HasKeysAsync(call).ConfigureAwait(false);
-        bool suspendsKeys = hasKeys && !session.CanSwitchKeys && commands.Any(TurnsKeysOff);
         string[] history;
         int changes;
         try
         {
-            if (suspendsKeys)
-            {
-                history = await CommitAsync(state, call).ConfigureAwait(false);
-                session.SetForeignKeys(false);
-                await BeginAsync(state, history, call).ConfigureAwait(false);
-            }
-
-            var broken = suspendsKeys ? await BrokenReferencesAsync(call).ConfigureAwait(false) : null;
             changes = await RunAsync(commands.Where(command => !IsVacuum(command)), call).ConfigureAwait(false);
-            if (broken is not null) await CheckReferencesAsync(broken, state, call).ConfigureAwait(false); // I3
-            bool leavesKeys = suspendsKeys || await HasKeysAsync(call).ConfigureAwait(false);
+            bool leavesKeys = await HasKeysAsync(call).ConfigureAwait(false);
             history = await CommitAsync(state, call).ConfigureAwait(false); // I1
             (state.AnyOperationPerformed, hasKeys) = (true, leavesKeys);
         }
@@ -124,22 +110,5 @@ internal sealed class AtomicMigrationExecutor(IExecutionStrategy strategy, ICurr
             ? await history.GetAppliedMigrationsAsync(call.Cancellation).ConfigureAwait(false)
             : history.GetAppliedMigrations();
         return [.. rows.Select(row => row.MigrationId)];
-    }
-
-    /// <summary>Their number for each table.</summary>
-    private async Task<Dictionary<string, long>> BrokenReferencesAsync(Call call) =>
-        (await Connection.RunAsync("SELECT [table], count(*) FROM pragma_foreign_key_check GROUP BY 1", call).ConfigureAwait(false))
-        .ToDictionary(row => (string)row[0], row => (long)row[1]);
-
-    private async Task CheckReferencesAsync(Dictionary<string, long> before, MigrationExecutionState state, Call call)
-    {
-        foreach (var (table, count) in await BrokenReferencesAsync(call).ConfigureAwait(false))
-        {
-            if (count <= before.GetValueOrDefault(table)) continue;
-            throw new ClusterSqliteException(
-                $"The migration {state.CurrentMigrationId} was rolled back: it leaves rows in {table} that refer to missing rows. " +
-                "On nodes of 0.3.0, deletes do not cascade in a migration that rebuilds a table. Upgrade them, or delete those rows too.",
-                SQLITE_CONSTRAINT_FOREIGNKEY);
-        }
     }
 }

@@ -32,7 +32,7 @@ public static class ClusterSqliteOptionsExtensions
     private static T Redirect<T>(T options)
         where T : DbContextOptionsBuilder
     {
-        Redirection.AddTo(options, keepsOwn: false);
+        Redirection.AddTo(options);
         return options;
     }
 }

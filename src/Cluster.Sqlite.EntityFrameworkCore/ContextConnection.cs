@@ -75,23 +75,30 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         IsolationLevel isolationLevel, CancellationToken cancellationToken = default) =>
         MayBeginLater ? new(Client.BeginWithNextCommand()) : base.ConnectionBeginTransactionAsync(isolationLevel, cancellationToken);
 
-    /// <summary>A context that returns to its pool ends its session as one that is disposed, unless it has Keep Sessions.</summary>
+    /// <summary>A context that returns to its pool keeps its session, as on a file.</summary>
     protected override void ResetState(bool disposeDbConnection)
     {
         base.ResetState(disposeDbConnection);
-        EndOwnSession();
+        PassOwnSessionOn();
     }
 
     /// <inheritdoc cref="ResetState"/>
     protected override async ValueTask ResetStateAsync(bool disposeDbConnection)
     {
         await base.ResetStateAsync(disposeDbConnection).ConfigureAwait(false);
-        EndOwnSession();
+        PassOwnSessionOn();
     }
 
-    private void EndOwnSession()
+    private void PassOwnSessionOn()
     {
-        if (_own is not { State: ConnectionState.Closed } || _own.KeepsSession) return;
+        if (_own is not { State: ConnectionState.Closed }) return;
+        if (!_own.IsInTransaction)
+        {
+            _own.PassSessionOn();
+            return;
+        }
+
+        // A transaction that was left open must not keep the write lock.
         if (_own.HasTemporary) Warnings.DroppedSession(Dependencies.ConnectionLogger);
         _own.EndSession();
     }

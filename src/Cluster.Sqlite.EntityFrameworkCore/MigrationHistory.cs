@@ -2,7 +2,8 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>The lock for migrations is their transaction's write lock. The SQLite provider's lock row would outlive its owner.</summary>
 /// <param name="table">The SQLite provider's, or the application's own.</param>
-internal sealed class MigrationHistory(IHistoryRepository table) : IHistoryRepository
+/// <param name="check">Null unless the table is the application's own.</param>
+internal sealed class MigrationHistory(IHistoryRepository table, HistoryCheck? check) : IHistoryRepository
 {
     public LockReleaseBehavior LockReleaseBehavior => LockReleaseBehavior.Transaction;
 
@@ -19,10 +20,21 @@ internal sealed class MigrationHistory(IHistoryRepository table) : IHistoryRepos
 
     public Task CreateAsync(CancellationToken cancellationToken = default) => table.CreateAsync(cancellationToken);
 
-    public bool CreateIfNotExists() => table.CreateIfNotExists();
+    /// <summary>The migrator calls this before it reads the history.</summary>
+    public bool CreateIfNotExists()
+    {
+        bool isNew = table.CreateIfNotExists();
+        check?.RunAsync(table, isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
+        return isNew;
+    }
 
-    public Task<bool> CreateIfNotExistsAsync(CancellationToken cancellationToken = default) =>
-        table.CreateIfNotExistsAsync(cancellationToken);
+    /// <inheritdoc cref="CreateIfNotExists"/>
+    public async Task<bool> CreateIfNotExistsAsync(CancellationToken cancellationToken = default)
+    {
+        bool isNew = await table.CreateIfNotExistsAsync(cancellationToken).ConfigureAwait(false);
+        if (check is not null) await check.RunAsync(table, isAsync: true, cancellationToken).ConfigureAwait(false);
+        return isNew;
+    }
 
     public IReadOnlyList<HistoryRow> GetAppliedMigrations() => table.GetAppliedMigrations();
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Storage.Internal;
 using Microsoft.EntityFrameworkCore.Update;
@@ -11,9 +10,8 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 /// Gives a context this package's services if its final connection names a cluster, and those of a file otherwise. Each context decides
 /// for itself, because a later call may change the connection, and EF Core shares one service provider among connection strings.
 /// </summary>
-/// <param name="own">What the application had put in the place of those services.</param>
-/// <param name="keepsOwn">They serve on a cluster too. Up to 0.5.0 they did not, so a history table may have another shape.</param>
-internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keepsOwn) : IDbContextOptionsExtension
+/// <param name="own">What the application had put in the place of those services. They serve on a cluster too.</param>
+internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbContextOptionsExtension
 {
     private static readonly (Type Service, Type Ours)[] Services =
     [
@@ -31,21 +29,18 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keep
 
     private ImmutableDictionary<Type, Type> Own => own;
 
-    private bool KeepsOwn => keepsOwn;
-
     /// <summary>A ReplaceService that follows takes the place of the service altogether.</summary>
-    public static void AddTo(DbContextOptionsBuilder options, bool keepsOwn)
+    public static void AddTo(DbContextOptionsBuilder options)
     {
         options.UseSqlite();
         var earlier = options.Options.FindExtension<Redirection>();
         var own = (earlier?.Own ?? ImmutableDictionary<Type, Type>.Empty).SetItems(TakeReplacements(options));
-        ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(new Redirection(own, keepsOwn));
-        var strategy = RelationalOptionsExtension.Extract(options.Options).ExecutionStrategyFactory;
-        if (keepsOwn && strategy is not null) return;
+        ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(new Redirection(own));
+        if (RelationalOptionsExtension.Extract(options.Options).ExecutionStrategyFactory is not null) return;
         options.UseSqlite(sqlite => sqlite.ExecutionStrategy(dependencies =>
             dependencies.CurrentContext.Context.GetService<Target>().IsCluster
                 ? new FailoverStrategy(dependencies)
-                : strategy?.Invoke(dependencies) ?? new NonRetryingExecutionStrategy(dependencies)));
+                : new NonRetryingExecutionStrategy(dependencies)));
     }
 
     public void ApplyServices(IServiceCollection services)
@@ -97,32 +92,29 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keep
                 : make(services);
         };
 
+    /// <summary>The history and the migrator wrap the service that a file would get. The others yield to the application's.</summary>
+    private static Func<IServiceProvider, object> OnCluster(Type ours, Func<IServiceProvider, object> onFile, bool isReplaced)
+    {
+        if (ours == typeof(MigrationHistory))
+        {
+            return services => new MigrationHistory(
+                (IHistoryRepository)onFile(services), isReplaced ? new(services.GetRequiredService<ICurrentDbContext>()) : null);
+        }
+
+        if (ours == typeof(RepeatingMigrator))
+            return services => new RepeatingMigrator((IMigrator)onFile(services), services.GetRequiredService<ICurrentDbContext>());
+        return isReplaced ? onFile : MakerOf(ours);
+    }
+
     private Func<IServiceProvider, object> Choice(ServiceDescriptor usual, Type ours)
     {
         var replacement = own.GetValueOrDefault(usual.ServiceType);
-        var ofProvider = usual.ImplementationFactory ?? MakerOf(usual.ImplementationType!);
-        var onFile = replacement is null ? ofProvider : MakerOf(replacement);
-        var inner = keepsOwn ? onFile : ofProvider;
-        var onCluster = ours == typeof(MigrationHistory) ? services => new MigrationHistory((IHistoryRepository)inner(services))
-            : ours == typeof(RepeatingMigrator)
-                ? services => new RepeatingMigrator((IMigrator)inner(services), services.GetRequiredService<ICurrentDbContext>())
-            : keepsOwn && replacement is not null ? onFile
-            : MakerOf(ours);
+        var onFile = replacement is null ? usual.ImplementationFactory ?? MakerOf(usual.ImplementationType!) : MakerOf(replacement);
+        var onCluster = OnCluster(ours, onFile, isReplaced: replacement is not null);
 
         // Both kinds of context share the compiled queries.
-        if (ours == typeof(SplitQueryCompiler.Factory) && replacement is null) return onCluster;
-        bool mustWarn = replacement is not null && !keepsOwn;
-        return services =>
-        {
-            if (!services.GetRequiredService<Target>().IsCluster) return onFile(services);
-            if (mustWarn && Interlocked.Exchange(ref mustWarn, false))
-            {
-                var logger = services.GetRequiredService<IDiagnosticsLogger<DbLoggerCategory.Infrastructure>>();
-                Warnings.DroppedService(logger, usual.ServiceType, replacement!);
-            }
-
-            return onCluster(services);
-        };
+        if (ours == typeof(SplitQueryCompiler.Factory)) return onCluster;
+        return services => services.GetRequiredService<Target>().IsCluster ? onCluster(services) : onFile(services);
     }
 
     private sealed class Target(IDbContextOptions options, INamedConnectionStringResolver names)
@@ -141,11 +133,10 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own, bool keep
 
         public override string LogFragment => "";
 
-        public override int GetServiceProviderHashCode() => HashCode.Combine(redirection.KeepsOwn, redirection.Own.Count);
+        public override int GetServiceProviderHashCode() => redirection.Own.Count;
 
         public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) =>
-            other.Extension is Redirection that && that.KeepsOwn == redirection.KeepsOwn
-            && that.Own.Count == redirection.Own.Count && that.Own.All(redirection.Own.Contains);
+            other.Extension is Redirection that && that.Own.Count == redirection.Own.Count && that.Own.All(redirection.Own.Contains);
 
         public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) =>
             debugInfo["Cluster:Redirection"] = $"{GetServiceProviderHashCode()}";

@@ -42,10 +42,10 @@ internal sealed class SplitQuery(RelationalQueryContext context, SplitPart[] par
         {
             for (bool isFirst = true; ; isFirst = false)
             {
-                using var snapshot = Connection.Client.Session.ShareSnapshot(mayBeLocal: isFirst);
+                using var snapshot = Connection.Client.Session.ShareSnapshot();
                 try
                 {
-                    return await AttemptAsync(root, given, snapshot, call).ConfigureAwait(false);
+                    return await AttemptAsync(root, given, call).ConfigureAwait(false);
                 }
                 catch (ClusterSqliteException error) when (snapshot.MayRepeatAfter(error) && (isFirst || call.HasTime))
                 {
@@ -61,7 +61,7 @@ internal sealed class SplitQuery(RelationalQueryContext context, SplitPart[] par
     }
 
     private async Task<RelationalDataReader> AttemptAsync(
-        IRelationalCommandTemplate root, RelationalCommandParameterObject given, SharedSnapshot snapshot, Call call)
+        IRelationalCommandTemplate root, RelationalCommandParameterObject given, Call call)
     {
         var first = await ExecuteAsync(root, given.ReaderColumns).ConfigureAwait(false);
         var readers = first.Dependents = new RelationalDataReader?[parts.Length];
@@ -71,9 +71,6 @@ internal sealed class SplitQuery(RelationalQueryContext context, SplitPart[] par
             {
                 var parent = part.Parent == SplitPart.Root ? first : readers[part.Parent];
                 if (parent is not { DbDataReader.HasRows: true }) continue;
-
-                // An interceptor may run a command of its own first, which must not release the snapshot.
-                snapshot.IsEnding = i == parts.Length - 1 && !Connection.HasInterceptors;
                 readers[i] = await ExecuteAsync(part.Resolver(context.Parameters), part.Columns).ConfigureAwait(false);
             }
         }

@@ -6,15 +6,10 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 /// <summary>They reach ILogger and LogTo. ConfigureWarnings cannot make them throw, which would end programs that worked.</summary>
 internal static class Warnings
 {
-    public static void DroppedService(IDiagnosticsLogger logger, Type service, Type own) => Log(
-        logger, new(CoreEventId.ProviderBaseId + 900, "Cluster.Sqlite.ServiceDropped"),
-        $"UseClusterSqlite has dropped {own.Name}, the application's {service.Name}. Call ReplaceService after it, or use a ClusterClient. "
-        + "Another IHistoryRepository may not find the history of a migrated database.");
-
     public static void DroppedSession(IDiagnosticsLogger logger) => Log(
         logger, new(CoreEventId.ProviderBaseId + 901, "Cluster.Sqlite.SessionDropped"),
-        "A context has returned to its pool, which has ended its temporary tables and triggers. "
-        + "To keep them as a file does, add Keep Sessions=true to the connection string.");
+        "A context has returned to its pool inside a transaction. That was rolled back, which has also ended the context's temporary "
+        + "tables and triggers. End each transaction before you dispose its context.");
 
     private static void Log(IDiagnosticsLogger logger, EventId id, string message)
     {

@@ -11,6 +11,7 @@ public sealed class ConnectionStringTests(TestNode node)
 {
     [Theory]
     [InlineData("Data Source=app.db", "unknown key 'datasource'")]
+    [InlineData("Nodes=localhost;Database=a;Compatibility=0.3", "unknown key 'compatibility'")]
     [InlineData("Nodes=localhost", "needs Nodes and Database")]
     [InlineData("Nodes=http://me:pw@localhost;Database=a", "HOST:PORT")]
     [InlineData("Nodes=localhost;Database=a;Max Staleness=1s", "milliseconds")]

@@ -12,7 +12,6 @@ public sealed class LocalReadTests(TestNode node)
 
     [Theory]
     [InlineData("", ";Local Reads=false")] // Another connection string shares nothing, like another process.
-    [InlineData(";Strict Readers=true", ";Local Reads=false")]
     [InlineData(Lenient, Lenient)]
     public async Task A_read_sees_the_last_write_of_anyone_or_with_staleness_of_its_own_process(string reading, string writing)
     {
@@ -82,16 +81,16 @@ public sealed class LocalReadTests(TestNode node)
         Assert.Equal((0L, true), Read(db));
         Assert.Equal((checks + 1, pipelines), (relay.Checks, relay.Pipelines));
 
-        relay.DropReply("/replica HTTP/");
+        relay.DropReply("/replica?state=true HTTP/");
         Assert.Equal((0L, true), Read(db));
         Assert.Equal((checks + 2, pipelines + 1), (relay.Checks, relay.Pipelines));
     }
 
     [Fact]
-    public async Task A_strict_local_reader_sends_no_SQL_and_its_connection_writes_unless_another_has_committed()
+    public async Task A_local_reader_sends_no_SQL_and_its_connection_writes_unless_another_has_committed()
     {
         using var relay = new Relay(node.Address);
-        using var db = await OpenLocalAsync(relay.Setting + ";Strict Readers=true");
+        using var db = await OpenLocalAsync(relay.Setting);
         using var other = TestNode.Open(_database);
         other.Execute("UPDATE t SET v = 1");
         await TestNode.UntilAsync(() => Read(db) is (1L, true));
@@ -128,20 +127,6 @@ public sealed class LocalReadTests(TestNode node)
         Assert.InRange(relay.Checks - before, 1, 99);
     }
 
-    [Fact]
-    public async Task A_commit_to_the_writer_file_is_replicated_without_a_request_once_a_status_has_shown_its_path()
-    {
-        using var db = await OpenLocalAsync("");
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        var url = new Uri(node.Address, $"api/sqlite/{db.Database}");
-        Assert.Null((await http.GetFromJsonAsync<Status>(url + "?path=false"))!.Path);
-        string path = (await http.GetFromJsonAsync<Status>(url))!.Path!;
-        using (var file = new SqliteConnection($"Data Source={path};Pooling=false")) file.Execute("UPDATE t SET v = 1");
-
-        // The first look at all files would come after 30 s.
-        await TestNode.UntilAsync(() => Read(db) is (1L, true)).WaitAsync(TimeSpan.FromSeconds(20));
-    }
-
     private static (object? Value, bool WasLocal) Read(ClusterSqliteConnection db, string sql = "SELECT v FROM t")
     {
         using var command = new ClusterSqliteCommand(sql, db);
@@ -156,5 +141,5 @@ public sealed class LocalReadTests(TestNode node)
         return db;
     }
 
-    private sealed record Status(string ReplicaPath, string? Path);
+    private sealed record Status(string ReplicaPath);
 }

@@ -16,7 +16,7 @@ public sealed class OpenReaderTests(TestNode node)
         """;
 
     private const string Items = "SELECT id FROM items", Value = "SELECT v FROM t", Increment = "UPDATE t SET v = v + 1";
-    private const string Cause = "a reader of this connection is open", Strict = ";Strict Readers=true";
+    private const string Cause = "a reader of this connection is open";
 
     private static readonly string[] Readers =
     [
@@ -37,7 +37,7 @@ public sealed class OpenReaderTests(TestNode node)
     [InlineData(";Local Reads=false")]
     public void A_loop_reads_and_updates_under_its_reader_while_nobody_else_commits(string setting)
     {
-        using var db = TestNode.Open(_database + Strict + setting);
+        using var db = TestNode.Open(_database + setting);
         db.Execute(Schema);
         for (int round = 0; round < 3; round++)
         {
@@ -51,7 +51,7 @@ public sealed class OpenReaderTests(TestNode node)
     [Fact]
     public void A_later_commit_of_another_is_neither_read_nor_overwritten_and_waits_for_no_reader()
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database), other = TestNode.Open(_database);
         db.Execute(Schema);
         using (db.ExecuteReader(Items))
         {
@@ -81,7 +81,7 @@ public sealed class OpenReaderTests(TestNode node)
     [Fact]
     public void A_reader_of_temporary_tables_keeps_the_snapshot_of_the_first_command_that_reads_the_database()
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database), other = TestNode.Open(_database);
         db.Execute(Schema + "; CREATE TEMP TABLE s AS SELECT 1");
 
         // In the second round the provider knows the query, and has it held from its start.
@@ -100,23 +100,26 @@ public sealed class OpenReaderTests(TestNode node)
     [Theory]
     [InlineData("")]
     [InlineData(";Local Reads=false")]
-    public void By_default_commands_under_a_reader_run_on_the_newest_state(string setting)
+    [InlineData(";Strict Readers=false;Keep Sessions=false")]
+    public void A_balance_that_is_computed_from_a_readers_row_overwrites_no_later_deposit(string setting)
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database + setting), other = TestNode.Open(_database);
-        db.Execute(Schema);
-        for (int round = 1; round <= 2; round++)
+        using ClusterSqliteConnection db = TestNode.Open(_database + setting), other = TestNode.Open(_database + setting);
+        db.Execute("CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance); INSERT INTO accounts VALUES (1, 100), (2, 100)");
+        using (var rows = db.ExecuteReader("SELECT balance FROM accounts ORDER BY id"))
         {
-            using var reader = db.ExecuteReader(Items);
-            other.Execute(Increment);
-            Assert.Equal([2 * round], db.Query<int>(Value));
-            db.Execute($"BEGIN; {Increment}; COMMIT");
+            Assert.True(rows.Read());
+            other.Execute("UPDATE accounts SET balance = balance + 10 WHERE id = 1");
+            string deposit = $"UPDATE accounts SET balance = {rows.GetInt64(0) + 1} WHERE id = 1";
+            Assert.Equal(SQLITE_BUSY_SNAPSHOT, Assert.Throws<ClusterSqliteException>(() => db.Execute(deposit)).SqliteExtendedErrorCode);
         }
+
+        Assert.Equal(110, other.ExecuteScalar<int>("SELECT balance FROM accounts WHERE id = 1"));
     }
 
     [Fact]
     public void A_forgotten_reader_ends_with_its_command_or_connection_and_its_schema_needs_no_snapshot()
     {
-        using ClusterSqliteConnection db = TestNode.Open(_database + Strict), other = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database), other = TestNode.Open(_database);
         db.Execute(Schema);
         using (var command = new ClusterSqliteCommand(Items, db))
         {
@@ -151,7 +154,7 @@ public sealed class OpenReaderTests(TestNode node)
     private void Compare(int seed, string path, bool hasTemporary)
     {
         using SqliteConnection file = new($"Data Source={path};Pooling=false"), fileRival = new(file.ConnectionString);
-        using ClusterSqliteConnection db = TestNode.Open(_database + Strict + ";Pooling=false"), rival = TestNode.Open(_database);
+        using ClusterSqliteConnection db = TestNode.Open(_database + ";Pooling=false"), rival = TestNode.Open(_database);
         file.Open();
         file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF");
         fileRival.Open();

@@ -40,24 +40,6 @@ public sealed class SessionTests(TestNode node)
     }
 
     [Fact]
-    [Trait("Promise", "0.3.0: Settings and temporary tables last for their stream.")]
-    public void With_the_compatibility_of_0_3_closing_ends_all_state_and_tables_have_no_keys()
-    {
-        using var db = new ClusterSqliteConnection(_database + ";Create=true;Compatibility=0.3");
-        db.Execute("CREATE TABLE t(id INTEGER PRIMARY KEY); PRAGMA recursive_triggers = 1; CREATE TEMP TABLE s(v)");
-        Assert.Equal(0, db.ExecuteScalar<int>("CREATE TEMP TABLE s(v); PRAGMA recursive_triggers"));
-        Assert.Throws<ClusterSqliteException>(() => db.Execute("BEGIN; INSERT INTO t VALUES(1), (1); COMMIT"));
-        db.Execute("INSERT INTO t VALUES(2)");
-        using var other = TestNode.Open(_database);
-        Assert.Equal([2], other.Query<int>("SELECT id FROM t"));
-
-        using var rows = new DataTable();
-        db.Open();
-        for (int round = 0; round < 2; round++) rows.Load(db.ExecuteReader("SELECT id FROM t"));
-        Assert.Equal((2, 0), (rows.Rows.Count, rows.PrimaryKey.Length));
-    }
-
-    [Fact]
     public async Task A_write_that_commits_after_its_connection_was_closed_or_its_call_was_cancelled_reports_success()
     {
         using var db = TestNode.Open(_database);

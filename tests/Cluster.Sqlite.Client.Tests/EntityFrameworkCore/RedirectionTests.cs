@@ -8,6 +8,7 @@ using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Sqlite.Migrations.Internal;
+using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -46,18 +47,56 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void An_earlier_history_repository_is_dropped_with_a_warning_but_serves_a_file_and_the_client()
+    public void An_earlier_history_repository_serves_on_a_file_and_on_the_cluster()
     {
         using var client = new ClusterClient($"Hosts={node.Host}");
         Assert.Equal("Id", KeyOfHistory(WithOwn().UseClusterSqlite(File)));
         Assert.Equal("Id", KeyOfHistory(WithOwn().UseClusterSqlite(client, Service.NewName()), isLockless: true));
         Assert.Equal("Id", KeyOfHistory(Options().UseClusterSqlite(node.NewDatabase()).ReplaceService<IHistoryRepository, OwnHistory>()));
-        Assert.DoesNotContain(_warnings, line => line.Contains("dropped"));
-
-        Assert.Equal("MigrationId", KeyOfHistory(WithOwn().UseClusterSqlite(_database), isLockless: true));
-        Assert.Single(_warnings, line => line.Contains("dropped OwnHistory, the application's IHistoryRepository"));
+        Assert.Equal("Id", KeyOfHistory(WithOwn().UseClusterSqlite(_database), isLockless: true));
+        Assert.Equal("Id", KeyOfHistory(WithOwn().UseClusterSqlite(_database), isLockless: true));
 
         DbContextOptionsBuilder WithOwn() => Options().ReplaceService<IHistoryRepository, OwnHistory>();
+    }
+
+    [Fact]
+    public void An_earlier_execution_strategy_stays()
+    {
+        using var db = new Shop(Options()
+            .UseSqlite(sqlite => sqlite.ExecutionStrategy(dependencies => new NonRetryingExecutionStrategy(dependencies)))
+            .UseClusterSqlite(_database));
+        Assert.IsType<NonRetryingExecutionStrategy>(db.Database.CreateExecutionStrategy());
+    }
+
+    [Theory]
+    [InlineData(true, "ALTER TABLE __EFMigrationsHistory RENAME MigrationId TO Id")]
+    [InlineData(false, "INSERT INTO Applied SELECT * FROM __EFMigrationsHistory; DROP TABLE __EFMigrationsHistory")]
+    public async Task A_history_that_only_the_providers_table_has_is_refused_until_it_is_moved(bool hasSameTable, string step)
+    {
+        using var earlier = Library.At(_database);
+        await earlier.Database.MigrateAsync(Library.First);
+        var options = hasSameTable
+            ? Options().ReplaceService<IHistoryRepository, OwnHistory>()
+            : Options().ReplaceService<IHistoryRepository, HistoryElsewhere>();
+        using var db = new Library(options.UseClusterSqlite(_database));
+        Assert.Contains("Move that table's rows", Assert.Throws<InvalidOperationException>(() => db.Database.Migrate()).Message);
+        Assert.Contains(Library.First, (await Assert.ThrowsAsync<InvalidOperationException>(() => db.Database.MigrateAsync())).Message);
+        Assert.Equal("Ada", db.Authors.Single().Name);
+
+        await db.Database.ExecuteSqlRawAsync(step);
+        await db.Database.MigrateAsync();
+        Assert.Equal([Library.First, Library.Second], await db.Database.GetAppliedMigrationsAsync());
+        Assert.Equal("Ada!", db.Authors.AsNoTracking().Single().Name);
+    }
+
+    [Fact]
+    public void The_history_of_another_context_in_the_providers_table_is_no_obstacle()
+    {
+        using var other = TestNode.Open(_database);
+        other.Execute("CREATE TABLE __EFMigrationsHistory AS SELECT '20230101000000_Other' AS MigrationId, '10.0.0' AS ProductVersion");
+        using var db = new Library(Options().ReplaceService<IHistoryRepository, HistoryElsewhere>().UseClusterSqlite(_database));
+        db.Database.Migrate();
+        Assert.Equal([Library.First, Library.Second], db.Database.GetAppliedMigrations());
     }
 
     [Fact]
@@ -80,16 +119,14 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void A_pooled_context_keeps_its_session_with_the_option_or_the_client_and_otherwise_warns()
+    public void A_pooled_context_keeps_its_session_as_on_a_file()
     {
         using var client = new ClusterClient($"Hosts={node.Host}");
         Assert.Equal([1, 0], AfterPool(options => options.UseClusterSqlite(File)));
         Assert.Equal([1, 0], AfterPool(options => options.UseClusterSqlite(client, Service.NewName())));
-        Assert.Equal([1, 0], AfterPool(options => options.UseClusterSqlite(_database + ";Create=true;Keep Sessions=true")));
+        Assert.Equal([1, 0], AfterPool(options => options.UseClusterSqlite(_database + ";Create=true")));
+        Assert.Equal([1, 0], AfterPool(options => options.UseClusterSqlite(_database + ";Create=true;Keep Sessions=false")));
         Assert.Empty(_warnings);
-
-        Assert.Equal([0, 1], AfterPool(options => options.UseClusterSqlite(_database + ";Create=true")));
-        Assert.Contains("Keep Sessions=true", Assert.Single(_warnings));
     }
 
     [Theory]
@@ -112,21 +149,40 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
         Assert.Equal([2], other.Query<int>("SELECT v FROM t"));
     }
 
-    [Fact]
-    public void The_next_user_of_a_pooled_context_learns_once_that_its_temporary_tables_are_lost()
+    [Theory]
+    [InlineData("CREATE TEMP TABLE s(v)", "INSERT INTO t VALUES(1); SELECT * FROM t", null)]
+    [InlineData("CREATE TEMP TABLE s(v)", "CREATE TEMP TABLE IF NOT EXISTS s(v); INSERT INTO s VALUES(1)", null)]
+    [InlineData("CREATE TABLE temp.s(v)", "DROP TABLE IF EXISTS s; CREATE TEMP TABLE s(v); SELECT * FROM s", null)]
+    [InlineData("CREATE TEMP VIEW IF NOT EXISTS [t] AS SELECT * FROM main.t WHERE v = 1", "SELECT 1", "SELECT * FROM \"T\"")]
+    [InlineData("CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END", "SELECT * FROM t", "INSERT INTO t VALUES(1)")]
+    public void The_next_user_of_a_pooled_context_gets_an_error_only_if_it_may_need_a_lost_temporary_object(
+        string creation, string independent, string? dependent)
     {
         using var relay = new Relay(node.Address);
         var pool = PoolOf(_database + relay.Setting);
-        using (var first = pool.CreateDbContext())
-        {
-            first.Database.ExecuteSqlRaw("CREATE TEMP TABLE t(v)");
-            relay.DropReply("INSERT");
-            Assert.Throws<ClusterSqliteException>(() => first.Database.ExecuteSqlRaw("INSERT INTO t VALUES(1)"));
-        }
+        using (var first = pool.CreateDbContext()) first.Database.ExecuteSqlRaw($"CREATE TABLE t(v); {creation}");
 
         using var next = pool.CreateDbContext();
-        Assert.Contains("temporary objects", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw("SELECT 1")).Message);
-        next.Database.ExecuteSqlRaw("SELECT 1");
+        relay.DropReply("SELECT 42");
+        next.Database.ExecuteSqlRaw("SELECT 42");
+        Assert.True(relay.HasCut);
+        next.Database.ExecuteSqlRaw(independent);
+        if (dependent is null) return;
+        Assert.Contains("temporary objects", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw(dependent)).Message);
+        next.Database.ExecuteSqlRaw(dependent);
+    }
+
+    [Fact]
+    public void The_user_of_a_pooled_context_learns_at_once_that_its_own_temporary_tables_are_lost()
+    {
+        using var relay = new Relay(node.Address);
+        var pool = PoolOf(_database + relay.Setting);
+        using (var first = pool.CreateDbContext()) first.Database.ExecuteSqlRaw("CREATE TEMP TABLE s(v)");
+
+        using var next = pool.CreateDbContext();
+        next.Database.ExecuteSqlRaw("CREATE TEMP TABLE IF NOT EXISTS s(v)");
+        relay.DropReply("SELECT 42");
+        Assert.Contains("temporary objects", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw("SELECT 42")).Message);
     }
 
     [Fact]
@@ -145,7 +201,7 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
     }
 
     private static PooledDbContextFactory<DbContext> PoolOf(string database) =>
-        new(new DbContextOptionsBuilder<DbContext>().UseClusterSqlite(database + ";Create=true;Keep Sessions=true").Options);
+        new(new DbContextOptionsBuilder<DbContext>().UseClusterSqlite(database + ";Create=true").Options);
 
     private static string KeyOfHistory(DbContextOptionsBuilder options, bool isLockless = false)
     {
@@ -166,6 +222,11 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
         using (var first = pool.CreateDbContext()) first.Database.ExecuteSqlRaw("CREATE TEMP TABLE t(v); PRAGMA foreign_keys = OFF");
         var next = pool.CreateDbContext();
         return [.. next.Database.SqlQueryRaw<int>("SELECT count(*) FROM sqlite_temp_master UNION ALL SELECT * FROM pragma_foreign_keys")];
+    }
+
+    private sealed class HistoryElsewhere(HistoryRepositoryDependencies dependencies) : SqliteHistoryRepository(dependencies)
+    {
+        protected override string TableName => "Applied";
     }
 
     private sealed class OwnHistory(HistoryRepositoryDependencies dependencies) : SqliteHistoryRepository(dependencies)

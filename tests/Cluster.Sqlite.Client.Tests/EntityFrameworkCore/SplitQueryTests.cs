@@ -2,7 +2,6 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
-using Cluster.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Query;
@@ -26,14 +25,13 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
     [InlineData("", true)]
     [InlineData(Remote, false)]
     [InlineData(Remote, true)]
-    [InlineData(";Strict Readers=true", true)]
     public async Task Its_statements_see_one_state_while_another_commits_between_them(string setting, bool isAsync)
     {
         using var db = Open(setting);
         if (setting == "") await TestNode.UntilAsync(() => db.Orders.Any() && _wasLocal);
         _afterQuery = AddOrder;
         Assert.Equal("2:1,1 1:1,1", Describe(isAsync ? await db.Newest(2).ToListAsync() : [.. db.Newest(2)]));
-        Assert.Equal((setting == "", ConnectionState.Closed), (_wasLocal, db.Database.GetDbConnection().State));
+        Assert.Equal((false, ConnectionState.Closed), (_wasLocal, db.Database.GetDbConnection().State));
         Assert.Equal(5, db.Orders.Count());
     }
 
@@ -49,7 +47,7 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void A_loop_over_it_reads_and_writes_the_newest_state_and_its_own_rows_stay_in_theirs()
+    public void A_loop_over_it_reads_its_state_and_overwrites_no_later_commit()
     {
         using var db = Open(Remote);
         db.Database.ExecuteSqlRaw("DELETE FROM Lines WHERE OrderId = 2");
@@ -58,8 +56,9 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
         {
             AddOrder();
             seen.Add(order);
-            Assert.Equal(2 + seen.Count, db.Orders.Count());
-            db.Database.ExecuteSqlRaw("DELETE FROM Note");
+            Assert.Equal(2, db.Orders.Count());
+            var refusal = Assert.Throws<ClusterSqliteException>(() => db.Database.ExecuteSqlRaw("DELETE FROM Note"));
+            Assert.Equal(517, refusal.SqliteExtendedErrorCode);
         }
 
         Assert.Equal("2: 1:1,1", Describe(seen));
@@ -104,12 +103,12 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void With_strict_readers_it_does_not_start_again_once_an_interceptor_has_written()
+    public void It_does_not_start_again_once_an_interceptor_has_written()
     {
         using var plain = Open(Remote);
         plain.Database.ExecuteSqlRaw("CREATE TABLE audit(v)");
         using var db = new Shop(new DbContextOptionsBuilder()
-            .UseClusterSqlite(_database + Remote + _relay.Setting + ";Strict Readers=true")
+            .UseClusterSqlite(_database + Remote + _relay.Setting)
             .AddInterceptors(new Prelude("INSERT INTO audit VALUES(1)")));
         _relay.Rewrite = reply =>
         {
@@ -122,22 +121,22 @@ public sealed class SplitQueryTests(TestNode node) : IDisposable
     }
 
     [Fact]
-    public void By_default_it_starts_again_if_another_commit_comes_before_an_interceptors_write()
+    public void It_fails_and_repeats_no_write_of_an_interceptor_if_another_commits_between_two()
     {
         using var plain = Open(Remote);
-        plain.Database.ExecuteSqlRaw("CREATE TABLE seen(v UNIQUE)");
-        using var db = new Shop(Watched().UseClusterSqlite(_database + Remote).AddInterceptors(new Prelude("REPLACE INTO seen VALUES(1)")));
+        plain.Database.ExecuteSqlRaw("CREATE TABLE seen(v)");
+        using var db = new Shop(Watched().UseClusterSqlite(_database + Remote).AddInterceptors(new Prelude("INSERT INTO seen VALUES(1)")));
         _afterQuery = AddOneOrder;
-        Assert.Equal("3:1,1 2:1,1", Describe([.. db.Newest(2)]));
+        Assert.Equal(517, Assert.Throws<ClusterSqliteException>(() => db.Newest(2).ToList()).SqliteExtendedErrorCode);
+        Assert.Equal(1, plain.Database.SqlQueryRaw<int>("SELECT v AS Value FROM seen").Count());
     }
 
     [Fact]
     [SuppressMessage("Usage", "EF1001", Justification = "EF Core's own compiler gives the code of a precompiled query.")]
-    public void With_a_client_the_code_of_a_precompiled_query_sees_one_state_or_fails_once()
+    public void The_code_of_a_precompiled_query_sees_one_state_or_fails_once()
     {
-        using var client = new ClusterClient($"Hosts={node.Host};Timeout=90;Local Reads=false");
         using var plain = Open(Remote);
-        using var db = new Shop(Watched().UseClusterSqlite(client, plain.Database.GetDbConnection().Database)
+        using var db = new Shop(Watched().UseClusterSqlite(_database + Remote)
             .ReplaceService<IShapedQueryCompilingExpressionVisitorFactory, RelationalShapedQueryCompilingExpressionVisitorFactory>());
         _afterQuery = AddOneOrder;
         Assert.Equal(517, Assert.Throws<ClusterSqliteException>(() => db.Newest(2).ToList()).SqliteExtendedErrorCode);

@@ -121,7 +121,6 @@ internal sealed class NodeApi(
             new(["GET"], "/api/sqlite/{database}/replica", Sqlite(request => request.CheckReplicaAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/presence", context => new PresenceEndpoint(pageLogs, sqlite!, context).HandleAsync(),
                 Right.ReadDatabase),
-            new(Post, "/api/sqlite/{database}/sync", Sqlite(request => request.SyncAsync()), Right.WriteDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}", Sqlite(request => request.ListFilesAsync()), Right.ReadDatabase),
             new(["GET"], "/api/sqlite/{database}/ltx/{level}/{txid}/{part}", Sqlite(request => request.SendPartAsync()),
                 Right.ReadDatabase)),

@@ -11,10 +11,7 @@ internal sealed record SqlLimits(
     public static SqlLimits Default { get; } = Read(new SettingsReader(SettingsLoader.Reference, []));
 
     /// <summary>Of a text, blob or row.</summary>
-    public int LengthMax => IsLowered ? ReplyBytes : Math.Max(ValueBytes, ReplyBytes);
-
-    /// <summary>In 0.3.0 reply-bytes bounded all values and results. It still does for an operator who has lowered it.</summary>
-    public bool IsLowered => ReplyBytes < Default.ReplyBytes;
+    public int LengthMax => Math.Max(ValueBytes, ReplyBytes);
 
     public static SqlLimits Read(SettingsReader reader) => new(
         reader.Get(SqliteSection.Wait), reader.Get(SqliteSection.Statement), reader.Get(SqliteSection.Transaction),

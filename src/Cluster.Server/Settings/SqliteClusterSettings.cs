@@ -7,20 +7,19 @@ using Cluster.Storage.Platform;
 namespace Cluster.Node.SqliteCluster;
 
 /// <summary>The keys of cluster.sqlite.</summary>
+/// <param name="Databases">Those that an older cluster has in its settings.</param>
 /// <param name="Folder">Empty for the default.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SqliteClusterSettings(
-    IReadOnlyList<string> Databases, string Folder, TimeSpan SyncInterval, TimeSpan CompactionInterval,
-    TimeSpan TransactionRetention, TimeSpan Retention, int KeepSetAside)
+    IReadOnlyList<string> Databases, string Folder, TimeSpan CompactionInterval, TimeSpan TransactionRetention, TimeSpan Retention)
 {
     internal SqlLimits Limits { get; init; } = SqlLimits.Default;
 
     internal bool PadsBase64 { get; init; }
 
     internal static SqliteClusterSettings Read(SettingsReader reader) => new(
-        reader.Get(SqliteSection.Databases), reader.Get(SqliteSection.Dir), reader.Get(SqliteSection.SyncInterval),
-        reader.Get(SqliteSection.CompactionInterval), reader.Get(SqliteSection.TransactionRetention), reader.Get(SqliteSection.Retention),
-        reader.Get(SqliteSection.KeepSetAside))
+        reader.Get(SqliteSection.Databases), reader.Get(SqliteSection.Dir), reader.Get(SqliteSection.CompactionInterval),
+        reader.Get(SqliteSection.TransactionRetention), reader.Get(SqliteSection.Retention))
     {
         Limits = SqlLimits.Read(reader),
         PadsBase64 = reader.Get(SqliteSection.PadBase64),

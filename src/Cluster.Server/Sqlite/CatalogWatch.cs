@@ -20,7 +20,7 @@ internal sealed class CatalogWatch(ClusterDatabases databases, NodeHandle self, 
 
     /// <summary>Makes a node read the catalog. False if it has not confirmed the database.</summary>
     public static async Task<bool> TellAsync(PeerClient peers, NodeView node, string name) =>
-        await peers.AskAsync<DatabaseDocument>(node, HttpMethod.Get, $"{SqliteEndpoint.Path}/{name}?txid=latest&path=false")
+        await peers.AskAsync<DatabaseDocument>(node, HttpMethod.Get, $"{SqliteEndpoint.Path}/{name}?txid=latest")
             .ConfigureAwait(false) is not null;
 
     public async Task RunAsync(ShardRouter router, ShardDirectory shards, CancellationToken stop)
@@ -62,9 +62,9 @@ internal sealed class CatalogWatch(ClusterDatabases databases, NodeHandle self, 
     /// <summary>Not only the writer does so. It may die before the next leader has heard of any database.</summary>
     private async Task TellNewNodesAsync()
     {
-        if (databases.All.FirstOrDefault(database => database.Id.Length > 0) is not { } created) return;
+        if (databases.All is not [var any, ..]) return;
         foreach (var node in self.Topology.Current.Nodes.Where(node => !_told.Contains(node.Id)))
-            if (await TellAsync(peers, node, created.Name).ConfigureAwait(false)) _told.Add(node.Id);
+            if (await TellAsync(peers, node, any.Name).ConfigureAwait(false)) _told.Add(node.Id);
     }
 
     private async Task RepeatAsync(Func<Task> step, CancellationToken stop, Func<bool>? goesOn = null)

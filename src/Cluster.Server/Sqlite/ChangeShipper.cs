@@ -6,7 +6,7 @@ using Cluster.Storage.Sqlite;
 
 namespace Cluster.Server.Sqlite;
 
-/// <summary>Appends what applications commit to a writer file to the page log. Blocks; one caller at a time.</summary>
+/// <summary>Appends what is committed to a writer file to the page log. Blocks; one caller at a time.</summary>
 internal sealed class ChangeShipper : IDisposable
 {
     private const int CheckpointFrames = 1000;
@@ -25,7 +25,7 @@ internal sealed class ChangeShipper : IDisposable
     private readonly Queue<(PageLogEntry Entry, Spool Content, Guid[] Calls)> _captured = [];
     private long _truncatesAfter;
 
-    /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No application knows it yet.</param>
+    /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No SQL has run on it yet.</param>
     /// <param name="checksums">Of that state.</param>
     /// <exception cref="InvalidDataException">The file does not match them.</exception>
     public ChangeShipper(string path, PageChecksums checksums, PageLogWriter log, DatabaseFolder folder)

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Server.Sqlite;
 
 /// <summary>What a database needs to know of its node.</summary>
-internal sealed record DatabaseNode(Guid Id, IFeatures Features, Func<Guid, bool> CanReach, PageLogWatch Watch)
+internal sealed record DatabaseNode(Guid Id, Func<Guid, bool> CanReach, PageLogWatch Watch)
 {
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
@@ -54,13 +54,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly DatabaseFollower _replica;
     private readonly RepeatedStep _following;
     private readonly RepeatedStep _leasing;
-    private readonly RepeatedStep _sealing;
-    private readonly WokenStep _followStep, _leaseStep, _sealStep, _lookStep;
+    private readonly WokenStep _followStep, _leaseStep, _lookStep;
     private readonly PageLogFollower _commits;
     private readonly ChangeSignal _replicaUpdated = new();
     private readonly Lock _adoption = new();
     private readonly LocalHead _head;
-    private readonly FormerWriterFiles _former;
     private volatile DatabaseWriter? _writer;
     private volatile string? _loss;
     private volatile bool _hasStoodBy;
@@ -69,7 +67,6 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>Of the standby file, and then of the writer file that it becomes.</summary>
     private PageChecksums? _checksums;
     private bool _hasAdopted;
-    private long _nextRoundAt;
     private long _standbyUpdatedAt;
     private (long Generation, long Revision, long At) _requested;
     private (long Generation, long At) _vacancy = (-1, 0);
@@ -78,23 +75,13 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     public ClusterDatabase(DatabaseContext database, DatabaseNode node)
     {
         (_database, _node, _head) = (database, node, new LocalHead(database));
-        _former = new FormerWriterFiles(database);
         _replica = new DatabaseFollower(database, database.Folder.Replica);
         _following = new RepeatedStep("updating the replica file", database.Logger);
         _leasing = new RepeatedStep("preparing the writer", database.Logger);
-        _sealing = new RepeatedStep("sealing a file", database.Logger);
         _followStep = new(() => _following.Run(FollowLog, StepInterval, _stop.Token));
-        _sealStep = new(() => _sealing.Run(SealFormerFiles, StepInterval, _stop.Token));
-        _leaseStep = new(() =>
-        {
-            var pause = _leasing.Run(Step, StepInterval, _stop.Token);
-            if (_former.HasUnsealed) _sealStep.Wake(StepInterval);
-            return pause;
-        });
-        var firstRound = TimeSpan.FromMilliseconds(Random.Shared.NextInt64(node.RoundMillis / 2, node.RoundMillis));
-        _nextRoundAt = Environment.TickCount64 + (long)firstRound.TotalMilliseconds;
+        _leaseStep = new(() => _leasing.Run(Step, StepInterval, _stop.Token));
         _lookStep = new(LookAtFiles);
-        _lookStep.Wake(firstRound);
+        _lookStep.Wake(TimeSpan.FromMilliseconds(Random.Shared.NextInt64(node.RoundMillis / 2, node.RoundMillis)));
         _commits = node.Watch.Follow(database.Log, database.FindShard, StepInterval, Wake);
     }
 
@@ -121,14 +108,10 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public long ReplicaOpening => _replica.Opening;
 
-    public int SetAsideCount => _former.SetAsideCount;
-
-    public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay ?? _former.Problem
-        ?? _sealing.Problem
+    public string? Problem => _leasing.Problem ?? _writer?.Problem ?? _following.Problem ?? _replica.Delay
         ?? (Head.Holder is var holder && (holder == _node.Id || _node.CanReach(holder))
             ? null
-            : $"no writer is reachable; shard {Shard} needs a leader"
-                + (Id.Length > 0 ? "" : " that lists the database in cluster.sqlite.databases"));
+            : $"no writer is reachable; shard {Shard} needs a leader");
 
     /// <summary>Set while this node cannot read the log, and no other has had a file with which to become the writer.</summary>
     public string? Loss => Head.Holder == Guid.Empty ? _loss : null;
@@ -136,13 +119,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>False for one that is closed because it was deleted.</summary>
     public bool IsKept { get; set; } = true;
 
-    /// <summary>
-    /// It could not yet serve reads, or become the writer. Neither waiting nor a restart helps with a loss or a low feature level.
-    /// </summary>
-    public bool IsRebuilding =>
-        !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null && _node.Features.Allows(Feature.SystemKeys);
-
-    private TimeSpan LookInterval => _database.Settings.SyncInterval > StepInterval ? _database.Settings.SyncInterval : StepInterval;
+    /// <summary>It could not yet serve reads, or become the writer. Neither waiting nor a restart helps with a loss.</summary>
+    public bool IsRebuilding => !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null;
 
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
@@ -167,20 +145,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             await updated.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Call before an application learns the writer's path.</summary>
-    public void WatchFileOf(DatabaseWriter writer)
-    {
-        if (writer.IsPathKnown) return;
-        writer.IsPathKnown = true;
-        _lookStep.Wake(LookInterval);
-    }
-
     public async ValueTask DisposeAsync()
     {
         _commits.Dispose();
         await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_followStep.StopAsync(), _leaseStep.StopAsync(), _sealStep.StopAsync(), _lookStep.StopAsync())
-            .ConfigureAwait(false);
+        await Task.WhenAll(_followStep.StopAsync(), _leaseStep.StopAsync(), _lookStep.StopAsync()).ConfigureAwait(false);
         await RepeatedStep.OnOwnThread(() =>
         {
             var writer = _writer;
@@ -190,7 +159,6 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             if (IsKept) new RepeatedStep("keeping the copies", _database.Logger).TryRun(() => Keep(writer, limit.Token), limit.Token);
             _standby?.Dispose();
             _checksums?.Dispose();
-            _former.Dispose();
             _replica.Dispose();
         }).ConfigureAwait(false);
         _stop.Dispose();
@@ -204,20 +172,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     private TimeSpan? LookAtFiles()
     {
-        long now = Environment.TickCount64;
-        bool isRound = now >= _nextRoundAt;
-        if (isRound)
-        {
-            _nextRoundAt = now + _node.RoundMillis;
-            WakeSteps();
-        }
-
-        // Databases of the configuration are few, and their applications may take the path from the log.
-        var writer = _writer;
-        bool mayBeOpened = writer is not null && (Id.Length == 0 || writer.IsPathKnown);
-        if (isRound || mayBeOpened) writer?.SyncIfChanged(inAnyCase: isRound);
-        var untilRound = TimeSpan.FromMilliseconds(_nextRoundAt - now);
-        return mayBeOpened && LookInterval < untilRound ? LookInterval : untilRound;
+        WakeSteps();
+        _writer?.LookAtFiles();
+        return TimeSpan.FromMilliseconds(_node.RoundMillis);
     }
 
     private TimeSpan? FollowLog()
@@ -231,17 +188,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         return null;
     }
 
-    private TimeSpan? SealFormerFiles()
-    {
-        _former.Seal(StepInterval);
-        return _former.HasUnsealed ? StepInterval : null;
-    }
-
     /// <summary>Returns when to run again. Null while only a change of the log, the node's role or the writer gives it work.</summary>
     private TimeSpan? Step()
     {
-        if (!_node.Features.Allows(Feature.SystemKeys))
-            throw new IOException($"it needs {Features.Lacking(Feature.SystemKeys, ';')}");
         if (_writer is not { } writer)
         {
             if (!_node.IsReader() || Leads) return StandBy();
@@ -294,7 +243,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             File.Delete(_database.Folder.KeptNote);
             if (kept is null) return;
 
-            // The standby file of a writer has become its writer file, which applications may know (I2).
+            // The standby file of a writer has become its writer file (I2).
             bool hasReplica;
             using (var standby = File.Exists(_database.Folder.Standby) ? null : File.Create(_database.Folder.Standby, 1 << 16))
                 hasReplica = _replica.TryAdopt(kept, standby, _stop.Token);
@@ -308,7 +257,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>Brings the replica file to the state of which the checksums are known, and notes that state.</summary>
     private void Keep(DatabaseWriter? former, CancellationToken limit)
     {
-        if (former is null ? _standby is not { Position: > 0 } : !former.IsFullyReplicated) return;
+        if (former is null ? _standby is not { Position: > 0 } : !former.HasSyncedLast) return;
         _head.Outdate();
         var head = former?.Head ?? _head.Refresh(limit);
         _standby?.Follow(head, limit);
@@ -321,7 +270,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private DatabaseFollower CreateStandby(bool isEmptied = true)
     {
         _database.Folder.Create();
-        _former.SetAside(); // I2
+        _database.Folder.DeleteWriterFiles(); // I2
         if (isEmptied) File.Delete(_database.Folder.Standby);
         _checksums?.Dispose();
         _checksums = PageChecksums.CreateTemporary(_database.Folder.Work);
@@ -350,7 +299,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         // This read needs a quorum, so a deposed leader steps down before it disturbs the writer.
         var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
         var catalog = new DatabaseCatalog(Log.Keys).ReadAsync(local: false, _stop.Token).Await();
-        if (Id.Length > 0 ? catalog.IdOf(Name) != Id : catalog.IsDeleting(Name)) return; // I4
+        if (catalog.IdOf(Name) != Id) return; // I4
         if (Leads && !Rests ? AwaitsRelease(head) : !IsLeftFree(head)) return;
         var lifetime = new CancellationTokenSource();
         PageLogWriter? lease = null;
@@ -363,9 +312,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             long position = lease.Head.Position;
             _writer = new DatabaseWriter(_database, _checksums!, lease, lifetime);
             _writer.Ended.ContinueWith(_ => _leaseStep.Wake(), TaskScheduler.Default);
-            _lookStep.Wake(LookInterval);
             _failedTakeovers = default;
-            _database.Logger.LogInformation("this node is the writer after transaction {Position}: {Path}", position, _writer.Path);
+            _database.Logger.LogInformation("this node is the writer after transaction {Position}", position);
         }
         finally
         {
@@ -408,17 +356,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         if (_writer is not { } writer) return;
         _writer = null;
-        try
-        {
-            writer.Dispose();
-        }
-        finally
-        {
-            if (!writer.IsFullyReplicated) _former.Add(writer.Fence);
-        }
-
+        writer.Dispose();
         _database.Logger.LogInformation("lease {Lease} has ended", writer.Lease);
-        if (writer.IsFullyReplicated) Directory.Delete(Path.GetDirectoryName(writer.Path)!, recursive: true);
-        else _former.SetAside();
+        _database.Folder.DeleteWriterFiles();
     }
 }

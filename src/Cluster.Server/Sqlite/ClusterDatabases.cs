@@ -12,17 +12,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;
 
-/// <summary>The SQLite databases of this node, from its configuration and the catalogs. Without any it never loads SQLite.</summary>
+/// <summary>The SQLite databases of this node, from the catalogs. Without any it never loads SQLite.</summary>
 internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
 {
     private readonly SqliteClusterSettings _settings;
     private readonly DatabaseRoot _root;
-    private readonly Dictionary<string, DatabaseFolder> _configured;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stop = new();
 
     /// <summary>By shard, as a quorum has confirmed them.</summary>
     private readonly Dictionary<int, CatalogState> _catalogs = [];
+
+    /// <summary>The databases that came from cluster.sqlite.databases. Their folders have no id, so no search can find them.</summary>
+    private readonly HashSet<string> _listed;
     private readonly Action<ClusterDatabases> _onFirst;
     private volatile ClusterDatabase[] _all = [];
     private volatile Surroundings? _node;
@@ -41,20 +43,11 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     private Task _closing = Task.CompletedTask;
 
     /// <param name="onFirst">Called when the node gets its first database.</param>
-    /// <exception cref="SettingsException">The folder cannot be used.</exception>
     public ClusterDatabases(ClusterSettings settings, Action<ClusterDatabases> onFirst)
     {
         (_settings, _root, _onFirst) = (settings.Sqlite, new DatabaseRoot(settings), onFirst);
-        try
-        {
-            _configured = _settings.Databases.ToDictionary(name => name, name => _root.Prepare(name, id: ""));
-            _awaitsCatalogs = _root.WasUsed;
-        }
-        catch
-        {
-            _root.Dispose();
-            throw;
-        }
+        _listed = [.. _settings.Databases];
+        _awaitsCatalogs = _root.WasUsed || _listed.Count > 0;
     }
 
     public SqlLimits Limits => _settings.Limits;
@@ -68,8 +61,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>Why it can neither run SQL nor change a catalog. Null if it can.</summary>
     public string? Unavailability => _stop.IsCancellationRequested ? "the node is stopping"
         : _node is null ? "the node is starting"
-        : _node.Self.Features.Allows(Feature.SqlCatalog) ? null
-        : $"this needs {Features.Lacking(Feature.SqlCatalog, ';')}";
+        : null;
 
     /// <summary>Empty until the shards run.</summary>
     public IReadOnlyList<ClusterDatabase> All => _all;
@@ -83,15 +75,14 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     {
         get
         {
-            if (_awaitsCatalogs && _node?.Self.Features.Allows(Feature.SqlCatalog) != false) return "its SQLite databases";
+            if (_awaitsCatalogs) return "its SQLite databases";
             var awaited = Array.Find(_all, database => database.IsRebuilding && (!_wasWhole || database.Head.Position > 0));
             _wasWhole |= awaited is null;
             return awaited is null ? null : $"the SQLite database {awaited.Name}";
         }
     }
 
-    public static string Missing(string name) =>
-        $"{name} is not in cluster.sqlite.databases of this node, and was not created with `cluster sqlite create`";
+    public static string Missing(string name) => $"the cluster has no database {name}; create it with `cluster sqlite create`";
 
     public void Start(NodeContext context, PageLogHost host, PeerClient peers, ILoggerFactory logs)
     {
@@ -99,7 +90,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         var clock = new MonotonicClock(context.Time);
         double patience = 3 * context.Membership.LinkHeartbeat.TotalMicroseconds;
         var node = new DatabaseNode(
-            context.Contact.Self.Id, context.Features,
+            context.Contact.Self.Id,
             other => context.Links.All.Any(link => link.Node == other && link.Connected && clock.Now - link.HeardAt < patience),
             host.Watch)
         {
@@ -110,13 +101,10 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         {
             if (_stop.IsCancellationRequested) return;
             _node = new(node, router, directory, logs, new CatalogWatch(this, host.Self, peers, logs.CreateLogger("sqlite")));
-            foreach (var (name, folder) in _configured) Open(name, id: "", folder);
-            if (_root.WasUsed) Watch();
+            if (_awaitsCatalogs) Watch();
             _followingRole = FollowRoleAsync(context, node);
         }
     }
-
-    public bool IsConfigured(string name) => _configured.ContainsKey(name);
 
     public ClusterDatabase? Find(string name) => Array.Find(_all, database => database.Name == name);
 
@@ -124,9 +112,17 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <param name="confirm">Also asks about one that is open, which may have been deleted.</param>
     public async ValueTask<ClusterDatabase?> FindAsync(string name, bool confirm, CancellationToken cancellation)
     {
-        if (Find(name) is { } open && (!confirm || IsConfigured(name))) return open;
+        if (Find(name) is { } open && !confirm) return open;
         await RefreshAsync(PageLogName.SlotOf(name), cancellation).ConfigureAwait(false);
         return Find(name);
+    }
+
+    /// <summary>If cluster.sqlite.databases names the database, gives it an entry in its catalog unless it was deleted.</summary>
+    public Task AddListedAsync(string name, CancellationToken cancellation)
+    {
+        if (!_settings.Databases.Contains(name)) return Task.CompletedTask;
+        var log = DatabaseContext.LogOf(_node!.Router, name);
+        return new DatabaseCatalog(log.Keys).AddListedAsync(name, log, cancellation);
     }
 
     /// <summary>The serving shards that can have a catalog.</summary>
@@ -148,15 +144,17 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     /// <summary>Blocks. On Windows it fails while an application has a file open.</summary>
     public void RemoveDeletedFolders()
     {
+        List<(string, string)> listed;
         lock (_gate)
         {
             if (!_mayHaveDeletedFolders || !_closing.IsCompleted) return;
             _mayHaveDeletedFolders = false;
+            listed = [.. _listed.Select(name => (name, CatalogEntry.ListedId))];
         }
 
         try
         {
-            foreach (var (name, id) in _root.ListCreated())
+            foreach (var (name, id) in _root.ListCreated().Concat(listed))
                 if (IsDeleted(name, id)) _root.Delete(name, id);
         }
         catch
@@ -181,7 +179,6 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         Each(to.Gauge("cluster_sqlite_replica_txid", "Transaction id of this node's replica file."), db => db.ReplicaPosition);
         Each(to.Gauge("cluster_sqlite_log_bytes", "Bytes of the retained LTX files in the shard."), db => db.Head.Bytes);
         Each(to.Gauge("cluster_sqlite_streams", "Open SQL streams on this node."), db => db.Writer?.Sql.Streams ?? 0);
-        Each(to.Counter("cluster_sqlite_set_aside_total", "Writer files that were set aside."), db => db.SetAsideCount);
     }
 
     /// <summary>Releases the leases. Call while the shards still run.</summary>
@@ -219,6 +216,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         while (true)
         {
             int shard = ShardAt(slot);
+            await AddAllListedAsync(shard, cancellation).ConfigureAwait(false);
             var state = await CatalogAt(slot).ReadAsync(local: false, cancellation).ConfigureAwait(false);
             lock (_gate)
             {
@@ -228,28 +226,40 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         }
     }
 
+    /// <summary>It precedes the first read of a shard's catalog, so no request finds a listed database missing.</summary>
+    private async Task AddAllListedAsync(int shard, CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            if (_catalogs.ContainsKey(shard)) return;
+        }
+
+        foreach (string name in _settings.Databases.Where(name => ShardAt(PageLogName.SlotOf(name)) == shard))
+            await AddListedAsync(name, cancellation).ConfigureAwait(false);
+    }
+
     private CatalogState Adopt(int shard, CatalogState state)
     {
         if (_stop.IsCancellationRequested) throw new PageLogException(PageLogProblem.Unavailable, "the node is stopping");
         if (_catalogs.TryGetValue(shard, out var known) && known.Revision > state.Revision) state = known;
         _catalogs[shard] = state;
         _mayHaveDeletedFolders = true;
-        var gone = Array.FindAll(_all, open => open.Shard == shard && !IsConfigured(open.Name) && state.IdOf(open.Name) != open.Id);
+        var gone = Array.FindAll(_all, open => open.Shard == shard && state.IdOf(open.Name) != open.Id);
         foreach (var deleted in gone) deleted.IsKept = false;
         if (gone is not []) (_all, _closing) = ([.. _all.Except(gone)], Task.WhenAll(gone.Select(CloseAsync).Append(_closing)));
         if (!state.Databases.IsEmpty) Watch();
         foreach (string name in state.Databases.Keys)
-            if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id, Prepare(name, id));
+            if (state.IdOf(name) is { } id && Find(name) is null) Open(name, id);
         _problem = null;
         if (_awaitsCatalogs) _awaitsCatalogs = !ShardsIn(_node!.Router.Map).All(_catalogs.ContainsKey);
         return state;
     }
 
-    private DatabaseFolder Prepare(string name, string id)
+    private DatabaseFolder Prepare(string name, string id, ILogger logger)
     {
         try
         {
-            return _root.Prepare(name, id);
+            return _root.Prepare(name, id, logger);
         }
         catch (SettingsException e)
         {
@@ -257,9 +267,11 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         }
     }
 
-    private void Open(string name, string id, DatabaseFolder folder)
+    private void Open(string name, string id)
     {
         var (log, logger) = (DatabaseContext.LogOf(_node!.Router, name), _node.Logs.CreateLogger($"sqlite/{name}"));
+        var folder = Prepare(name, id, logger);
+        if (id == CatalogEntry.ListedId) _listed.Add(name);
         int slot = PageLogName.SlotOf(name);
         var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger) { Id = id };
         _all = [.. _all, new ClusterDatabase(context, _node.Self)];

@@ -8,8 +8,8 @@ namespace Cluster.Server.Sqlite;
 internal sealed record DatabaseContext(
     string Name, PageLog Log, Func<ShardCell> FindShard, DatabaseFolder Folder, SqliteClusterSettings Settings, ILogger Logger)
 {
-    /// <summary>From the catalog. Empty for a database of the configuration.</summary>
-    public string Id { get; init; } = "";
+    /// <summary>From the catalog.</summary>
+    public required string Id { get; init; }
 
     /// <summary>The one that has the log now.</summary>
     public ShardCell Shard => FindShard();

@@ -3,8 +3,8 @@ using Cluster.Actors.PageLogs;
 
 namespace Cluster.Server.Sqlite;
 
-/// <summary>The files of one database on one node. Each lease has a folder of its own, so a stale path never reaches live data.</summary>
-internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
+/// <summary>The files of one database on one node. Applications may open only the replica file.</summary>
+internal sealed class DatabaseFolder(string root, string name)
 {
     private const string WriterPrefix = "writer-";
 
@@ -25,19 +25,11 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
 
     private string TokenFile => Replica + ".token";
 
-    private string SetAsideFolder => Path.Combine(root, "set-aside");
-
     public static string LeaseOf(PageLogHead head) =>
         string.Create(CultureInfo.InvariantCulture, $"{head.Generation}-{(uint)head.Nonce:x8}");
 
-    public string WriterFile(string lease) => Path.Combine(root, WriterPrefix + lease, name + ".db");
-
-    /// <summary>The writer files that exist.</summary>
-    public IEnumerable<string> WriterFiles() =>
-        Directory.GetDirectories(root, WriterPrefix + "*").Select(folder => Path.Combine(folder, name + ".db"));
-
-    public IEnumerable<string> SetAsideFiles() =>
-        Directory.Exists(SetAsideFolder) ? Directory.GetFiles(SetAsideFolder, name + ".db", SearchOption.AllDirectories) : [];
+    /// <summary>Each lease has a folder of its own, so no connection of an earlier one reaches live data.</summary>
+    public string WriterFile(string lease) => Path.Combine(Work, WriterPrefix + lease, name + ".db");
 
     /// <summary>Only the node's user may enter the folder of all databases, unless an operator has created it.</summary>
     public static void CreateParent(string folder)
@@ -62,17 +54,46 @@ internal sealed class DatabaseFolder(string root, string name, int keepSetAside)
         foreach (string file in Directory.GetFiles(Work).Except(kept)) File.Delete(file);
     }
 
-    /// <summary>Moves a writer file with its WAL, deletes the oldest beyond the limit, and returns the new folder.</summary>
-    public string SetAside(string writerFile)
+    /// <summary>Only while there is no writer. The log has every commit that was acknowledged.</summary>
+    public void DeleteWriterFiles()
     {
-        string from = Path.GetDirectoryName(writerFile)!;
-        Directory.CreateDirectory(SetAsideFolder);
-        string[] earlier = Directory.GetDirectories(SetAsideFolder, $"*-{WriterPrefix}*");
+        foreach (string folder in Directory.Exists(Work) ? Directory.GetDirectories(Work, WriterPrefix + "*") : [])
+            Directory.Delete(folder, recursive: true);
+    }
+
+    /// <summary>
+    /// Up to 0.6.0, applications could commit to the writer file themselves, so one that such a node has left may have more than the log.
+    /// Moves each with its WAL, and returns the new folders. Nothing deletes them.
+    /// </summary>
+    public List<string> SetAsideOlderWriterFiles()
+    {
+        string aside = Path.Combine(root, "set-aside");
         string stamp = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        string to = Path.Combine(SetAsideFolder, $"{stamp}-{Path.GetFileName(from)}");
-        Directory.Move(from, to);
-        foreach (string old in earlier.OrderDescending(StringComparer.Ordinal).Skip(keepSetAside - 1))
-            Directory.Delete(old, recursive: true);
-        return to;
+        List<string> moved = [];
+        foreach (string from in Directory.GetDirectories(root, WriterPrefix + "*"))
+        {
+            string to = Path.Combine(aside, $"{stamp}-{Path.GetFileName(from)}");
+            Directory.CreateDirectory(aside);
+            Directory.Move(from, to);
+            moved.Add(to);
+        }
+
+        return moved;
+    }
+
+    /// <summary>Deletes the copies, and the folder too unless it has writer files of an older release.</summary>
+    public void Delete()
+    {
+        var folder = new DirectoryInfo(root);
+        if (!folder.Exists) return;
+        if (Directory.Exists(Work)) Directory.Delete(Work, recursive: true);
+        foreach (var file in folder.GetFiles())
+        {
+            // Windows deletes no read-only file, such as the replica.
+            if (file.IsReadOnly) file.IsReadOnly = false;
+            file.Delete();
+        }
+
+        if (!folder.EnumerateFileSystemInfos().Any()) folder.Delete();
     }
 }

@@ -1,5 +1,6 @@
 using Cluster.Node.Configuration;
 using Cluster.Server.PageLogs;
+using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;
 
@@ -17,15 +18,16 @@ internal sealed class DatabaseRoot(ClusterSettings settings) : IDisposable
 
     private string LockFile => Path.Combine(_path, "sqlite.lock");
 
-    /// <param name="id">Empty for a database of the configuration.</param>
     /// <exception cref="SettingsException">The folder cannot be used.</exception>
-    public DatabaseFolder Prepare(string name, string id)
+    public DatabaseFolder Prepare(string name, string id, ILogger log)
     {
         try
         {
             Lock();
-            var folder = new DatabaseFolder(PathOf(name, id), name, settings.Sqlite.KeepSetAside);
+            var folder = FolderOf(name, id);
             folder.ResetWork();
+            foreach (string aside in folder.SetAsideOlderWriterFiles())
+                log.LogWarning("the writer file of an older release may hold unreplicated commits, and is set aside in {Folder}", aside);
             return folder;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -34,7 +36,7 @@ internal sealed class DatabaseRoot(ClusterSettings settings) : IDisposable
         }
     }
 
-    /// <summary>The folders of databases that are not from the configuration.</summary>
+    /// <summary>The folders of databases that have an id.</summary>
     public List<(string Name, string Id)> ListCreated() =>
     [
         .. from folder in Directory.Exists(_path) ? Directory.GetDirectories(_path, $"*{Created}*") : []
@@ -46,16 +48,13 @@ internal sealed class DatabaseRoot(ClusterSettings settings) : IDisposable
     public void Delete(string name, string id)
     {
         Lock();
-        var folder = new DirectoryInfo(PathOf(name, id));
-
-        // Windows deletes no read-only file, such as the replica.
-        foreach (var file in folder.GetFiles().Where(file => file.IsReadOnly)) file.IsReadOnly = false;
-        folder.Delete(recursive: true);
+        FolderOf(name, id).Delete();
     }
 
     public void Dispose() => _lock?.Dispose();
 
-    private string PathOf(string name, string id) => Path.Combine(_path, id.Length > 0 ? name + Created + id : name);
+    private DatabaseFolder FolderOf(string name, string id) =>
+        new(Path.Combine(_path, id == CatalogEntry.ListedId ? name : name + Created + id), name);
 
     private void Lock() => LazyInitializer.EnsureInitialized(ref _lock, () =>
     {

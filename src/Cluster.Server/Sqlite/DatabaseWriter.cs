@@ -8,11 +8,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;
 
-/// <summary>One lease of a database on this node: syncs on request and by interval, compacts, and releases the lease when asked.</summary>
+/// <summary>One lease of a database on this node: syncs on request, compacts, and releases the lease when asked.</summary>
 internal sealed class DatabaseWriter : IDisposable
 {
-    /// <summary>How long before a release the applications can collect the acknowledgements of their last transactions.</summary>
-    private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(250);
+    /// <summary>The pause after a sync that has failed, or has left a checkpoint or an audit to do.</summary>
+    private static readonly TimeSpan UnsettledPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShutdownPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReleasePoll = TimeSpan.FromMilliseconds(25);
@@ -30,12 +30,9 @@ internal sealed class DatabaseWriter : IDisposable
     private readonly ILogger _log;
     private volatile bool _isFinishing;
 
-    /// <summary>When a release stops waiting for an application's transaction.</summary>
+    /// <summary>When a release stops waiting for an open transaction.</summary>
     private long _releaseBy = long.MaxValue;
     private long _progressAt;
-
-    /// <summary>The file's count of commits from before the last sync.</summary>
-    private volatile uint _syncedCommits;
 
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
     public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
@@ -44,15 +41,12 @@ internal sealed class DatabaseWriter : IDisposable
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder) { OnProgress = ReportProgress, AwaitQuorum = AwaitQuorum };
-        Fence = new WriteFence(Path);
         try
         {
-            Fence.Open();
             Sql = new SqlService(database, this, new FileStates(Path, lease.Head), lifetime.Token);
         }
         catch
         {
-            Fence.Dispose();
             _shipper.Dispose();
             throw;
         }
@@ -71,9 +65,6 @@ internal sealed class DatabaseWriter : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Unless the file is fully replicated, the owner has to seal it with this in the end.</summary>
-    public WriteFence Fence { get; }
-
     public SqlService Sql { get; }
 
     public Receipts Receipts => _shipper.Receipts;
@@ -86,13 +77,10 @@ internal sealed class DatabaseWriter : IDisposable
 
     public bool IsEnding => _isFinishing || _lifetime.IsCancellationRequested;
 
-    /// <summary>An application may have opened the file.</summary>
-    public bool IsPathKnown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
-
     public Task Ended => _ended.Task;
 
-    /// <summary>Once it has ended: the file is sealed and holds no transaction that the log lacks.</summary>
-    public bool IsFullyReplicated { get; private set; }
+    /// <summary>Once it has ended: its last sync has succeeded, so the log has all that was captured.</summary>
+    public bool HasSyncedLast { get; private set; }
 
     /// <inheritdoc cref="SyncRequests.RequestAsync"/>
     public Task<long?> SyncAsync(bool isForWrite = false)
@@ -102,23 +90,10 @@ internal sealed class DatabaseWriter : IDisposable
         return request;
     }
 
-    /// <summary>An application that has opened the file tells nobody of its commits. This reads one word of shared memory.</summary>
-    /// <param name="inAnyCase">A sync also notices files that were deleted or overwritten.</param>
-    public void SyncIfChanged(bool inAnyCase)
-    {
-        try
-        {
-            if (!inAnyCase && Sql.States.Current == _syncedCommits) return;
-        }
-        catch (IOException)
-        {
-            // The sync meets the cause too, and reports it.
-        }
+    /// <summary>A sync notices files that were deleted or overwritten.</summary>
+    public void LookAtFiles() => _syncing.Wake();
 
-        _syncing.Wake();
-    }
-
-    /// <param name="patience">For this long the writer serves on while an application holds the write lock.</param>
+    /// <param name="patience">For this long the writer serves on while a transaction holds the write lock.</param>
     public void BeginRelease(TimeSpan patience)
     {
         long end = Environment.TickCount64 + (long)patience.TotalMilliseconds;
@@ -153,9 +128,9 @@ internal sealed class DatabaseWriter : IDisposable
         TimeSpan? pause = null;
         if (!IsEnding)
         {
-            _requests.Take(TimeSpan.Zero);
+            _requests.Take();
             bool isSettled = _sync.TryRun(() => WhileLeased(Step), _lifetime.Token) && _shipper.IsSettled;
-            pause = IsReleasing ? ReleasePoll : isSettled ? null : _database.Settings.SyncInterval;
+            pause = IsReleasing ? ReleasePoll : isSettled ? null : UnsettledPause;
         }
 
         if (!IsEnding) return pause;
@@ -166,13 +141,12 @@ internal sealed class DatabaseWriter : IDisposable
 
     private void Step()
     {
-        _isFinishing = Environment.TickCount64 >= Volatile.Read(ref _releaseBy);
-        bool isLocked = IsReleasing && Sql.IsQuiet && Fence.TryLock(ReleasePoll);
-        _isFinishing |= isLocked;
+        // A commit that still follows the last sync is never acknowledged, and ends with the file.
+        _isFinishing = IsReleasing && (Sql.IsQuiet || Environment.TickCount64 >= Volatile.Read(ref _releaseBy));
         Sync();
         if (_isFinishing)
         {
-            if (isLocked) Seal();
+            HasSyncedLast = true;
             _lease.ReleaseAsync().Await();
             return;
         }
@@ -185,9 +159,9 @@ internal sealed class DatabaseWriter : IDisposable
     private void Sync()
     {
         long before = Head.Position;
-        _syncedCommits = Sql.States.Current.GetValueOrDefault();
+        uint commits = Sql.States.Current.GetValueOrDefault();
         _shipper.Sync();
-        Sql.States.NoteSync(_syncedCommits, Head.Position);
+        Sql.States.NoteSync(commits, Head.Position);
         if (Head.Position != before) _compacting.Wake(_database.Settings.CompactionInterval);
         if (_requests.HasTaken && Head.Position == before) AwaitQuorum(() => _lease.ConfirmAsync(_requests.HasTakenWrite));
         _requests.Answer(Head.Position);
@@ -201,13 +175,6 @@ internal sealed class DatabaseWriter : IDisposable
     {
         if (_requests.TakenCount > 1) change().Await();
         else BlockingCall.Run(change);
-    }
-
-    private void Seal()
-    {
-        for (var held = Stopwatch.StartNew(); held.Elapsed < Linger; Sync()) _requests.Take(ReleasePoll);
-        Fence.Seal();
-        IsFullyReplicated = true;
     }
 
     /// <summary>Encoding or awaiting a large transaction commits nothing for a while, which would look like a stall.</summary>

@@ -1,8 +1,8 @@
 namespace Cluster.Server.Sqlite;
 
-/// <summary>A database as one node sees it. Only its writer has a path and a lease.</summary>
+/// <summary>A database as one node sees it.</summary>
 internal sealed record DatabaseDocument(
-    string Name, int Shard, string Role, string? Path, string? Lease, string? WriterNode, string? WriterHttp,
+    string Name, int Shard, string Role, string? WriterNode, string? WriterHttp,
     long Generation, long Txid, string? ReplicaPath, long ReplicaTxid, long LogBytes, string? Problem,
     string? Id = null, string? ReplicaToken = null, long? ReplicaOpening = null);
 

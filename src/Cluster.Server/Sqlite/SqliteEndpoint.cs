@@ -11,10 +11,13 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Sqlite;
 
-/// <summary>The routes below /api/sqlite (docs/sqlite/cluster.md). A node also serves the logs of unlisted databases.</summary>
+/// <summary>The routes below /api/sqlite (docs/sqlite/cluster.md). A node also serves a log that has no entry in a catalog.</summary>
 internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterDatabases databases, HttpContext context)
 {
     public const string Path = "/api/sqlite";
+
+    /// <summary>Below it a node of 0.6.0 may run, which creates a database again as long as cluster.sqlite.databases names it.</summary>
+    private const int ListedDeletionLevel = 11;
 
     private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1);
 
@@ -88,26 +91,9 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     {
         var database = await FindAsync(confirm: false).ConfigureAwait(false);
         var head = await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false);
-        bool namesState = context.Query("state") == "true" && self.Topology.Features.Allows(Feature.SyncedStateNames);
-        string state = namesState ? $" {FileStates.NameOf(head)}" : "";
+        string state = context.Query("state") == "true" ? $" {FileStates.NameOf(head)}" : "";
         string answer = database.ReplicaHas(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}{state}\n" : "behind\n";
         await context.ReplyAsync(Status200OK, answer).ConfigureAwait(false);
-    }
-
-    public async Task SyncAsync()
-    {
-        var database = await FindAsync(confirm: false).ConfigureAwait(false);
-        if (context.Query("lease") is not { Length: > 0 } lease)
-            throw new BadHttpRequestException($"expected ?lease=, with the value that {Path}/{database.Name} returned beside the path");
-        if (database.Writer is not { } writer || writer.Lease != lease
-            || await writer.SyncAsync().WaitAsync(_timeout).ConfigureAwait(false) is not { } position)
-        {
-            throw new BadHttpRequestException(
-                $"this node does not hold lease {lease}; unacknowledged transactions may be lost. See {Path}/{database.Name}",
-                Status409Conflict);
-        }
-
-        await ReplyAsync(new { txid = position }).ConfigureAwait(false);
     }
 
     public async Task CreateAsync()
@@ -141,29 +127,24 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     {
         var log = Log();
         var catalog = new DatabaseCatalog(log.Keys);
+        if (databases.Unavailability is { } cause) throw new PageLogException(PageLogProblem.Unavailable, cause);
+        await databases.AddListedAsync(_name, _timeout).ConfigureAwait(false);
         var head = await log.ReadHeadAsync(_timeout).ConfigureAwait(false);
         var entry = (await catalog.ReadAsync(local: false, _timeout).ConfigureAwait(false)).Databases.GetValueOrDefault(_name);
         if (entry is null && head.Position == 0)
             throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
-        bool isHeld = entry is null && head.Holder != Guid.Empty && head.Holder != self.NodeId && context.Query("force") != "true";
-        if (isHeld || databases.IsConfigured(_name)) throw InUse();
-        if (entry is null && !self.Topology.Features.Allows(Feature.SqlCatalog))
+        if (self.Topology.Current.Level < ListedDeletionLevel && MayBeListed(entry, head))
         {
-            // Older nodes would not heed the mark.
-            if (!await DatabaseCatalog.TryClearAsync(log, head, self.NodeId, _timeout).ConfigureAwait(false)) throw InUse();
-        }
-        else
-        {
-            await catalog.MarkDeletedAsync(_name, entry, _timeout).ConfigureAwait(false);
-            await Task.WhenAll(databases.FindAsync(_name, confirm: true, _timeout).AsTask(), TellOthersAsync()).ConfigureAwait(false);
-            await catalog.FinishDeletionAsync(_name, log, self.NodeId, _timeout).ConfigureAwait(false);
+            throw new BadHttpRequestException(
+                $"a node of an older release may have {_name} in cluster.sqlite.databases, and would create it again. "
+                + "Upgrade all nodes, and run `cluster level raise` first",
+                Status409Conflict);
         }
 
+        await catalog.MarkDeletedAsync(_name, entry, _timeout).ConfigureAwait(false);
+        await Task.WhenAll(databases.FindAsync(_name, confirm: true, _timeout).AsTask(), TellOthersAsync()).ConfigureAwait(false);
+        await catalog.FinishDeletionAsync(_name, log, self.NodeId, _timeout).ConfigureAwait(false);
         await ReplyAsync(new { deletedBytes = head.Bytes }).ConfigureAwait(false);
-
-        BadHttpRequestException InUse() => new(
-            $"{_name} is in use; remove it from cluster.sqlite.databases on every node. If its last writer crashed, add ?force=true",
-            Status409Conflict);
     }
 
     public async Task ListFilesAsync()
@@ -179,15 +160,17 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         await context.ReplyAsync(Status200OK, part, "application/octet-stream").ConfigureAwait(false);
     }
 
+    /// <summary>Without an entry, only an older node that lists the database takes its lease.</summary>
+    private static bool MayBeListed(CatalogEntry? entry, PageLogHead head) =>
+        entry is null ? head.Holder != Guid.Empty : entry.Id == CatalogEntry.ListedId;
+
     private DatabaseDocument StatusOf(ClusterDatabase database)
     {
         var writer = database.Writer is { IsEnding: false } open ? open : null;
-        var told = context.Query("path") == "false" ? null : writer;
-        if (told is not null) database.WatchFileOf(told);
         var head = database.Head;
         var holder = self.Topology.Current.Find(head.Holder);
         return new(
-            database.Name, database.Shard, writer is null ? "replica" : "writer", told?.Path, told?.Lease, holder?.Name, holder?.Http,
+            database.Name, database.Shard, writer is null ? "replica" : "writer", holder?.Name, holder?.Http,
             head.Generation, head.Position, database.ReplicaPath, database.ReplicaPosition, head.Bytes, database.Problem,
             database.Id, database.ReplicaToken, database.ReplicaOpening);
     }

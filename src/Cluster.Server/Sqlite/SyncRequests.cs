@@ -1,12 +1,12 @@
 namespace Cluster.Server.Sqlite;
 
 /// <summary>
-/// Applications that wait for an acknowledgement. A request is answered only by a sync that began after it.
+/// Calls that wait for an acknowledgement. A request is answered only by a sync that began after it.
 /// Any thread may request; one thread serves.
 /// </summary>
 internal sealed class SyncRequests
 {
-    private readonly object _gate = new();
+    private readonly Lock _gate = new();
     private readonly List<TaskCompletionSource<long?>> _taken = [];
     private TaskCompletionSource<long?>? _next;
     private bool _nextHasWrite;
@@ -26,19 +26,17 @@ internal sealed class SyncRequests
         lock (_gate)
         {
             if (_isClosed) return Task.FromResult<long?>(null);
-            Monitor.Pulse(_gate);
             _nextHasWrite |= isForWrite;
             _nextCount++;
             return (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 
-    /// <summary>Waits for a request or the timeout. The sync that follows covers all requests so far.</summary>
-    public void Take(TimeSpan timeout)
+    /// <summary>The sync that follows covers all requests so far.</summary>
+    public void Take()
     {
         lock (_gate)
         {
-            if (_next is null) Monitor.Wait(_gate, timeout);
             if (_next is not null) _taken.Add(_next);
             HasTakenWrite |= _nextHasWrite;
             TakenCount += _nextCount;
@@ -56,7 +54,7 @@ internal sealed class SyncRequests
     public void Close()
     {
         lock (_gate) _isClosed = true;
-        Take(TimeSpan.Zero);
+        Take();
         Answer(null);
     }
 }

@@ -5,9 +5,9 @@ using Xunit;
 
 namespace Cluster.Scenarios.Sqlite;
 
-internal readonly record struct AcknowledgedRow(long Id, long Generation);
+internal readonly record struct AcknowledgedRow(long Id);
 
-/// <summary>An application beside each node. It writes rows while its node is the writer and notes the acknowledged ones.</summary>
+/// <summary>An application beside each node. It sends rows to its node, and notes the acknowledged ones.</summary>
 internal sealed class LedgerLoad : IAsyncDisposable
 {
     /// <summary>Each row also changes a second table, so a reader can detect half a transaction.</summary>
@@ -22,16 +22,23 @@ internal sealed class LedgerLoad : IAsyncDisposable
     private volatile bool _stopped;
     private long _lastId;
 
-    public LedgerLoad(Member[] nodes, TimeSpan? pace = null) =>
-        _running = Task.WhenAll(nodes.Select(node => Task.Run(() => RunAsync(node, pace ?? TimeSpan.FromMilliseconds(20)))));
+    /// <param name="pace">The time between two rows of all nodes together.</param>
+    public LedgerLoad(Member[] nodes, TimeSpan? pace = null)
+    {
+        var interval = nodes.Length * (pace ?? TimeSpan.FromMilliseconds(20));
+        _running = Task.WhenAll(nodes.Select(node => Task.Run(() => RunAsync(node, interval))));
+    }
 
     public AcknowledgedRow[] Acknowledged => [.. _acknowledged];
 
     public static void AssertConsistent(SqliteFile file) =>
         Assert.Equal("0", file.Run("SELECT n - (SELECT count(*) FROM ledger) FROM total"));
 
-    public static void AssertHas(string path, IEnumerable<long> ids) => Assert.Null(SqliteFile.Query(
-        path, $"SELECT group_concat(value) FROM json_each('[{string.Join(',', ids)}]') WHERE value NOT IN (SELECT id FROM ledger)"));
+    public static void AssertHas(string path, IEnumerable<long> ids) => Assert.Null(SqliteFile.Query(path, MissingOf(ids)));
+
+    /// <summary>A query whose value is null if the ledger has all those rows.</summary>
+    public static string MissingOf(IEnumerable<long> ids) =>
+        $"SELECT group_concat(value) FROM json_each('[{string.Join(',', ids)}]') WHERE value NOT IN (SELECT id FROM ledger)";
 
     public async ValueTask DisposeAsync()
     {
@@ -46,19 +53,13 @@ internal sealed class LedgerLoad : IAsyncDisposable
         {
             try
             {
-                if (await SqliteApi.FindWriterAsync([node]) is not { } writer) continue;
-                using var file = new SqliteFile(writer.Path);
-                while (!_stopped && await pace.WaitForNextTickAsync())
-                {
-                    long id = Interlocked.Increment(ref _lastId);
-                    file.Run($"INSERT INTO ledger VALUES({id}, randomblob({(id % 200 == 0 ? 1_200_000 : 200)}))");
-                    if (await SqliteApi.SyncAsync(writer) is null) break;
-                    _acknowledged.Enqueue(new AcknowledgedRow(id, writer.Generation));
-                }
+                long id = Interlocked.Increment(ref _lastId);
+                await SqliteApi.RunAsync(node, $"INSERT INTO ledger VALUES({id}, randomblob({(id % 200 == 0 ? 1_200_000 : 200)}))");
+                _acknowledged.Enqueue(new AcknowledgedRow(id));
             }
             catch (Exception e) when (e is HttpRequestException or IOException or TaskCanceledException or SocketException)
             {
-                // The node is down or deposed. The row is not acknowledged.
+                // The node is down, or has found no writer. The row is not acknowledged.
             }
         }
     }

@@ -33,7 +33,6 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
             {
                 string replica = await SqliteApi.ReplicaAsync(node, txid);
                 LedgerLoad.AssertHas(replica, acknowledged.Select(row => row.Id));
-                Assert.Equal("0", SqliteFile.Query(replica, "SELECT count(*) FROM ledger WHERE id < 0"));
                 Assert.Equal("ok", SqliteFile.Query(replica, "PRAGMA integrity_check"));
             }
 
@@ -49,7 +48,7 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Returns the milliseconds from the fault until a new writer's file is seen to hold every acknowledged row.</summary>
+    /// <summary>Returns the milliseconds from the fault until a new writer is seen to hold every acknowledged row.</summary>
     private async Task<long> FailOverAsync(ThreeNodes cluster, LedgerLoad load, bool pause)
     {
         int before = load.Acknowledged.Length;
@@ -69,32 +68,24 @@ public class SqliteFailoverScenarios(ITestOutputHelper output)
             _replicaReads += 2;
             var acknowledged = load.Acknowledged;
             if (await SqliteApi.FindWriterAsync(survivors) is not { } next || next.Generation <= deposed.Generation) return "not yet";
-            LedgerLoad.AssertHas(next.Path, acknowledged.Where(row => row.Generation <= next.Generation).Select(row => row.Id));
+            Assert.Null(await SqliteApi.QueryAsync(next.Node, LedgerLoad.MissingOf(acknowledged.Select(row => row.Id))));
             return null;
         });
         long millis = clock.ElapsedMilliseconds;
 
-        // This fails only if the node was paused with the write lock, or was deposed just before the fault.
-        bool hasTail = Record.Exception(() =>
-        {
-            using var stale = new SqliteFile(deposed.Path);
-            stale.Run("INSERT INTO ledger VALUES(-1, 'written to a deposed writer')");
-        }) is null;
+        // The deposed node's own file lacks the successor's row. It must neither answer from that file nor acknowledge a write to it.
+        long mark = -deposed.Generation;
+        await SqliteApi.WriteAsync(survivors, $"INSERT OR IGNORE INTO ledger VALUES({mark}, 'successor')");
         if (pause) deposed.Node.Process!.Send(Signal.Continue);
         else await deposed.Node.StartAsync();
-        await Poll.UntilAsync("the deposed writer answers a sync", async () =>
+        await Poll.UntilAsync("the deposed node answers", async () =>
         {
-            Assert.False(await SqliteApi.SyncAsync(deposed) is not null && hasTail, "a deposed writer acknowledged a transaction");
+            await SqliteApi.RunAsync(deposed.Node, $"UPDATE ledger SET body = 'deposed' WHERE id = {mark}");
+            Assert.Equal("deposed", await SqliteApi.QueryAsync(survivors[0], $"SELECT body FROM ledger WHERE id = {mark}"));
             return null;
         });
-        await Poll.UntilAsync("the deposed writer's file is gone", () => !File.Exists(deposed.Path));
-        if (hasTail)
-        {
-            string aside = Directory.GetDirectories(
-                Path.Combine(deposed.Node.Folder, "sqlite", "app", "set-aside"), "*" + deposed.Lease).Single();
-            Assert.Equal("1", SqliteFile.Query(Path.Combine(aside, "app.db"), "SELECT count(*) FROM ledger WHERE id < 0"));
-        }
-
+        string work = Path.Combine(deposed.Node.Folder, "sqlite", "app", "work");
+        await Poll.UntilAsync("its writer file is gone", () => Directory.GetDirectories(work, $"writer-{deposed.Generation}-*") is []);
         return millis;
     }
 }

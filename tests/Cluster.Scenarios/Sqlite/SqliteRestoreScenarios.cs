@@ -99,20 +99,25 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         });
     }
 
-    /// <summary>Once the restored cluster does not list the database, it serves and deletes the page log without loading SQLite.</summary>
+    /// <summary>The restored cluster has the database. Once it is deleted, the list does not bring it back.</summary>
     private async Task CheckRestoredAsync()
     {
         using var node = new Member("new", Path.Combine(_folder.Path, "new"), 0);
         await node.StartAsync();
         await node.ConfigureAsync("cluster.write-timeout", "20s");
-        await node.ConfigureAsync("cluster.sqlite.databases", "[]");
         await node.StopAsync();
         await node.StartAsync();
         Assert.Equal("a,b", await RestoreAsync(node));
         string url = SqliteApi.UrlOf(node);
-        Assert.Equal(HttpStatusCode.OK, (await SqliteApi.Http.DeleteAsync(url + "?force=true")).StatusCode);
+        Assert.Equal(HttpStatusCode.OK, (await SqliteApi.Http.DeleteAsync(url)).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await SqliteApi.Http.DeleteAsync(url)).StatusCode);
-        Assert.DoesNotMatch(@"e_sqlite3|SQLitePCL|Cluster\.Sqlite", await File.ReadAllTextAsync($"/proc/{node.Process!.Id}/maps"));
+        await node.StopAsync();
+        await node.StartAsync();
+        await Poll.UntilAsync("the node answers", async () =>
+        {
+            using var reply = await SqliteApi.Http.GetAsync(SqliteApi.UrlOf(node));
+            return reply.StatusCode == HttpStatusCode.NotFound ? null : $"{reply.StatusCode}";
+        });
     }
 
     private async Task<string?> RestoreAsync(Member from, params string[] options)

@@ -52,7 +52,6 @@ call("dropSlot")
 names["slot"] = "s"
 call("checkReplica")
 assert call("holdPresence", client=uuid4(), notice=uuid4()) == "present\n"
-call("syncDatabase", lease=call("getDatabase")["lease"])
 names |= {"txid": call("listLtxFiles")["files"][0]["maxTxid"], "part": 0}
 call("getLtxPart")  # before a compaction removes it
 call("runSql", {"requests": [{"type": "close"}]})

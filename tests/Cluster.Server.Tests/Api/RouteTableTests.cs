@@ -74,7 +74,7 @@ public sealed class RouteTableTests
     [InlineData("get /metrics", "GET HEAD /metrics")]
     [InlineData("GET /api/archive/snapshot", " /api/archive/snapshot")]
     [InlineData("GET /api/slots/", "GET HEAD /api/slots")]
-    [InlineData("POST /api/sqlite//a/sync/", "POST /api/sqlite/{database}/sync")]
+    [InlineData("POST /api/sqlite//a/v3/cursor/", "POST /api/sqlite/{database}/v3/cursor")]
     [InlineData("DELETE /api/Buckets/b", " /{**unknown}")]
     [InlineData("delete /api/buckets/b", " /api/buckets/{bucket}")]
     [InlineData("POST /api/buckets/b/DELETE", " /api/buckets/{bucket}/{**unknown}")]

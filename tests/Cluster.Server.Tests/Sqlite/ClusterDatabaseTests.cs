@@ -26,22 +26,17 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     public ValueTask DisposeAsync() => _shards.DisposeAsync();
 
     [Fact]
-    public async Task A_deposed_writer_is_sealed_and_its_tail_is_set_aside()
+    public async Task A_deposed_writer_acknowledges_no_later_commit_and_its_file_is_deleted()
     {
         await using TestDatabase first = new(Log), second = new(Log);
         var deposed = await first.TakeOverAsync();
-        Run(deposed.Path, Table, "CREATE VIRTUAL TABLE f USING fts5(v)", "INSERT INTO t VALUES('acked')");
+        Run(deposed.Path, Table, "INSERT INTO t VALUES('acked')");
         await deposed.SyncAsync();
-        using var application = SqliteConnection.Open(deposed.Path, Patience);
-        application.Execute("INSERT INTO t VALUES('tail')");
+        Run(deposed.Path, "INSERT INTO t VALUES('tail')");
 
         var writer = await second.TakeOverAsync();
         Assert.Null(await deposed.SyncAsync());
-        await first.UntilAsync(() => first.Database.SetAsideCount == 1);
-        Assert.All(
-            ["DELETE FROM t", "CREATE TABLE n(v)", "DROP TABLE t", "INSERT INTO f VALUES(1)", "PRAGMA user_version=1", "VACUUM"],
-            sql => AssertReadOnly(application, sql));
-        Assert.Equal("acked,tail", Run(first.SetAside.Single(), Values));
+        await first.UntilAsync(() => first.WriterFolders is []);
         Run(writer.Path, "INSERT INTO t VALUES('new')");
         Assert.Equal("acked,new", await first.QueryReplicaAsync(await writer.SyncAsync(), Values));
     }
@@ -56,7 +51,6 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
             Run((await second.TakeOverAsync()).Path, "INSERT INTO t VALUES(2)");
         await first.UntilAsync(() => !File.Exists(writer.Path));
         Assert.Equal("1,2", Run((await first.TakeOverAsync()).Path, Values));
-        Assert.Equal(0, first.Database.SetAsideCount);
     }
 
     [Theory]
@@ -112,42 +106,6 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_large_transaction_that_outlasts_a_transfer_is_not_visible_and_its_file_is_sealed_afterwards()
-    {
-        await using TestDatabase first = new(Log, transactionTimeout: TimeSpan.Zero), second = new(Log, reachesOthers: true);
-        var deposed = await first.TakeOverAsync();
-        using var application = SqliteConnection.Open(deposed.Path, Patience);
-        foreach (string sql in (string[])[Table, "INSERT INTO t VALUES(1)", "PRAGMA cache_size=1", "BEGIN", LargeInsert])
-            application.Execute(sql);
-
-        var writer = await second.TakeOverAsync();
-        await first.UntilAsync(() => first.Database.SetAsideCount == 1 && AcceptsWrites());
-        application.Execute("COMMIT");
-        Assert.Null(await deposed.SyncAsync());
-        Assert.Equal(("1", "ok"), (Run(writer.Path, Count), Run(writer.Path, "PRAGMA integrity_check")));
-        await first.UntilAsync(() => !AcceptsWrites());
-        AssertReadOnly(application, "DELETE FROM t");
-        Assert.Equal("4", Run(first.SetAside.Single(), Count));
-
-        bool AcceptsWrites() => first.Database.Problem?.Contains("still accepts writes", StringComparison.Ordinal) == true;
-    }
-
-    [Fact]
-    public async Task A_transfer_waits_for_an_open_transaction()
-    {
-        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
-        var leaving = await first.TakeOverAsync();
-        using var application = SqliteConnection.Open(leaving.Path, Patience);
-        foreach (string sql in (string[])["BEGIN", Table, "INSERT INTO t VALUES('migrated')"]) application.Execute(sql);
-        var takeover = second.TakeOverAsync();
-        await first.UntilAsync(() => leaving.IsReleasing);
-        for (int i = 0; i < 3; i++) Assert.NotNull(await leaving.SyncAsync());
-        application.Execute("COMMIT");
-        Assert.Equal("migrated", Run((await takeover).Path, Values));
-        AssertReadOnly(application, "DELETE FROM t");
-    }
-
-    [Fact]
     public async Task A_deposed_writer_does_not_acknowledge_a_statement_that_changed_no_page()
     {
         var keys = new ObservedKeys(_shards.Backend.Router);
@@ -183,8 +141,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         }
         else
         {
-            Directory.Delete(Path.Combine(leader.Root, "work"));
-            File.WriteAllText(Path.Combine(leader.Root, "work"), "");
+            Directory.CreateDirectory(Path.Combine(leader.Root, "work", "standby.db"));
             File.Delete(lost.Path);
         }
 
@@ -255,7 +212,7 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         Run(other, "PRAGMA journal_mode=wal", Table, LargeInsert);
         File.WriteAllBytes(overwritten.Path, File.ReadAllBytes(other));
         Assert.Null(await overwritten.SyncAsync());
-        await second.UntilAsync(() => second.Database.SetAsideCount == 1);
+        await second.UntilAsync(() => !File.Exists(overwritten.Path));
         Assert.Equal("acked", Run((await second.TakeOverAsync()).Path, Values));
     }
 
@@ -288,11 +245,11 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
             await writer.SyncAsync();
             File.Delete(writer.Path + "-wal");
             Assert.Null(await writer.SyncAsync());
-            await node.UntilAsync(() => node.Database.SetAsideCount == round);
+            await node.UntilAsync(() => !File.Exists(writer.Path));
         }
 
         Assert.Equal("1,2,3", Run((await node.TakeOverAsync()).Path, Values));
-        Assert.Equal(2, node.SetAside.Length);
+        Assert.Single(node.WriterFolders);
     }
 
     [Fact, Trait("Tier", "2")]
@@ -325,16 +282,6 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_idle_writer_replicates_a_commit_to_its_file_without_a_request()
-    {
-        await using var node = new TestDatabase(Log, OnRequest with { SyncInterval = TimeSpan.FromMilliseconds(10) });
-        var writer = await node.TakeOverAsync();
-        long position = writer.Head.Position;
-        Run(writer.Path, "CREATE TABLE t AS SELECT 1 AS v");
-        Assert.Equal("1", await node.QueryReplicaAsync(position + 1, Values).WaitAsync(Patience / 4));
-    }
-
-    [Fact]
     public async Task A_holder_without_a_writer_gives_up_its_lease_on_request()
     {
         await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true);
@@ -343,24 +290,4 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         Assert.Null(await failed.SyncAsync());
         Assert.Equal(failed.Head.Position, (await second.TakeOverAsync()).Head.Position);
     }
-
-    [Fact]
-    [Trait("Platform", "Linux")]
-    public async Task Files_have_the_same_permissions_after_a_takeover()
-    {
-        await using TestDatabase first = new(Log), second = new(Log);
-        var mode = new FileInfo((await first.TakeOverAsync()).Path).UnixFileMode;
-        Assert.Equal(mode, new FileInfo((await second.TakeOverAsync()).Path).UnixFileMode);
-    }
-
-    [Fact]
-    public async Task A_cluster_below_the_feature_level_gets_an_alarm_that_names_the_remedy()
-    {
-        await using var node = new TestDatabase(Log, level: 3);
-        await node.UntilAsync(() => node.Database.Problem!.Contains("cluster level raise", StringComparison.Ordinal));
-        Assert.Equal(0, (await Log.ReadHeadAsync(default)).Revision);
-    }
-
-    private static void AssertReadOnly(SqliteConnection application, string sql) =>
-        Assert.Equal(SQLitePCL.raw.SQLITE_READONLY, Assert.Throws<SqliteException>(() => application.Execute(sql)).Code);
 }

@@ -4,7 +4,6 @@ using Cluster.Node.SqliteCluster;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.PageLogHosting;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Levels;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -17,22 +16,21 @@ internal sealed class TestDatabase : IAsyncDisposable
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     /// <summary>Nothing happens by interval.</summary>
-    public static readonly SqliteClusterSettings OnRequest =
-        new(["app"], "", TimeSpan.FromHours(1), TimeSpan.FromHours(1), TimeSpan.Zero, TimeSpan.Zero, KeepSetAside: 2);
+    public static readonly SqliteClusterSettings OnRequest = new([], "", TimeSpan.FromHours(1), TimeSpan.Zero, TimeSpan.Zero);
 
     private readonly TemporaryFolder _folder = new();
     private readonly ShardCell _cell = new(0);
 
     public TestDatabase(
-        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false, int level = 4,
+        PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false,
         TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null)
     {
         Root = root ?? Path.Combine(_folder.Path, "app");
-        var folder = new DatabaseFolder(Root, "app", OnRequest.KeepSetAside);
+        var folder = new DatabaseFolder(Root, "app");
         folder.ResetWork();
         Database = new ClusterDatabase(
-            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance),
-            new DatabaseNode(Guid.NewGuid(), Features.At(level), other => reachesOthers && other != Guid.Empty, TestHost.Watch())
+            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance) { Id = CatalogEntry.ListedId },
+            new DatabaseNode(Guid.NewGuid(), other => reachesOthers && other != Guid.Empty, TestHost.Watch())
             {
                 ReleaseTimeout = 2 * Patience,
                 TransactionTimeout = transactionTimeout ?? 2 * Patience,
@@ -44,8 +42,9 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public string Root { get; }
 
-    public string[] SetAside => Directory.GetFiles(Path.Combine(Root, "set-aside"), "app.db", SearchOption.AllDirectories);
+    public string[] WriterFolders => Directory.GetDirectories(Path.Combine(Root, "work"), "writer-*");
 
+    /// <summary>On the writer's file, it stands for a call that has committed and has not yet asked for its sync.</summary>
     public static string? Run(string path, params string[] statements)
     {
         using var connection = SqliteConnection.Open(path, Patience);
@@ -64,6 +63,7 @@ internal sealed class TestDatabase : IAsyncDisposable
     /// <summary>Leads until it is the writer. It keeps the lease until another node leads.</summary>
     public async Task<DatabaseWriter> TakeOverAsync()
     {
+        await new DatabaseCatalog(Database.Log.Keys).AddListedAsync("app", Database.Log, default);
         Lead();
         await UntilAsync(() => Database.Writer is not null);
         _cell.State = ShardState.Replicating;

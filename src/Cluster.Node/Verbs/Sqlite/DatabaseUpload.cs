@@ -47,10 +47,7 @@ internal sealed class DatabaseUpload(string url, bool replaces) : IDisposable
             using var response = await _client.PostAsync(SqlCall.Pipeline, content, cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode)
-            {
-                string advice = response.StatusCode == HttpStatusCode.BadRequest ? "; nodes of 0.3.0 cannot import" : "";
-                throw Failure(AdminClient.ErrorOf(body) + advice, commits && response.StatusCode >= HttpStatusCode.InternalServerError);
-            }
+                throw Failure(AdminClient.ErrorOf(body), commits && response.StatusCode >= HttpStatusCode.InternalServerError);
 
             var reply = JsonElement.Parse(body);
             _baton = reply.GetProperty("baton").GetString();

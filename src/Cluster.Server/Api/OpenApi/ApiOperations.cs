@@ -114,11 +114,9 @@ internal static class ApiOperations
 
         "GET /api/sqlite" => new("listDatabases", "This node's SQLite databases", Of<DatabaseList>()),
         "GET /api/sqlite/{database}" => new(
-            "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it."),
-            Flag("path", "With false, the reply lacks the writer's path and lease.")),
+            "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it.")),
         "DELETE /api/sqlite/{database}" => new(
-            "deleteDatabase", "Delete a database that no node lists", Of(Number("deletedBytes", "The size of its log.").Required()),
-            Flag("force", "Also if a writer that crashed holds the lease.")),
+            "deleteDatabase", "Delete a database", Of(Number("deletedBytes", "The size of its log.").Required())),
         "PUT /api/sqlite/{database}" => new("createDatabase", "Create it unless it exists", Of(Flag("created", "It is new.").Required()))
         {
             MayCreate = true,
@@ -135,9 +133,6 @@ internal static class ApiOperations
             "holdPresence", "Wait 5 s, and end the client's transactions if it disconnects", PlainText,
             Text("client", "The UUID in the client's sessions.").Required(),
             Text("notice", "The UUID that a client which lives abandons after a disconnection.").Required()),
-        "POST /api/sqlite/{database}/sync" => new(
-            "syncDatabase", "Wait until the writer's commits are on a quorum", Of(Number("txid", "The newest of them.").Required()),
-            Text("lease", "The lease that came with the writer's path.").Required()),
         "GET /api/sqlite/{database}/ltx/{level}" => new(
             "listLtxFiles", "The LTX files of a level", Of<LevelDocument>(), Number("after", "Only those after this transaction.")),
         "GET /api/sqlite/{database}/ltx/{level}/{txid}/{part}" => new("getLtxPart", "A part of a file", new("application/octet-stream")),

@@ -15,15 +15,12 @@ internal static class SqliteSection
 
     public static readonly Setting<IReadOnlyList<string>> Databases = SqliteGroup.Add(
         "databases", "[]", Stored, Custom(SqliteClusterSettings.ReadNames), """
-    Their names, as [app, logs]. Give every node the same list. `cluster sqlite create` adds others while the cluster runs.
+    Only for an upgrade. A node takes over the databases that this list names, with their data, and creates those that have never existed.
+    Use `cluster sqlite create` instead.
     """);
 
     public static readonly Setting<string> Dir = SqliteGroup.Add("dir", Empty, OfNode, FilePath, """
     The folder of this node's database files, on a local file system. Empty = sqlite in the data folder.
-    """);
-
-    public static readonly Setting<TimeSpan> SyncInterval = SqliteGroup.Add("sync-interval", "100ms", Stored, Duration("10ms", "1h"), """
-    How often the writer replicates when no application waits for an acknowledgement. A failover can lose about this much.
     """);
 
     public static readonly Setting<TimeSpan> CompactionInterval = SqliteGroup.Add(
@@ -38,10 +35,6 @@ internal static class SqliteSection
 
     public static readonly Setting<TimeSpan> Retention = SqliteGroup.Add("retention", "1h", Stored, Duration("1s", "365d"), """
     How far back the shard can restore a database. The archive has a retention of its own.
-    """);
-
-    public static readonly Setting<int> KeepSetAside = SqliteGroup.Add("keep-set-aside", "3", OfNode, Integer(1, 10_000), """
-    How many files of deposed writers a node keeps per database. Each is as large as the database.
     """);
 
     public static readonly Setting<bool> PadBase64 = SqliteGroup.Add("pad-base64", "off", Stored, Switch, """
@@ -75,7 +68,7 @@ internal static class SqliteSection
     """);
 
     public static readonly Setting<long> ReplyBytes = LimitsGroup.Add("reply-bytes", "32MiB", Stored, Size(64 << 10, 128 << 20), """
-    The results of one pipeline, as JSON. Below its default it also takes the place of the next two.
+    The results of one pipeline, as JSON.
     """);
 
     public static readonly Setting<long> ResultBytes = LimitsGroup.Add("result-bytes", "4GiB", Stored, Size(64 << 10, 1L << 40), """

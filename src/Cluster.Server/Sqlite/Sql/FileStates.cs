@@ -12,7 +12,7 @@ internal sealed class FileStates : IDisposable
     private volatile Synced _synced;
     private SqliteConnection? _connection;
 
-    /// <param name="start">The file has exactly the state of this head, and no application knows it yet.</param>
+    /// <param name="start">The file has exactly the state of this head, and no SQL has run on it yet.</param>
     public FileStates(string path, PageLogHead start)
     {
         (_start, _connection) = (start, SqliteConnection.OpenWal(path, TimeSpan.FromSeconds(1)));

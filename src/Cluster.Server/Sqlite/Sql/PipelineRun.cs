@@ -229,7 +229,7 @@ internal sealed class PipelineRun(
             if (attempt()) return;
             if (SqlLimits.IsPast(end)) throw Busy();
 
-            // A checkpoint, the end of the lease, or an application that has opened the file.
+            // A checkpoint has the lock.
             await Task.Delay(LockPoll, cancellation).ConfigureAwait(false);
         }
     }
@@ -277,7 +277,7 @@ internal sealed class PipelineRun(
             if (!hasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
         }
 
-        // Otherwise the queue would never leave the write lock to the fence.
+        // Otherwise the queue could keep a release waiting for ever.
         if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
         if (call.IsOfSilentClient && !MayHaveCommitted) throw StatementException.SilentClient();
     }

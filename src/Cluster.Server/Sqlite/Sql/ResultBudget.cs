@@ -42,7 +42,7 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
         }
 
         // A client reads the JSON of a pipeline as a whole.
-        if (call.MayBeLarge && !limits.IsLowered && (isPacked || call.IsCursor)) Check(Rows.Length, limits.ResultBytes, "result-bytes");
+        if (isPacked || call.IsCursor) Check(Rows.Length, limits.ResultBytes, "result-bytes");
         else Check(Bytes + Rows.Length, limits.ReplyBytes, "reply-bytes");
     }
 
@@ -79,7 +79,7 @@ internal sealed class ResultBudget(SqlCall call, bool isPacked, SqlLimits limits
             return;
         }
 
-        // libSQL's Go driver uses Hrana 2, and reads padded Base64 as NULL. The provider of 0.3.0 uses Hrana 3, and needs the padding.
+        // libSQL's Go driver uses Hrana 2, and reads padded Base64 as NULL.
         Rows.Write(call.IsCursor ? "{\"type\":\"row\",\"row\":"u8 : isFirst ? ""u8 : ","u8);
         JsonRows.Write(row, Rows, pads: AlwaysPads || call.Route != SqlCall.Pipeline2);
         if (call.IsCursor) Rows.Write("}\n"u8);

@@ -8,8 +8,7 @@ internal readonly record struct SqlUser(string Name, bool MayWrite);
 
 /// <summary>One attempt at an HTTP request, under one lease.</summary>
 /// <param name="Route">Below the database's URL.</param>
-/// <param name="MayBeLarge">No node reads a reply into memory to pass it on.</param>
-internal sealed record SqlCall(Guid Id, SqlUser User, ReadOnlyMemory<byte> Body, string Route = SqlCall.Pipeline, bool MayBeLarge = true)
+internal sealed record SqlCall(Guid Id, SqlUser User, ReadOnlyMemory<byte> Body, string Route = SqlCall.Pipeline)
 {
     public const string Pipeline2 = "v2/pipeline", Pipeline = "v3/pipeline", Cursor = "v3/cursor";
 

@@ -33,8 +33,6 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
     /// <summary>Ends the attempts.</summary>
     public CancellationToken Aborted { private get; init; } = context.RequestAborted;
 
-    private bool MayBeLarge => host.Self.Topology.Features.Allows(Feature.LargeSqlMessages);
-
     public static Task RefuseAsync(HttpContext context, SqlCallException e) => context.ReplyAsync(
         e.Status, JsonSerializer.SerializeToUtf8Bytes(new { message = e.Message, code = e.Code, error = e.Message }), JsonType);
 
@@ -74,11 +72,11 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
 
     private SqlCall CallOf(Guid id, SqlUser user, ReadOnlyMemory<byte> body) => route.StartsWith("v1", StringComparison.Ordinal)
         ? new(id, user, body, SqlCall.Pipeline2)
-        : new(id, user, body, route, MayBeLarge);
+        : new(id, user, body, route);
 
     private async Task<ReadOnlyMemory<byte>> ReadBodyAsync()
     {
-        if (MayBeLarge && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
             size.MaxRequestBodySize = Math.Max(BodyBytesMin, 2L * databases.Limits.LengthMax);
         try
         {

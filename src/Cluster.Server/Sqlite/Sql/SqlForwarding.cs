@@ -24,7 +24,6 @@ internal static class SqlForwarding
             ? (Guid.Parse(id), long.Parse(generation, CultureInfo.InvariantCulture), new(Uri.UnescapeDataString(name), bool.Parse(writes)))
             : null;
 
-    /// <summary>A writer of 0.5.0 or older ignores the header, and refuses the empty body.</summary>
     public static bool Settles(HttpContext context) => context.Request.Headers.ContainsKey(SettlesHeader);
 
     /// <param name="head">Names the writer and its lease.</param>

@@ -87,7 +87,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.Null(await FindAsync(before, absent, Patience));
         await next!.TrimAsync(0, long.MaxValue);
         await AssertUnknownAsync(absent, Patience);
-        Assert.Equal(1, await _keys.CountStoredAsync());
+        Assert.Equal(2, await _keys.CountStoredAsync()); // The head and the catalog.
 
         async Task AssertUnknownAsync(Guid call, TimeSpan patience) =>
             Assert.Equal(SqlCallException.Unknown, await StatusAsync(FindAsync(before, call, patience)));
@@ -118,6 +118,19 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.False(finding.IsCompleted);
         _resume.SetResult();
         Assert.Equal("1", JsonElement.Parse((await finding)!.Json.Span).Summary());
+    }
+
+    [Fact]
+    public async Task A_large_transaction_that_outlasts_a_planned_move_leaves_nothing_and_cannot_commit()
+    {
+        await StartAsync(Patient, transactionTimeout: TimeSpan.Zero);
+        const string large = "INSERT INTO t SELECT randomblob(3000000) FROM (VALUES(1), (2), (3))";
+        string? baton = (await CallAsync(Body(null, Insert, "BEGIN", large))).Baton();
+        await using var next = new TestDatabase(Log, reachesOthers: true);
+        string path = (await next.TakeOverAsync()).Path;
+        await _node!.UntilAsync(() => _node.WriterFolders is []);
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(baton, "COMMIT"))));
+        Assert.Equal(("1", "ok"), (Run(path, Count), Run(path, "PRAGMA integrity_check")));
     }
 
     [Fact]
@@ -254,7 +267,7 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     {
         await StartAsync(Patient);
         var first = await HoldAsync(null, Insert);
-        if (anotherCommits) Run(_writer.Path, "INSERT INTO t VALUES(7)");
+        if (anotherCommits) await RunAsync("INSERT INTO t VALUES(7)");
         await _writer.SyncAsync();
         await using var next = new TestDatabase(Log);
         _writer = await next.TakeOverAsync();
@@ -390,13 +403,12 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    private async Task StartAsync(SqlLimits limits)
+    private async Task StartAsync(SqlLimits limits, TimeSpan? transactionTimeout = null)
     {
         _keys = new ObservedKeys(_shards.Backend.Router);
-        _node = new TestDatabase(new PageLog(_keys, Log.Name), OnRequest with { Limits = limits });
+        _node = new TestDatabase(new PageLog(_keys, Log.Name), OnRequest with { Limits = limits }, transactionTimeout: transactionTimeout);
         _writer = await _node.TakeOverAsync();
-        Run(_writer.Path, "CREATE TABLE t(v UNIQUE)");
-        await _writer.SyncAsync();
+        Assert.Equal("", await RunAsync("CREATE TABLE t(v UNIQUE)"));
     }
 
     /// <summary>Completes when the writer waits for the reply to an append.</summary>

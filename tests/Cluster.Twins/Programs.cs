@@ -19,6 +19,7 @@ internal static class Programs
         new("redis.types", 2, TypesProgram.RunAsync, TypesProgram.OtherPeer ?? "valkey-server"),
         new("redis.costs", 1, RedisCosts.RunAsync),
         new("sql.calls", 2, RandomCalls.RunAsync),
+        new("sql.readers", 1, ReadersProgram.RunAsync),
         new("sql.costs", 1, SqlCosts.RunAsync),
         new("ef.requests", 3, RequestsProgram.RunAsync),
         new("ef.costs", 1, EntityFrameworkCosts.RunAsync),

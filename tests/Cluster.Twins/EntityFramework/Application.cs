@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Sqlite.Migrations.Internal;
 
 namespace Cluster.Twins.EntityFramework;
 
@@ -16,7 +19,7 @@ internal sealed class Application
     {
         var (older, newer) = (new DbContextOptionsBuilder<Shop>(), new DbContextOptionsBuilder<NewShop>());
         configure(older, 0);
-        configure(newer, 1);
+        configure(newer.ReplaceService<IHistoryRepository, OwnHistory>(), 1);
 
         // With one context and one request at a time, it is known which session a request gets.
         _pool = new(older.Options, poolSize: 1);
@@ -35,9 +38,21 @@ internal sealed class Application
 
     public Shop Open(int instance) => instance == Pooled ? _pool.CreateDbContext() : new NewShop(_newer);
 
+    public string HistoryScript()
+    {
+        using var newer = Open(1);
+        return newer.GetService<IHistoryRepository>().GetCreateScript();
+    }
+
     public void Delete()
     {
         using var last = Open(1);
         last.Database.EnsureDeleted();
+    }
+
+    [SuppressMessage("Usage", "EF1001", Justification = "Applications change the history table in this way.")]
+    private sealed class OwnHistory(HistoryRepositoryDependencies dependencies) : SqliteHistoryRepository(dependencies)
+    {
+        protected override string TableName => "Applied";
     }
 }

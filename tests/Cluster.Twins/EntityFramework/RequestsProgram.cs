@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Sqlite.Client;
 using Microsoft.EntityFrameworkCore;
 
 namespace Cluster.Twins.EntityFramework;
@@ -20,11 +19,6 @@ internal static class RequestsProgram
         "PRAGMA foreign_keys = OFF", "PRAGMA case_sensitive_like = ON", "PRAGMA recursive_triggers = ON",
     ];
 
-    /// <summary>What the manual promises for a pooled context without Keep Sessions. A file has to be told.</summary>
-    private const string EndOfSession = "DROP TRIGGER IF EXISTS temp.audit; DROP TABLE IF EXISTS temp.seen; PRAGMA foreign_keys = ON";
-
-    private static readonly bool KnowsKeepSessions = typeof(ClusterSqliteConnection).Assembly.GetName().Version >= new Version(0, 6);
-
     private static readonly ShopAction All = new("all rows", async r => (object[])
     [
         .. await r.Shop.Audits.AsNoTracking().OrderBy(a => a.Id).ToListAsync(),
@@ -38,9 +32,9 @@ internal static class RequestsProgram
         CultureInfo.CurrentCulture = new(CultureInfo.CurrentCulture.Name) { NumberFormat = NumberFormatInfo.InvariantInfo };
         var random = new Random(run.Seed);
         var actions = new Actions(random);
-        bool usesSessions = run.Seed % 3 != 1, keepsSessions = run.Seed % 3 == 2 && KnowsKeepSessions;
+        bool usesSessions = run.Seed % 3 != 1;
         var file = Application.OnFile(run.PathOf("db"));
-        var cluster = Application.OnCluster(run.Servers, run.Name, keepsSessions ? ";Keep Sessions=true" : "");
+        var cluster = Application.OnCluster(run.Servers, run.Name);
         SortedSet<string> earlier = new(StringComparer.Ordinal);
         for (int number = 1; number <= Requests; number++)
         {
@@ -54,6 +48,7 @@ internal static class RequestsProgram
             if (statement is not null) earlier.Add(string.Join(' ', statement.Split(' ')[..3]));
         }
 
+        run.Compare("the script of an own history table", file.HistoryScript(), cluster.HistoryScript());
         cluster.Delete();
 
         ShopAction Next(int number) => number < 5 ? actions.AddCustomer() : random.OneIn(5) ? actions.Report() : actions.Bounded();
@@ -68,7 +63,6 @@ internal static class RequestsProgram
                 if (!run.Compare($"{text}: {action.Name}", expected, actual)) return false;
             }
 
-            if (instance == Application.Pooled && usesSessions && !keepsSessions) await ExecuteAsync(onFile, EndOfSession);
             return true;
         }
     }

@@ -16,6 +16,9 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     public bool IsSaving { get; set; }
 
+    /// <summary>How often the context has taken changes for saved while their transaction was still open.</summary>
+    public int AcceptedSaves { get; private set; }
+
     /// <summary>An interceptor may rely on the write lock once it has seen the transaction start.</summary>
     private bool MayBeginLater => IsSaving && !Client.IsInTransaction && !HasInterceptors
         && Dependencies.ConnectionLogger.Interceptors?.Aggregate<IDbTransactionInterceptor>() is null;
@@ -24,6 +27,14 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     public Call StartCall(bool isAsync, CancellationToken cancellation = default) =>
         new(isAsync, CommandTimeout ?? Client.DefaultTimeout, cancellation);
+
+    /// <summary>Call before each save, because EF Core's pool removes the handlers of a context.</summary>
+    public void CountAcceptedSaves()
+    {
+        if (!Client.IsInTransaction) return;
+        Context.SavedChanges -= OnSaved;
+        Context.SavedChanges += OnSaved;
+    }
 
     public override IRelationalCommand RentCommand() => Interlocked.Exchange(ref _spare, null) ?? new QueryCommand(commands);
 
@@ -87,6 +98,11 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     {
         await base.ResetStateAsync(disposeDbConnection).ConfigureAwait(false);
         PassOwnSessionOn();
+    }
+
+    private void OnSaved(object? sender, SavedChangesEventArgs saved)
+    {
+        if (saved is { AcceptAllChangesOnSuccess: true, EntitiesSavedCount: > 0 } && Client.IsInTransaction) AcceptedSaves++;
     }
 
     private void PassOwnSessionOn()

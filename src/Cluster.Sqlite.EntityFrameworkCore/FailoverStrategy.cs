@@ -7,6 +7,7 @@ internal class FailoverStrategy(ExecutionStrategyDependencies dependencies)
     : ExecutionStrategy(dependencies, int.MaxValue, TimeSpan.FromMilliseconds(500))
 {
     private Call? _call;
+    private int _acceptedSaves;
 
     /// <summary>True would make EF Core refuse the application's own transactions, and buffer results that have arrived already.</summary>
     public override bool RetriesOnFailure => false;
@@ -18,6 +19,7 @@ internal class FailoverStrategy(ExecutionStrategyDependencies dependencies)
         base.OnFirstExecution();
         var connection = ContextConnection.Of(Context);
         _call = connection.Client.IsInTransaction ? null : connection.StartCall(isAsync: false);
+        _acceptedSaves = connection.AcceptedSaves;
     }
 
     protected sealed override bool ShouldRetryOn(Exception exception) =>
@@ -26,7 +28,9 @@ internal class FailoverStrategy(ExecutionStrategyDependencies dependencies)
 
     protected override bool ShouldVerifySuccessOn(Exception exception) => exception is ClusterSqliteException { IsOutcomeUnknown: true };
 
-    protected virtual bool MayRepeat(ClusterSqliteException error) => error.IsTransient && _call!.HasTime;
+    /// <summary>A context does not save again what it has taken for saved, so a second attempt would commit without that.</summary>
+    protected virtual bool MayRepeat(ClusterSqliteException error) =>
+        error.IsTransient && _call!.HasTime && ContextConnection.Of(Context).AcceptedSaves == _acceptedSaves;
 
     /// <summary>
     /// After a failed save, entities have their temporary keys again, but EF Core still files them under the generated ones. SQLite gives

@@ -26,6 +26,7 @@ internal sealed class SaveExecutor(ICurrentDbContext context, IDiagnosticsLogger
     {
         var own = (ContextConnection)connection;
         bool isUndone = UndoesFailure(CurrentContext.Context);
+        own.CountAcceptedSaves();
         own.IsSaving = true;
         try
         {

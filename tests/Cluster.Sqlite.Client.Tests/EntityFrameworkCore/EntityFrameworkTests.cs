@@ -121,6 +121,31 @@ public sealed class EntityFrameworkTests(TestNode node) : IDisposable
     }
 
     [Theory]
+    [InlineData(false, true, false)]
+    [InlineData(false, false, true)]
+    [InlineData(true, true, true)]
+    public void A_lost_transaction_is_repeated_only_if_its_changes_are_saved_again(bool hasOwnContext, bool accepts, bool isRepeated)
+    {
+        using var db = Library.At(_database + _relay.Setting);
+        db.Database.EnsureCreated();
+        db.Add(new Author { Id = 1, Name = "Ada" });
+        _relay.DropRequest("SELECT 42");
+        var failure = Record.Exception(() => db.Database.CreateExecutionStrategy().Execute(() =>
+        {
+            using var own = hasOwnContext ? Library.At(_database + _relay.Setting) : null;
+            own?.Add(new Author { Id = 1, Name = "Ada" });
+            var saving = own ?? db;
+            using var transaction = saving.Database.BeginTransaction();
+            saving.SaveChanges(accepts);
+            saving.Database.ExecuteSqlRaw("SELECT 42");
+            transaction.Commit();
+        }));
+        Assert.True(_relay.HasCut);
+        Assert.True(isRepeated ? failure is null : failure is ClusterSqliteException { IsTransient: true }, $"{failure}");
+        Assert.Equal(isRepeated ? 1 : 0, db.Authors.Count());
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_repeated_save_links_the_right_rows_whichever_keys_it_gets(bool keysShift)

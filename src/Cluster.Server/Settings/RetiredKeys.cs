@@ -16,7 +16,6 @@ internal static class RetiredKeys
         ["cluster.resp.steer-clients"] = "on",
         ["cluster.shared-config"] = "on",
         ["cluster.slots.unavailable-start"] = "refuse",
-        ["cluster.sqlite.databases"] = null,
         ["cluster.sqlite.keep-set-aside"] = null,
         ["cluster.sqlite.sync-interval"] = null,
         ["cluster.used-memory"] = "data",

@@ -16,9 +16,6 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
 {
     public const string Path = "/api/sqlite";
 
-    /// <summary>Below it a node of 0.6.0 may run, which creates a database again as long as cluster.sqlite.databases names it.</summary>
-    private const int ListedDeletionLevel = 11;
-
     private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1);
 
     private readonly string _name = context.RouteValue("database");
@@ -133,11 +130,11 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         var entry = (await catalog.ReadAsync(local: false, _timeout).ConfigureAwait(false)).Databases.GetValueOrDefault(_name);
         if (entry is null && head.Position == 0)
             throw new BadHttpRequestException($"the cluster has no database {_name}", Status404NotFound);
-        if (self.Topology.Current.Level < ListedDeletionLevel && MayBeListed(entry, head))
+        if (!self.Topology.Features.Allows(Feature.ListedDatabaseDeletion) && MayBeListed(entry, head))
         {
             throw new BadHttpRequestException(
-                $"a node of an older release may have {_name} in cluster.sqlite.databases, and would create it again. "
-                + "Upgrade all nodes, and run `cluster level raise` first",
+                $"an older node that has {_name} in cluster.sqlite.databases would create it again, so its deletion needs "
+                + Features.Lacking(Feature.ListedDatabaseDeletion, ';'),
                 Status409Conflict);
         }
 

@@ -207,4 +207,7 @@ internal enum Feature
 
     /// <summary>A cluster that stores no settings from its founding stores single ones.</summary>
     SingleSettings = 1100,
+
+    /// <summary>A database that cluster.sqlite.databases lists stays deleted. An older node would create it again.</summary>
+    ListedDatabaseDeletion = 1120,
 }

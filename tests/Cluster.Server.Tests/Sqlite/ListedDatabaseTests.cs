@@ -43,6 +43,24 @@ public sealed class ListedDatabaseTests : IDisposable
     }
 
     [Fact]
+    public async Task A_deleted_database_loses_its_folder_and_stays_deleted_although_it_is_listed()
+    {
+        await using (await StartAsync("[app]"))
+        {
+            Assert.Equal("", await RunAsync("CREATE TABLE t(v)"));
+            Assert.Equal(HttpStatusCode.OK, (await _http.DeleteAsync(_url)).StatusCode);
+        }
+
+        await using var node = await StartAsync("[app]");
+        Assert.Equal(HttpStatusCode.NotFound, (await _http.GetAsync(_url)).StatusCode);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        using var patience = new CancellationTokenSource(TestDatabase.Patience);
+        while (Directory.Exists(Root)) await timer.WaitForNextTickAsync(patience.Token);
+        Assert.Equal(HttpStatusCode.Created, (await _http.PutAsync(_url, null)).StatusCode);
+        Assert.Equal("0", await RunAsync("SELECT count(*) FROM sqlite_schema"));
+    }
+
+    [Fact]
     public async Task A_listed_log_with_data_is_taken_over_but_not_after_its_deletion()
     {
         await using var shards = new LiveShards(1);

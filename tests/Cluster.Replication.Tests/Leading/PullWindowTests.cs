@@ -80,10 +80,13 @@ public sealed class PullWindowTests
     public void Steady_writes_on_a_short_path_get_one_reply_per_pull()
     {
         Start(2_000, 125_000_000);
+        // The first write is a lone one, and the records after it go ahead of its deferred pull (R26).
+        Run(10_000, appendsPerStep: 5);
+        Assert.Equal(1, _repliesAhead);
 
         Run(2_000_000, appendsPerStep: 5);
 
-        Assert.Equal(0, _repliesAhead);
+        Assert.Equal(1, _repliesAhead);
         Assert.InRange(_leader.Core.Last - _leader.Core.Commit, 0, 100);
     }
 

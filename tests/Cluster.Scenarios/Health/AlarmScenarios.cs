@@ -3,6 +3,7 @@ using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Cluster.Scenarios.Sqlite;
 using Cluster.Storage.Checksums;
 using Cluster.Storage.State;

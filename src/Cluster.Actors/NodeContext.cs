@@ -37,9 +37,6 @@ public sealed class NodeContext
     internal void ShowClocks(TopologyContent content) => Clocks.SetNodes(
         Contact.Self.Id, [.. content.Nodes.Select(node => node.Id).Where(node => !content.IsReader(node))], content.MetaVoters);
 
-    /// <summary>Those of <see cref="Topology"/>. Before that is set, those of the topology with which the shards were opened.</summary>
-    internal CurrentFeatures Features { get; init; } = new();
-
     public required TimeProvider Time { get; init; }
 
     public required INodeHost Host { get; init; }
@@ -101,12 +98,7 @@ public sealed class NodeContext
         get => _topology;
         internal set
         {
-            if (value is not null)
-            {
-                _shards?.Adopt(value.Content.Map);
-                Features.Adopt(value.Content.Features);
-            }
-
+            if (value is not null) _shards?.Adopt(value.Content.Map);
             _topology = value;
             Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }

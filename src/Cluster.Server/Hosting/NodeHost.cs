@@ -59,7 +59,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private static readonly TimeSpan LeaderPoll = TimeSpan.FromMilliseconds(5);
 
     private readonly NodeSettings _configuration;
-    private readonly CurrentFeatures _features = new();
     private readonly ClusterSettings _settings;
     private readonly TextWriter _output;
     private readonly ILoggerFactory _logs;
@@ -364,7 +363,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         return new NodeContext
         {
             Links = _peers.Links,
-            Features = _features,
             Contact = new DiscoverySettings
             {
                 Self = new NodeEntry(
@@ -424,7 +422,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogWarning("cluster.role and reader-databases have no effect: this node has joined, and is a {Role}. "
                 + "`cluster role` changes that",
                 databases is { } some ? $"reader of databases {Reader.TextOf(some) ?? "0 to 15"}" : "voter");
-        _features.Adopt(topology.Features);
         var shards = new HostedShards(_storage, _settings, topology.Lineage, topology.FirstShardCount, _clocks, _time)
         {
             HasSuccessor = () => !_stopping,

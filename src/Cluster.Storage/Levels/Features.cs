@@ -3,7 +3,7 @@ namespace Cluster.Storage.Levels;
 /// <summary>What the feature levels of one topology allow. The default value allows nothing.</summary>
 /// <param name="Level">The level that nodes may use.</param>
 /// <param name="RequiredLevel">The level that nodes must support. It is the higher one during a raise.</param>
-internal readonly record struct Features(int Level, int RequiredLevel) : IFeatures
+internal readonly record struct Features(int Level, int RequiredLevel)
 {
     /// <summary>Everything that predates levels: peer protocol 3 and topology formats 1 to 3. Such builds report no levels.</summary>
     public const int FirstLevel = 1;
@@ -16,12 +16,7 @@ internal readonly record struct Features(int Level, int RequiredLevel) : IFeatur
 
     public static Features None => default;
 
-    /// <summary>All that this build knows. Nothing that is written with it may be stored or sent.</summary>
-    public static Features All => At(HighestLevel);
-
     public bool IsBeingRaised => RequiredLevel > Level;
-
-    public static Features At(int level) => new(level, level);
 
     public static int LevelOf(Feature feature) => (int)feature / 100;
 
@@ -29,7 +24,6 @@ internal readonly record struct Features(int Level, int RequiredLevel) : IFeatur
     public static string Lacking(Feature feature, char separator = ':') =>
         $"feature level {LevelOf(feature)}{separator} upgrade all nodes and run `cluster level raise`";
 
+    /// <summary>Every node reads it, and will in the future (M8).</summary>
     public bool Allows(Feature feature) => Level >= LevelOf(feature);
-
-    public bool Expects(Feature feature) => RequiredLevel >= LevelOf(feature);
 }

@@ -8,26 +8,14 @@ public sealed class FeaturesTests
     private static readonly Feature[] Every = Enum.GetValues<Feature>();
 
     [Fact]
-    public void Every_level_after_the_first_brings_a_feature_up_to_the_highest() => Assert.Equal(
-        Enumerable.Range(Features.FirstLevel + 1, Features.HighestLevel - Features.FirstLevel), Every.Select(Features.LevelOf).Distinct());
+    public void Every_level_after_the_base_brings_a_feature_up_to_the_highest() => Assert.Equal(
+        Enumerable.Range(Features.BaseLevel + 1, Features.HighestLevel - Features.BaseLevel), Every.Select(Features.LevelOf).Distinct());
 
     [Fact]
-    public void Nothing_is_allowed_before_a_topology_says_so()
+    public void A_feature_is_allowed_only_once_the_raise_to_its_level_has_ended()
     {
-        IFeatures[] sources = [default(Features), new CurrentFeatures(), Features.At(Features.FirstLevel)];
-        Assert.All(sources, source => Assert.DoesNotContain(Every, feature => source.Allows(feature) || source.Expects(feature)));
-    }
-
-    [Fact]
-    public void A_feature_is_expected_during_a_raise_and_allowed_for_good_after_it()
-    {
-        var current = new CurrentFeatures();
-
-        current.Adopt(new Features(Level: 7, RequiredLevel: 8));
-        Assert.Equal((true, false), (current.Expects(Feature.SharedCode), current.Allows(Feature.SharedCode)));
-
-        current.Adopt(Features.At(8));
-        current.Adopt(Features.At(7));
-        Assert.Equal((true, false), (current.Allows(Feature.SharedCode), current.Expects(Feature.StoredSettings)));
+        Features[] before = [Features.None, new(Level: 10, RequiredLevel: 10), new(Level: 10, RequiredLevel: 11)];
+        Assert.All(before, features => Assert.DoesNotContain(Every, features.Allows));
+        Assert.True(new Features(Level: 11, RequiredLevel: 11).Allows(Feature.SingleSettings));
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net;
 using System.Text;
 using Cluster.Actors.Peers.Security;
@@ -41,7 +40,7 @@ internal sealed class Credentials(
         {
             // libSQL's clients have only a token, so it may also be USER:PASSWORD.
             byte[] bytes = Encoding.UTF8.GetBytes(token);
-            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes) || IsTokenOfNode(token)) ?? OfToken(context, bytes);
+            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes)) ?? OfToken(context, bytes);
         }
 
         return BasicPair(context) is var (name, password) ? Check(context, name, password) : null;
@@ -75,11 +74,4 @@ internal sealed class Credentials(
             : null;
 
     private Caller? OfSecret(Func<bool> isValid) => secrets.AreNeeded && isValid() ? Caller.WithSecret(isValid) : null;
-
-    private bool IsTokenOfNode(string shown)
-    {
-        var proof = new byte[SharedSecrets.ProofBytes];
-        return shown.Length == 2 * proof.Length && Convert.FromHexString(shown, proof, out _, out _) == OperationStatus.Done
-            && secrets.Verify("http"u8, proof) is not null;
-    }
 }

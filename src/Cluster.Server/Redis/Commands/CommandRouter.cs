@@ -280,14 +280,6 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         return command.Keys.Find(arguments, _keys);
     }
 
-    /// <summary>Replies with an error and returns false while older nodes may be part of the cluster.</summary>
-    public bool TryUse(Feature feature)
-    {
-        if (services.Topology.Features.Allows(feature)) return true;
-        Fail($"ERR this command needs {Features.Lacking(feature)}");
-        return false;
-    }
-
     /// <summary>
     /// The batch that has the current command's earlier keys of the shard, which its tag shows. The others must join them however full it
     /// is, or another client's write could fall between them. Reads take no room in a session.

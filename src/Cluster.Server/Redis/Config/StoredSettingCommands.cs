@@ -40,8 +40,9 @@ internal static class StoredSettingCommands
         }
 
         // A node of level 10 that finds any stored setting ignores its files for all of them.
-        if (!settings.Stored.AreKept && router.Backend is not null && !services.Topology.Features.Allows((Feature)1100))
-            return $"ERR each node of this cluster follows its own files. Storing a setting needs {Features.Lacking((Feature)1100)}";
+        if (!settings.Stored.AreKept && router.Backend is not null && !services.Topology.Features.Allows(Feature.SingleSettings))
+            return "ERR each node of this cluster follows its own files. "
+                + $"Storing a setting needs {Features.Lacking(Feature.SingleSettings)}";
 
         // The check reads files.
         SharedCommands.Commit(router, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);

@@ -41,9 +41,7 @@ internal sealed class CorpusNode(UnpackedCorpus corpus, string name, string[] op
     /// <summary>The connection stays anonymous if the node refuses the caller's password.</summary>
     public async Task<RespClient> ConnectAsync(Caller caller)
     {
-        var client = AuthorityFile is null
-            ? RespClient.Connect(_respPort)
-            : await RespClient.ConnectAsync(new(IPAddress.Loopback, _respPort), Trust.Of(AuthorityFile, "127.0.0.1"), Poll.Patience);
+        var client = AuthorityFile is null ? RespClient.Connect(_respPort) : await ConnectWithTlsAsync(AuthorityFile);
         if (caller.User is not null) await client.AnswerAsync("AUTH", caller.User, caller.Password!);
         return client;
     }
@@ -93,6 +91,17 @@ internal sealed class CorpusNode(UnpackedCorpus corpus, string name, string[] op
         DocumentStore.Connect(Url, bucket, new() { User = Administrator.User, Password = Administrator.Password, Handler = NewHandler() });
 
     public ActorSystem OpenJournal() => JournalClient.Connect(_respPort, corpus.Expected.User, corpus.Expected.Password, AuthorityFile);
+
+    private async Task<RespClient> ConnectWithTlsAsync(string authorityFile)
+    {
+        RespClient? client = null;
+        await Poll.UntilAsync($"a connection to {name}", async () =>
+        {
+            client = await RespClient.ConnectAsync(new(IPAddress.Loopback, _respPort), Trust.Of(authorityFile, "127.0.0.1"), Poll.Patience);
+            return null;
+        }, Poll.Seldom);
+        return client!;
+    }
 
     private SocketsHttpHandler NewHandler() => AuthorityFile is null ? new() : new() { SslOptions = Trust.Of(AuthorityFile) };
 }

@@ -25,7 +25,7 @@ internal sealed class ClientsPart(Session session, Launcher launcher, Results re
             .. Lines(options.Program, name => name),
             .. Lines(options.Program, Names.Tls, usesTls: true),
             .. options.Before is { } before ? Lines(before, Names.Before) : [],
-            _clusters.Start($"{Names.AtLeader}, reads = quorum", options.Program, settings: "cluster.reads=quorum") with { Only = Reads },
+            _clusters.Start($"{Names.AtLeader}, reads = lease", options.Program, settings: "cluster.reads=lease") with { Only = Reads },
             valkey,
             new(Names.Tls(Names.Valkey), session.Start(Launcher.ValkeyProgram, () => launcher.Valkey(replicas: 2, usesTls: true))),
             valkey with { Name = $"{Names.Valkey}, replica", Address = valkey.Server?.Replica, Only = Reads },

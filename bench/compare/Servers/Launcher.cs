@@ -25,7 +25,8 @@ internal sealed class Launcher(Workplace place)
         var certificate = usesTls ? new Certificate(folder) : null;
         int[] resp = Ports(count), http = Ports(count), remoting = Ports(count);
         var seeds = remoting.Select(port => $"\"akka{(usesTls ? ".ssl" : "")}.tcp://cluster@{Host}:{port}\"");
-        List<string> shared = ["cluster.defaults=0.5", .. settings ?? []];
+        // These two give the last release the defaults of this build.
+        List<string> shared = ["cluster.defaults=0.5", "cluster.reads=quorum", .. settings ?? []];
         if (count > 1) shared.AddRange($"cluster.bootstrap-expect={count}", $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]");
         if (shards is not null) shared.Add($"cluster.shards={shards}");
         if (usesTls) shared.AddRange("cluster.tls.certificate=node.pem", "cluster.resp.tls=on");

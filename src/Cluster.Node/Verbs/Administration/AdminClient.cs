@@ -196,7 +196,6 @@ internal static class AdminClient
         return true;
     }
 
-    /// <summary>Only nodes with cluster.resp.accept-secret take it.</summary>
     private static bool SignsInWithSecret(RespChannel channel) =>
         Environment.GetEnvironmentVariable(SecretVariable) is { Length: > 0 } secret
         && channel.Send(["AUTH", User.SecretName, secret.Trim()]) == "+OK";

@@ -31,7 +31,9 @@ public sealed class FullStopActorTests : TestKit, INodeHost
 
     public FullStopActorTests() : base(Settings)
     {
-        _nodes = [.. Enumerable.Range(1, 3).Select(i => new NodeEntry(Guid.NewGuid(), $"node-{i}", $"akka://node-{i}", "", "", ""))];
+        string peers = TestActor.Path.Address.ToString();
+        _nodes = [.. Enumerable.Range(1, 3).Select(i => new NodeEntry(Guid.NewGuid(), $"node-{i}", peers, "", "", ""))];
+        _nodes[0] = _nodes[0] with { Remote = "akka://self" };
         _older = TopologyContent.Initial(Guid.NewGuid(), 1, 3, _nodes, level: 7);
         _files.CreateFolder("/data");
         var file = new BootstrapFile(_files, "/data");

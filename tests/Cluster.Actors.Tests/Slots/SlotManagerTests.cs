@@ -116,8 +116,10 @@ public sealed class SlotManagerTests : IDisposable
         StoreOlderLimits();
         InSystem((kit, policies) =>
         {
-            Manager(kit, policies).Tell(new RecordSlotEvents([.. Events(210)]));
-            kit.AwaitCondition(() => Directory.Exists(_folder.Snapshots) && HasFiles(_folder.Snapshots), Patience);
+            var manager = Manager(kit, policies);
+            manager.Tell(new RecordSlotEvents([.. Events(210)]));
+            Ask(kit, manager, GetSlotSettings.Instance);
+            kit.AwaitCondition(HasSnapshot, Patience);
         });
         InSystem((kit, policies) =>
         {
@@ -126,7 +128,8 @@ public sealed class SlotManagerTests : IDisposable
             Assert.Equal(Events(210), settings.History.ToArray());
         });
 
-        static bool HasFiles(string folder) => Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories).Any();
+        bool HasSnapshot() =>
+            new DirectoryInfo(_folder.Snapshots).EnumerateFiles("*", SearchOption.AllDirectories).Any(file => file.Length > 1000);
     }
 
     private static IEnumerable<SlotEvent> Events(int count) =>

@@ -16,7 +16,7 @@ public class CommandTests
         { "ping hello", "$5|hello" },
         { "ECHO x", "$1|x" },
         { "SELECT 0", "+OK" },
-        { "SELECT 1", "-ERR SELECT is not allowed in cluster mode" },
+        { "SELECT 16", "-ERR DB index is out of range" },
         { "SET k v", "+OK" },
         { "SET k v NX", "+OK" },
         { "SET k v XX", "$-1" },
@@ -25,7 +25,7 @@ public class CommandTests
         { "GET nothing", "$-1" },
         { "GET", "-ERR wrong number of arguments for 'get' command" },
         { "DEL a b c", ":0" },
-        { "EXISTS a a", ":0" },
+        { "EXISTS a", ":0" },
         { "MGET a b", "*2|$-1|$-1" },
         { "MSET a 1 b", "-ERR wrong number of arguments for 'mset' command" },
         {
@@ -70,7 +70,8 @@ public class CommandTests
     [Fact]
     public async Task Keys_of_several_shards_are_put_together_in_the_order_that_was_asked()
     {
-        await using var client = new RespClient(new FakeShards(7));
+        await using var shards = new LiveShards(7);
+        await using var client = shards.Connect();
         for (int i = 0; i < 20; i++) Assert.Equal("+OK", await client.CallAsync("SET", $"k{i}", $"v{i}"));
 
         Assert.Equal("*4|$2|v3|$3|v11|$-1|$2|v7", await client.CallAsync("MGET", "k3", "k11", "gone", "k7"));

@@ -94,7 +94,7 @@ public class ScanTests
     [InlineData("SCAN 0 COUNT abc", "-ERR value is not an integer or out of range")]
     [InlineData("SCAN 0 MATCH", "-ERR syntax error")]
     [InlineData("SCAN 0 FOO bar", "-ERR syntax error")]
-    [InlineData("SCAN 0 TYPE zset", "*2|$1|0|*0")]
+    [InlineData("SCAN 0 TYPE nosuch", "*2|$1|0|*0")]
     [InlineData("SCAN", "-ERR wrong number of arguments for 'scan' command")]
     public async Task A_scan_that_makes_no_sense_is_refused(string command, string reply)
     {

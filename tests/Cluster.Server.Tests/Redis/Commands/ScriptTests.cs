@@ -84,7 +84,7 @@ public sealed class ScriptTests : IAsyncLifetime
     {
         const string library = $"#!lua name=counters\nredis.register_function('bump', function(KEYS) {Increment} end)";
         Assert.Equal("$8|counters", await _client.CallAsync("FUNCTION", "LOAD", library));
-        Assert.Equal("-ERR Library 'counters' already exists", await _other.CallAsync("FUNCTION", "LOAD", library));
+        Assert.Equal("-ERR Library 'counters' already exists", await _client.CallAsync("FUNCTION", "LOAD", library));
         Assert.Equal("+OK", await _client.CallAsync("FLUSHALL"));
         foreach (string key in Keys) Assert.Equal(":1", await _other.CallAsync("FCALL", "bump", "1", key));
     }

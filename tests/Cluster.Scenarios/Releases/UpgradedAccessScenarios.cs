@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Cluster.Scenarios.Releases;
 
-/// <summary>A cluster that the last release has formed without the set of defaults stores neither its users nor its settings.</summary>
+/// <summary>A cluster that the last release has formed with `cluster node` stores neither its users nor its settings.</summary>
 [Trait("Tier", "2"), Trait("Needs", "releases")]
 public sealed class UpgradedAccessScenarios : IDisposable
 {

@@ -129,7 +129,7 @@ internal enum AlarmKind
     Bucket,
 
     /// <summary>A node lacks a protection, or could not start again.</summary>
-    /// <remarks>Follow its remedy. See docs/older-setups.md.</remarks>
+    /// <remarks>Follow its remedy. See docs/operations/upgrading.md.</remarks>
     Settings,
 
     /// <summary>The file of users, secrets or the certificate is missing or invalid.</summary>

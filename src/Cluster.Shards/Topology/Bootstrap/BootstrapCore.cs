@@ -69,7 +69,7 @@ public sealed class BootstrapCore
     /// <inheritdoc cref="Announce.ReadDatabases"/>
     internal int? ReadDatabases { get; init; }
 
-    /// <summary>The users and settings that a new cluster stores. Null without a set of defaults.</summary>
+    /// <summary>The users and settings that a new cluster stores. Null on a node that is in one.</summary>
     internal SharedConfig? Founding { get; init; }
 
     public TopologyContent? Committed => _state.Committed;

@@ -341,7 +341,7 @@ public sealed class BootstrapTests
         /// <summary>The levels of nodes that run another build from their next start.</summary>
         public Dictionary<string, FeatureRange> Levels { get; } = [];
 
-        /// <summary>The users and settings of nodes that have a set of defaults, from their next start.</summary>
+        /// <summary>The users and settings of the nodes, from their next start.</summary>
         public Dictionary<string, SharedConfig?> Foundings { get; } = [];
 
         /// <summary>Messages other than contacts that are still delivered.</summary>

@@ -5,7 +5,7 @@ using Run = Cluster.Shards.Tests.Topology.Bootstrap.BootstrapTests.Run;
 
 namespace Cluster.Shards.Tests.Topology.Bootstrap;
 
-/// <summary>The first topology has the users and settings of a cluster with a set of defaults.</summary>
+/// <summary>The first topology has the users and settings of its founders.</summary>
 public class FoundingSettingsTests
 {
     private static readonly SharedConfig Protected = new("with a password"), Open = new("without one");

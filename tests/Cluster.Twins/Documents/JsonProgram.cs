@@ -30,7 +30,8 @@ internal static class JsonProgram
             string text = $"step {step}: {call} {id} {name} {ends.Year}";
             if (!run.Compare(text, expected, (await Outcome.OfAsync(write)).Result)) return;
 
-            var found = await bucket.FindAsync<BsonDocument>(new BucketQuery { Sort = "_id" }).ToListAsync();
+            List<BsonDocument> found = [];
+            await foreach (var document in bucket.FindAsync<BsonDocument>(new BucketQuery { Sort = "_id" })) found.Add(document);
             string stored = $"{await bucket.CountAsync()}: {string.Join(' ', found.Select(own => $"{own["_id"]}={own["name"]}"))}";
             if (!run.Compare($"after {text}", $"{alive.Count}: {string.Join(' ', alive.Select(own => $"{own.Key}={own.Value}"))}", stored))
                 return;

@@ -8,7 +8,7 @@ namespace Cluster.Storage.Platform;
 internal readonly partial record struct FileStatus(ulong Inode, int Type)
 {
     private const int AT_FDCWD = -100;
-    private const uint STATX_TYPE = 1, STATX_INO = 0x100;
+    private const uint STATX_TYPE = 1, STATX_INO = 0x100, STATX_BTIME = 0x800;
     private const int S_IFMT = 0xF000, S_IFSOCK = 0xC000, S_IFREG = 0x8000, S_IFDIR = 0x4000, S_IFCHR = 0x2000;
 
     /// <summary>How Windows refuses to open the file of a socket.</summary>
@@ -29,6 +29,21 @@ internal readonly partial record struct FileStatus(ulong Inode, int Type)
             : (statx(AT_FDCWD, path, 0, STATX_TYPE | STATX_INO, status), 32, 28);
         if (result == 0) return new FileStatus(BitConverter.ToUInt64(status[inodeAt..]), BitConverter.ToUInt16(status[modeAt..]) & S_IFMT);
         return Marshal.GetLastPInvokeError() == Libc.ENOENT ? default : throw FileErrors.Last("look up", path);
+    }
+
+    /// <summary>
+    /// When a file was created, in Unix nanoseconds. It tells a new file from the deleted one whose inode it got.
+    /// It is 0 for a missing file, on a file system that does not record it, and outside Linux.
+    /// </summary>
+    public static long BirthOf(string path)
+    {
+        const int SecondsAt = 80, NanosecondsAt = 88;
+        if (!OperatingSystem.IsLinux()) return 0;
+        Span<byte> status = stackalloc byte[256];
+        if (statx(AT_FDCWD, path, 0, STATX_BTIME, status) != 0)
+            return Marshal.GetLastPInvokeError() == Libc.ENOENT ? 0 : throw FileErrors.Last("look up", path);
+        if ((BitConverter.ToUInt32(status) & STATX_BTIME) == 0) return 0;
+        return (BitConverter.ToInt64(status[SecondsAt..]) * 1_000_000_000) + BitConverter.ToUInt32(status[NanosecondsAt..]);
     }
 
     private static FileStatus OnWindows(string path, Span<byte> status)

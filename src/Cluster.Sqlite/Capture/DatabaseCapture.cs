@@ -17,6 +17,7 @@ namespace Cluster.Sqlite.Capture;
 /// I4. After a time without an effective pin, a delta follows only if every page outside the WAL matches its checksum.
 /// I5. A write to the database file from outside SQLite leads to a full copy. The file's stamp shows it at once. If a checkpoint hides it
 ///     there, the audit finds it within one round.
+/// I6. With <see cref="RejectsOverwrites"/>, such a write ends the capture instead, and no delta has a page that derives from it.
 /// </summary>
 internal sealed class DatabaseCapture : IDisposable
 {
@@ -30,6 +31,7 @@ internal sealed class DatabaseCapture : IDisposable
     private readonly (ulong Database, ulong Wal, ulong Index) _inodes;
     private readonly PageChecksums _checksums;
     private readonly PageAudit _audit;
+    private readonly ReplacedPages _replaced;
     private SqliteConnection _pin;
     private SqliteConnection _spare;
     private SqliteConnection? _writer;
@@ -38,6 +40,7 @@ internal sealed class DatabaseCapture : IDisposable
     private DatabaseStamp? _stamp;
     private volatile bool _isModified;
     private bool _isOverwritten;
+    private bool _hasForeignFrame;
     private bool _isPinned;
     private bool _isPinAhead;
 
@@ -60,6 +63,7 @@ internal sealed class DatabaseCapture : IDisposable
             PageSize = int.Parse(_pin.Execute("PRAGMA page_size")!, CultureInfo.InvariantCulture);
             _inodes = ReadInodes();
             _audit = new PageAudit(checksums, PageSize, time);
+            _replaced = new ReplacedPages(checksums, PageSize);
             checksums.WalInode = _inodes.Wal;
         }
         catch
@@ -71,6 +75,13 @@ internal sealed class DatabaseCapture : IDisposable
     }
 
     public int PageSize { get; }
+
+    /// <summary>I6, for a file that other programs can reach. It costs one more read of each changed page.</summary>
+    public bool RejectsOverwrites { get; set; }
+
+    /// <summary>The database or its WAL was found deleted, replaced or overwritten, so captured commits may be gone.</summary>
+    public bool HasOtherFiles =>
+        _isOverwritten || (ReadInodes() is var (database, wal, _) && (database, wal) != (_inodes.Database, _inodes.Wal));
 
     /// <summary>The frames in the WAL at the last capture; 0 if all were backfilled, because the next write then restarts it.</summary>
     public uint WalFrames => _index.Backfilled == _index.Frames ? 0 : _index.Frames;
@@ -139,6 +150,7 @@ internal sealed class DatabaseCapture : IDisposable
             {
                 // A full copy that fails has replaced some of the checksums, so no delta may follow it.
                 if (change.FullCopyReason is not null) _position = null;
+                if (change.FullCopyReason is not null && RejectsOverwrites) _replaced.Follow(_spare, _index, isPinned: false);
                 store(change);
                 _position = change.Position;
             }
@@ -217,6 +229,14 @@ internal sealed class DatabaseCapture : IDisposable
         {
             // The old pin keeps these frames from being backfilled until the new one is taken (I1).
             _spare.BeginRead();
+            if (RejectsOverwrites)
+            {
+                // Once the pin has moved, a checkpoint overwrites the pages that these frames replace (I6).
+                if (_spare.File.Index.Read() is not { } pinned) return;
+                _hasForeignFrame |= !_replaced.Follow(_spare, pinned, isPinned: true);
+                if (_hasForeignFrame) return;
+            }
+
             (_pin, _spare, _isPinAhead, _pinnedFrames) = (_spare, _pin, true, index.Frames);
             (_pinnedSalt, _restartableAt) = (index.Salt, null);
         }
@@ -344,7 +364,7 @@ internal sealed class DatabaseCapture : IDisposable
     {
         if (_position is not { } last) return FullCopy("there is no earlier position");
         if (last.Inode != _inodes.Database) return FullCopy("the database file was replaced");
-        if (_isModified) return FullCopy($"the database file was modified outside SQLite. {Advice}"); // I5
+        if (_isModified && !RejectsOverwrites) return FullCopy($"the database file was modified outside SQLite. {Advice}"); // I5
         if (WalFrames > 0 && WalFileBytes < SqliteWalReader.OffsetAfter(_index.Frames, PageSize))
             throw new InvalidDataException($"{_pin.FilePath}-wal was truncated outside SQLite");
 
@@ -354,6 +374,13 @@ internal sealed class DatabaseCapture : IDisposable
 
         uint pages = CountPages(_spare);
         var settled = new SettledPages(_spare.File, Math.Min(pages, last.Pages), Math.Min(after, _index.Backfilled), _index.Frames);
+        if (RejectsOverwrites && ShowsOverwrite(settled, isProtected, audit)) // I6
+        {
+            _isOverwritten = _checksums.IsIntact();
+            _hasForeignFrame = false;
+            return FullCopy("the page checksums are damaged");
+        }
+
         if (!isProtected && ((after == _index.Frames && pages != last.Pages) || !_audit.MatchesAll(settled))) // I4
         {
             // If the WAL has every commit since the position, it is the file that is wrong.
@@ -363,11 +390,17 @@ internal sealed class DatabaseCapture : IDisposable
                 : "the database changed while it was not being replicated");
         }
 
-        if (isProtected && audit && !_audit.MatchesNext(settled, ModifiedAt)) // I5
+        if (isProtected && audit && !RejectsOverwrites && !_audit.MatchesNext(settled, ModifiedAt)) // I5
             return FullCopy($"the database file was damaged, or modified outside SQLite. The last syncs may restore wrongly. {Advice}");
         _position = last with { Frames = after };
         return after == _index.Frames ? null : ChangeOf(_spare, after, last.Pages, null);
     }
+
+    /// <summary>Without an effective pin, pages may also differ because of commits that were checkpointed unseen.</summary>
+    private bool ShowsOverwrite(SettledPages settled, bool isProtected, bool audit) =>
+        !_replaced.Follow(_spare, _index, isProtected || _isModified) || _hasForeignFrame
+        || (_isModified && !_audit.MatchesAll(settled))
+        || (isProtected && audit && !_audit.MatchesNext(settled, ModifiedAt));
 
     private bool IsInWal(CapturePosition position)
     {

@@ -50,6 +50,25 @@ internal sealed class PageChecksums : IDisposable
 
     public static ulong Of(uint number, ReadOnlySpan<byte> page) => XxHash64.Compute(number == 1 ? page[IgnoredHeadBytes..] : page, number);
 
+    /// <summary>False beyond the database, and for the lock page.</summary>
+    public bool Has(uint number) => Entry(number) != 0;
+
+    /// <summary>False if the file was damaged since it was opened. It reads all entries.</summary>
+    public bool IsIntact()
+    {
+        ulong sum = 0;
+        for (uint page = 1; page <= _lastPage; page++) sum += Entry(page);
+        return sum == Digest;
+    }
+
+    public void CopyFrom(PageChecksums other, uint pages)
+    {
+        Clear();
+        for (uint page = 1; page <= pages; page++) Replace(page, other.Entry(page));
+        _lastPage = pages;
+        Flush();
+    }
+
     public bool Matches(uint number, ReadOnlySpan<byte> page) => Entry(number) == Of(number, page);
 
     public void Set(uint number, ReadOnlySpan<byte> page)

@@ -8,7 +8,8 @@ using Cluster.Storage.Platform;
 namespace Cluster.Sqlite.Daemon.Configuration;
 
 /// <summary>A `dir` entry. The path and the replica of <paramref name="Root"/> are the parents of those of its databases.</summary>
-internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, bool Recursive, bool Watch)
+/// <param name="RestoresAll">The databases that have a replica belong to it too, also those that were deleted on purpose.</param>
+internal sealed partial record FolderConfig(DatabaseConfig Root, Regex Pattern, bool Recursive, bool Watch, bool RestoresAll)
 {
     /// <summary>Reads a shell pattern with *, ?, [a-z] and backslash escapes. Null if it is malformed.</summary>
     public static Regex? ParsePattern(string glob)

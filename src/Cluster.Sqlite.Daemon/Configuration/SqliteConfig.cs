@@ -2,6 +2,7 @@ using System.Net;
 using Cluster.Node.Configuration;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Platform;
+using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Sqlite.Daemon.Configuration;
@@ -66,7 +67,7 @@ internal sealed record SqliteConfig
     public async Task<List<DatabaseConfig>> DiscoverForWritingAsync(CancellationToken cancellation)
     {
         List<DatabaseConfig> candidates = [.. Discover()], found = [];
-        foreach (var folder in Folders.Where(folder => folder.Root.Options.RestoreIfMissing))
+        foreach (var folder in Folders.Where(folder => folder.RestoresAll))
             candidates.AddRange(await folder.FindReplicatedAsync(cancellation).ConfigureAwait(false));
         foreach (var database in candidates.DistinctBy(database => database.Path, FileNames.Comparer))
         {
@@ -77,6 +78,20 @@ internal sealed record SqliteConfig
         return Folders.FirstOrDefault(folder => !folder.Watch && !found.Exists(database => folder.Covers(database.Path))) is { } empty
             ? throw new SettingsException($"no SQLite database in {empty.Root.Path} matches the pattern; `watch: true` waits for some")
             : found;
+    }
+
+    /// <summary>Lets one database supersede the state of its replica. A TXID alone could match the replicas of several.</summary>
+    /// <param name="choice">TXID, or DB=TXID.</param>
+    public SqliteConfig Superseding(string choice)
+    {
+        int split = choice.LastIndexOf('=');
+        if (!TxId.TryParse(choice.AsSpan(split + 1), out var txId))
+            throw new SettingsException($"-supersede: expected the 16 hexadecimal digits of the backup's TXID, got '{choice}'");
+        var database = split >= 0 ? Find(choice[..split])
+            : this is { Databases: [var only], Folders: [] } ? only
+            : throw new SettingsException($"-supersede: the configuration can have several databases; name one, as in PATH={choice}");
+        var superseding = database with { Options = database.Options with { Supersede = txId } };
+        return this with { Databases = [superseding, .. Databases.Where(other => other != database)] };
     }
 
     /// <summary>The file need not exist.</summary>

@@ -160,7 +160,6 @@ internal static partial class SqliteConfigReader
             BusyTimeout = entry.Duration("busy-timeout", min: "0", TimerMax) ?? options.BusyTimeout,
             CheckpointPages = entry.Number("min-checkpoint-page-count") ?? options.CheckpointPages,
             TruncatePages = entry.Number("truncate-page-n") is { } pages and not 0 ? Math.Max(0, pages) : options.TruncatePages,
-            RestoreIfMissing = entry.Flag("restore-if-db-not-exists") ?? false,
         };
         return new(SqliteConfig.ExpandPath(entry.Text("path") ?? entry.Text("dir")!), ReplicaConfigReader.Read(replica, defaults), options);
     }
@@ -168,9 +167,10 @@ internal static partial class SqliteConfigReader
     private static FolderConfig? ReadFolder(YamlSection entry, DatabaseConfig root)
     {
         bool watch = entry.Flag("watch") ?? false, recursive = entry.Flag("recursive") ?? false;
+        bool restores = entry.Flag("restore-if-db-not-exists") ?? false;
         if (!entry.Has("dir")) return watch || entry.Has("pattern") ? throw entry.Error(watch ? "watch" : "pattern", "needs dir") : null;
         var pattern = entry.Parse("pattern", "a pattern for file names such as \"*.db\"", FolderConfig.ParsePattern);
-        return new FolderConfig(root, pattern ?? throw entry.Error("pattern", "is required with dir"), recursive, watch);
+        return new FolderConfig(root, pattern ?? throw entry.Error("pattern", "is required with dir"), recursive, watch, restores);
     }
 
     private static IPEndPoint? AddressOf(string text)

@@ -27,7 +27,13 @@ internal sealed class DatabaseRegistry(ILogger log)
     public string[] Problems => IsStarting ? ["starting"] :
     [
         .. from database in All
-           let error = database.Replicator is { IsDeleted: true } ? "the database was deleted" : database.Replicator?.Status.Error?.Message
+           let error = database.Replicator switch
+           {
+               { IsDeleted: true } => "the database was deleted",
+               { Status.Error: { } failure } => failure.Message,
+               { IsLookOverdue: true } => "the replica has not answered for a minute",
+               _ => null,
+           }
            where error is not null
            select $"{database.Path}: {error}",
         .. WatchErrors.Select(error => $"{error.Key}: {error.Value}"),

@@ -29,7 +29,8 @@ internal static class SqliteMetrics
         Gauge("txid", "The newest captured transaction.", db => db.Status.TxId.Value);
         Gauge("replicated_txid", "The newest transaction in the replica.", db => db.Status.ReplicatedTxId.Value);
         Gauge("last_sync_timestamp_seconds", "The replica has every earlier commit.", db => db.Status.LastSyncAt?.ToUnixTimeSeconds() ?? 0);
-        Gauge("healthy", "1 while replication runs without errors.", db => db.Replicator is { IsOpen: true, Status.Error: null } ? 1 : 0);
+        Gauge("healthy", "1 while replication runs without errors.",
+            db => db.Replicator is { IsOpen: true, IsLookOverdue: false, Status.Error: null } ? 1 : 0);
         Counter("total_wal_bytes", "Captured bytes of the WAL.", counters => counters.CapturedWalBytes);
         Counter("sync_count", "Captures.", counters => counters.Syncs.Count);
         Counter("sync_error_count", "Failed captures.", counters => counters.Syncs.Errors);

@@ -106,6 +106,35 @@ internal sealed unsafe class SqliteConnection : IDisposable
         return magic.SequenceEqual("SQLite format 3\0"u8);
     }
 
+    /// <summary>A file that is mounted by itself has its -wal and -shm files in another folder for each process that sees it.</summary>
+    public static bool IsMountPoint(string path)
+    {
+        if (OperatingSystem.IsWindows() || !SqliteRestore.Exists(path)) return false;
+        using var connection = Open(path, TimeSpan.Zero);
+        return Environment.GetLogicalDrives().Contains(connection.FilePath);
+    }
+
+    /// <summary>
+    /// Reads the whole database, and describes the first damage to its b-trees. Null if there is none.
+    /// Rows that break a constraint do not count, and neither does a schema that needs the application's functions.
+    /// </summary>
+    public string? FindBrokenTree(CancellationToken cancellation)
+    {
+        using var interrupt = cancellation.Register(() => raw.sqlite3_interrupt(_handle));
+        try
+        {
+            string result = Execute("PRAGMA quick_check(1)")!;
+            return result.StartsWith("***", StringComparison.Ordinal) || result.StartsWith("wrong # of entries", StringComparison.Ordinal)
+                ? result.ReplaceLineEndings(" ")
+                : null;
+        }
+        catch (SqliteException e) when (e.IsMalformed || e.Code is raw.SQLITE_ERROR or raw.SQLITE_INTERRUPT)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return e.IsMalformed ? e.Message : null;
+        }
+    }
+
     /// <summary>Of the files that now have the database's names. An inode is not reused while its file is open.</summary>
     public (ulong Database, ulong Wal, ulong Index) ReadInodes(string path) =>
         (FileStatus.Of(path).Inode, FileStatus.Of(FilePath + "-wal").Inode, FileStatus.Of(FilePath + "-shm").Inode);

@@ -48,6 +48,7 @@ internal sealed class ReplicaMaintenance
     private DateTimeOffset Now => _options.Time.GetUtcNow();
 
     /// <summary>A job that fails stays due and does not hold up the others. On a full store, retention must still run.</summary>
+    /// <remarks>A history that is not this database's is left alone.</remarks>
     public async Task RunDueJobsAsync(TxId replicated, CancellationToken cancellation)
     {
         if (replicated != _replicated) (_replicated, _changedAt) = (replicated, _options.Time.GetTimestamp());
@@ -64,6 +65,7 @@ internal sealed class ReplicaMaintenance
                 if (!run.IsCompletedSuccessfully)
                 {
                     failed ??= run;
+                    if (_uploader.IsRefused) break;
                     continue;
                 }
 
@@ -100,7 +102,7 @@ internal sealed class ReplicaMaintenance
     {
         int rebases = _monitor.Rebases;
         if (rebases == _auditedRebases || _monitor.CapturedAt is null) return;
-        await (_uploader.HasUnverifiedHistory ? SnapshotAsync(cancellation) : AuditAsync(cancellation)).ConfigureAwait(false);
+        await (_uploader.Guard.HasUnverifiedHistory ? SnapshotAsync(cancellation) : AuditAsync(cancellation)).ConfigureAwait(false);
         _auditedRebases = rebases;
     }
 

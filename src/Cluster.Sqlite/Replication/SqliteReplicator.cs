@@ -78,15 +78,24 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
     internal bool IsDeleted => _monitor.IsMissing && _uploader.LastSyncAt is not null;
 
+    /// <summary>The store has not answered for so long that nothing is known about the replica.</summary>
+    internal bool IsLookOverdue => _uploader.IsLookOverdue;
+
     internal ReplicationCounters Counters { get; } = new();
+
+    private bool IsAllUploaded =>
+        _captureLoop.Error is null && _monitor.CapturedAt is not null && _staging.Position is { } at && at.TxId == at.ReplicatedTxId;
 
     /// <summary>In release 0.2.0, a long sync interval deferred only uploads.</summary>
     private bool DefersCaptures =>
         _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval && !_staging.PredatesChecksums;
 
-    /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. The database need not exist yet.</summary>
-    /// <exception cref="StorageException">The target or its keys are wrong. A target that is only unreachable is retried.</exception>
-    /// <exception cref="IOException">The file is not a database, has another file's WAL, or is already being replicated.</exception>
+    /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. A missing database is restored, or else awaited.</summary>
+    /// <exception cref="StorageException">The target or its keys are wrong. If the database exists, an outage is retried.</exception>
+    /// <exception cref="ReplicaHistoryException">The replica has a history that this database does not continue.</exception>
+    /// <exception cref="IOException">
+    /// The file is not a database, is mounted without its folder, has another file's WAL, or is already being replicated.
+    /// </exception>
     public static Task<SqliteReplicator> StartAsync(
         string path, string target, SqliteReplicatorOptions? options = null, CancellationToken cancellation = default) =>
         StartAsync(path, ReplicaOptions.Parse(target), options, cancellation);
@@ -121,6 +130,8 @@ public sealed class SqliteReplicator : IAsyncDisposable
         path = Path.GetFullPath(path);
         if (Directory.Exists(path) || (SqliteRestore.HasContent(path) && !SqliteConnection.IsDatabase(path)))
             throw new IOException($"{path} is not a SQLite database");
+        if (SqliteConnection.IsMountPoint(path))
+            throw new IOException($"{path} is mounted by itself, so the commits in its -wal file cannot be seen; mount its whole folder");
 
         var replicator = new SqliteReplicator(path, target, options);
         try
@@ -149,7 +160,10 @@ public sealed class SqliteReplicator : IAsyncDisposable
             ? await StartAsync(path, target, settings, cancellation).ConfigureAwait(false)
             : null;
 
-    /// <summary>Clears a database's local state, so that its next sync is a full copy. The database and its replica stay.</summary>
+    /// <summary>
+    /// Clears a database's local state. The database and its replica stay.
+    /// The next start needs a database that equals the replica's latest state, or <see cref="SqliteReplicatorOptions.Supersede"/>.
+    /// </summary>
     /// <exception cref="IOException">The database does not exist, or is being replicated.</exception>
     public static void Reset(string path, SqliteReplicatorOptions? options = null)
     {
@@ -272,7 +286,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     /// <summary>Returns the time until the next job is due.</summary>
     internal async Task<TimeSpan> MaintainAsync()
     {
-        if (_uploader.LastSyncAt is null) return TimeSpan.FromSeconds(1);
+        if (_uploader.LastSyncAt is null || _uploader.IsRefused) return TimeSpan.FromSeconds(1);
         await WriteAsync(token => _maintenance.RunDueJobsAsync(Status.ReplicatedTxId, token), _stopping.Token).ConfigureAwait(false);
         return _maintenance.UntilNextJob;
     }
@@ -283,20 +297,28 @@ public sealed class SqliteReplicator : IAsyncDisposable
         if (IsStandingBy) _options.Logger.LogInformation("{Path}: another replicator has the database; taking over when it ends", _path);
 
         // The other replicator may be restoring the database. An application must not create it meanwhile.
-        while (_options.RestoreIfMissing && !SqliteRestore.HasContent(_path) && !_staging.TryHold())
+        while (!SqliteRestore.HasContent(_path) && !_staging.TryHold())
             await Task.Delay(StandByInterval, _options.Time, cancellation).ConfigureAwait(false);
-        if (_options.RestoreIfMissing && !SqliteRestore.HasContent(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
-        _monitor.RejectOrphanedWal();
+        if (!SqliteRestore.HasContent(_path)) await RestoreAsync(store, cancellation).ConfigureAwait(false);
+        _monitor.CheckFile();
         try
         {
             await _uploader.CheckStoreAsync(cancellation).ConfigureAwait(false);
+            if (!IsStandingBy) await _uploader.CompareAsync(cancellation).ConfigureAwait(false);
             if (_lease is not null && !IsStandingBy) await _lease.RenewAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (SqliteException e) when (e.IsBusy)
+        {
+            _options.Logger.LogWarning("{Path}: cannot be compared with the replica yet: {Reason}", _path, e.Message);
         }
         catch (Exception e)
             when (e is ReplicaLeaseException or ObjectStoreException and ({ IsTransient: true } or { Problem: ObjectStoreProblem.Full }))
         {
             _options.Logger.LogWarning("{Path}: cannot write to the replica yet: {Reason}", _path, e.Message);
+            if (!IsStandingBy) await _uploader.Guard.RememberFileAsync(cancellation).ConfigureAwait(false);
         }
+
+        if (_monitor.IsCaptureAwaited && _staging.Position is { Wal: not null }) Pin();
 
         _options.Logger.LogInformation("{Path}: replicating to {Replica}", _path, store.Address);
         if (!store.CanRead) _options.Logger.LogWarning("{Path}: compaction is off, because there is no age identity", _path);
@@ -308,7 +330,20 @@ public sealed class SqliteReplicator : IAsyncDisposable
         }
     }
 
-    /// <summary>The restored state becomes the replica's latest, so no commit may reach the replica after it is read.</summary>
+    /// <summary>Otherwise the application's first commits could leave the WAL before they are captured.</summary>
+    private void Pin()
+    {
+        try
+        {
+            _monitor.Capture();
+        }
+        catch (Exception e) when (e is StorageException or IOException)
+        {
+            _options.Logger.LogWarning("{Path}: a full copy may follow: {Reason}", _path, e.Message);
+        }
+    }
+
+    /// <summary>The restored state must stay the replica's latest, so the restore waits for the lease.</summary>
     private async Task RestoreAsync(IReplicaStore store, CancellationToken cancellation)
     {
         for (bool isReported = false; ; isReported = true)
@@ -373,7 +408,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
             await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
         bool exists = _monitor.Capture();
         _captureLoop.ClearError();
-        if (!wait)
+        if (!wait && _staging.Position is not { IsFileForeign: true })
         {
             _captured.Writer.TryWrite(true);
             return exists;
@@ -381,7 +416,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
 
         await UploadAsync(compare: true, cancellation).ConfigureAwait(false);
         _uploadLoop.ClearError();
-        return exists;
+        return _monitor.IsOpen;
     }
 
     private async Task<T> SyncAndRunAsync<T>(Func<CancellationToken, Task<T>> job, CancellationToken cancellation)
@@ -427,10 +462,15 @@ public sealed class SqliteReplicator : IAsyncDisposable
                     else _options.Logger.LogWarning("{Path}: the last commits are left to the replicator that has the database", _path);
                     return;
                 }
+                catch (ReplicaHistoryException e) when (IsAllUploaded && e.TxId > Status.ReplicatedTxId)
+                {
+                    _options.Logger.LogWarning("{Path}: all commits were uploaded; another replicator has continued", _path);
+                    return;
+                }
                 catch (Exception e)
                 {
                     if (e is not OperationCanceledException) failure = e;
-                    if (!retries || e is ReplicaLeaseException) break;
+                    if (!retries || e is ReplicaLeaseException or ReplicaHistoryException) break;
                 }
 
                 await Task.Delay(_options.ShutdownSyncInterval, _options.Time, either.Token)

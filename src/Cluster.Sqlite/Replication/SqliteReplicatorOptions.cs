@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -64,8 +65,14 @@ public sealed record SqliteReplicatorOptions
     /// <summary>Above zero: writes to the replica only under a lease of this duration. The store must have conditional writes.</summary>
     public TimeSpan LeaseDuration { get; init; }
 
-    /// <summary>Restores the database at the start if it is missing and the replica is not empty.</summary>
+    /// <summary>Has no effect: a database that is missing at the start is always restored, unless the replica is empty.</summary>
     public bool RestoreIfMissing { get; init; }
+
+    /// <summary>
+    /// Makes the database the replica's latest state although it does not descend from it, if the replica ends at this transaction.
+    /// So it works once. <see cref="ReplicaHistoryException"/> names the transaction, which stays restorable for the retention.
+    /// </summary>
+    public TxId? Supersede { get; init; }
 
     /// <summary>
     /// If another replicator has the database, as in a deploy without downtime, this one starts all the same and takes over when that ends.

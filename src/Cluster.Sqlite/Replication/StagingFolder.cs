@@ -12,6 +12,7 @@ namespace Cluster.Sqlite.Replication;
 ///     A crash between two steps leaves a file outside the position's range, which the next start deletes.
 /// I2. Files are not synced, because writers may be waiting. They are verified before upload, and a damaged one leads to a rebase.
 /// I3. A rebase is synced before transaction ids are reused, so an old position never describes new files.
+/// I4. The position is synced before each upload, so it recognizes the replica's newest file also after a power failure.
 /// </summary>
 internal sealed class StagingFolder : IDisposable
 {
@@ -95,7 +96,8 @@ internal sealed class StagingFolder : IDisposable
     public string PathOf(TxId txId) => Path.Join(_pending, LtxFormat.FileName(txId, txId));
 
     /// <summary>Stores the change as the next transaction. False for a full copy that equals the previous transaction.</summary>
-    public bool Add(DatabaseChange change, DateTimeOffset time, CancellationToken cancellation)
+    /// <param name="bornAt">Of the database file.</param>
+    public bool Add(DatabaseChange change, long bornAt, DateTimeOffset time, CancellationToken cancellation)
     {
         var last = _position!;
         var txId = last.TxId.Next;
@@ -109,7 +111,7 @@ internal sealed class StagingFolder : IDisposable
 
             ulong digest = Checksums.Digest;
             bool isNew = change.FullCopyReason is null || digest != last.Digest;
-            lock (_saving) Save(_position! with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest });
+            Update(now => now with { TxId = isNew ? txId : last.TxId, Wal = change.Position, Digest = digest, BornAt = bornAt });
             return isAdded = isNew;
         }
         finally
@@ -118,14 +120,15 @@ internal sealed class StagingFolder : IDisposable
         }
     }
 
-    /// <summary>The header of a pending file. Null if the file is missing or damaged (I2).</summary>
-    public LtxHeader? Verify(TxId txId)
+    /// <summary>Null if the pending file is missing or damaged (I2).</summary>
+    public (LtxHeader Header, bool HasAllPages)? Verify(TxId txId)
     {
         try
         {
             using var file = File.OpenRead(PathOf(txId));
-            var header = LtxDecoder.Verify(file);
-            return header.MinTxId == txId && header.MaxTxId == txId ? header : null;
+            using var decoder = new LtxDecoder(file);
+            var (header, pages) = (decoder.Header, decoder.ReadToEnd());
+            return header.MinTxId == txId && header.MaxTxId == txId ? (header, pages == header.FullPageCount) : null;
         }
         catch (Exception e) when (e is LtxException or FileNotFoundException or DirectoryNotFoundException)
         {
@@ -133,25 +136,40 @@ internal sealed class StagingFolder : IDisposable
         }
     }
 
+    /// <summary>I4.</summary>
+    public void MarkUploading(long millis)
+    {
+        Update(now => now with { UploadingMillis = millis });
+        Sync();
+    }
+
     public void MarkReplicated(TxId txId, long millis)
     {
         var first = _position!.ReplicatedTxId.Next;
-        lock (_saving) Save(_position with { ReplicatedTxId = txId, ReplicatedMillis = millis });
+        Update(now => now with { ReplicatedTxId = txId, ReplicatedMillis = millis });
         for (var done = first; done <= txId; done = done.Next) File.Delete(PathOf(done));
     }
 
-    public void ForgetWal()
+    public void Update(Func<LocalPosition, LocalPosition> change)
     {
-        lock (_saving) Save(_position! with { Wal = null });
+        lock (_saving) Save(change(_position!));
     }
 
-    /// <summary>Drops the pending files. The next transaction follows the replica's newest.</summary>
-    /// <param name="wal">Of a database with that state, which the checksums describe. Null: a full copy follows.</param>
-    public void Rebase(TxId txId, long millis, CapturePosition? wal = null)
+    public void Sync() => CurrentPlatform.Sync(_file, PositionPath(_folder));
+
+    /// <summary>Drops the pending files. The next transaction follows the replica's newest, which the position names.</summary>
+    public void Rebase(LocalPosition position)
     {
-        lock (_saving) Save(new LocalPosition(txId, txId, millis, wal, wal is null ? 0 : Checksums.Digest));
-        CurrentPlatform.Sync(_file, PositionPath(_folder)); // I3
+        lock (_saving)
+        {
+            var (txId, millis) = _position is { ReplicatedTxId.IsZero: false } last ? (last.ReplicatedTxId, last.ReplicatedMillis)
+                : (_position?.FormerTxId ?? TxId.Zero, _position?.FormerMillis ?? 0);
+            Save(position with { FormerTxId = txId, FormerMillis = millis });
+        }
+
+        Sync(); // I3
         DeleteStaleFiles();
+        _files.SyncFolder(_folder);
     }
 
     public void Reset()
@@ -174,14 +192,14 @@ internal sealed class StagingFolder : IDisposable
 
     private static LocalPosition? Read(SafeFileHandle file)
     {
-        Span<byte> bytes = stackalloc byte[LocalPosition.Bytes];
+        Span<byte> bytes = stackalloc byte[LocalPosition.ExtendedBytes];
         return LocalPosition.Read(bytes[..RandomAccess.Read(file, bytes, 0)]);
     }
 
     /// <summary>Overwrites in place, so that uploads can free space on a full disk.</summary>
     private void Save(LocalPosition position)
     {
-        Span<byte> bytes = stackalloc byte[LocalPosition.Bytes];
+        Span<byte> bytes = stackalloc byte[LocalPosition.ExtendedBytes];
         position.Write(bytes);
         RandomAccess.Write(_file, bytes, 0);
         _position = position;

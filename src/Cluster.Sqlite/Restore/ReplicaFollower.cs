@@ -94,7 +94,7 @@ internal sealed class ReplicaFollower(IReplicaStore store, string path, SqliteFo
     /// <summary>
     /// The last TXID that the copy shares with the replica's history, or zero if that cannot be shown.
     /// Another history begins with a full copy, so the files after a shared TXID replace every page that differs.
-    /// Or it begins with a restore, and then a file ends at its first TXID (<see cref="ReplicatorRestore"/>).
+    /// Or it begins with a restore, and then a file ends at its first TXID (<see cref="ReplicaUploader"/>).
     /// </summary>
     private async Task<TxId> FindStartAsync(CancellationToken cancellation)
     {

@@ -14,10 +14,10 @@ internal sealed class ReplicatorProcess(string socket, params string[] arguments
 
     public NodeProcess Process => _process!;
 
-    public Task StartAsync()
+    public Task StartAsync(params string[] flags)
     {
         _process?.Dispose();
-        _process = NodeProcess.Start(Log, ["sqlite", "replicate", "-socket", socket, .. arguments]);
+        _process = NodeProcess.Start(Log, ["sqlite", "replicate", "-socket", socket, .. flags, .. arguments]);
         return PrintsAsync("ready, ");
     }
 

@@ -26,4 +26,18 @@ public class SqliteProcessScenarios
         Shell.Run(NodeProcess.DefaultProgram, "sqlite", "restore", "-o", copy, replica);
         Assert.Equal("42\n"u8.ToArray(), Tool.Run("sqlite3", [], copy, "SELECT * FROM last"));
     }
+
+    [Fact, Trait("Tier", "3")]
+    public void A_database_that_is_mounted_without_its_folder_is_refused_and_keeps_its_journal_mode()
+    {
+        using var folder = new Folder();
+        string database = $"{folder.Path}/app.db", mounted = $"{folder.Path}/mounted here.db";
+        Shell.Run("sqlite3", database, "CREATE TABLE t(v)");
+        File.WriteAllBytes(mounted, []);
+        const string Script = """mount --bind "$1" "$2" && exec "$3" sqlite replicate -once "$2" "$4" """;
+        string? failure = Shell.Try(
+            "unshare", "-rm", "sh", "-c", Script, "sh", database, mounted, NodeProcess.DefaultProgram, $"{folder.Path}/replica");
+        Assert.Contains("mount its whole folder", failure);
+        Assert.Equal("delete\n"u8.ToArray(), Tool.Run("sqlite3", [], database, "PRAGMA journal_mode"));
+    }
 }

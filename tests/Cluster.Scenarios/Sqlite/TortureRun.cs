@@ -137,7 +137,8 @@ internal sealed class TortureRun : IDisposable
                 await _replicator.Process.KillAsync();
                 if (fault == TortureFault.KillAndLoseMetaFolder) Directory.Delete(Path.Join(_disk.Folder, ".app.db-replicate"), true);
                 if (_random.Next(2) == 0) await writers.WorkAsync();
-                if (fault != TortureFault.KillAndTruncateWal) await _replicator.StartAsync();
+                if (fault == TortureFault.Kill) await _replicator.StartAsync();
+                if (fault == TortureFault.KillAndLoseMetaFolder) await _replicator.StartAsync("-supersede", $"{await FindPositionAsync()}");
                 break;
             case TortureFault.Pause:
                 // The replicator may be holding the write lock, so the pause does not depend on the writers' progress.
@@ -160,6 +161,12 @@ internal sealed class TortureRun : IDisposable
                 while (!plan.IsEmpty) await WorkAndSyncAsync(writers);
                 break;
         }
+    }
+
+    private async Task<TxId> FindPositionAsync()
+    {
+        await using var store = ReplicaStore.Open(_replica);
+        return await store.GetPositionAsync();
     }
 
     private async Task WorkAndSyncAsync(TortureWriters writers)

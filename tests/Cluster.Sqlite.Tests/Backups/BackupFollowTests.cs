@@ -108,7 +108,7 @@ public class BackupFollowTests : ReplicatorTestBase
             Assert.Equal(3ul, backup.TxId.Value);
         }
 
-        await (await StartAsync()).StopAsync();
+        await (emptiesReplica ? await StartAsync() : await SupersedeAsync()).StopAsync();
         await backup.RefreshAsync();
         Assert.Equal(9L, Query(connection, "SELECT id FROM t"));
         Assert.Equal((emptiesReplica ? 1ul : 4ul, emptiesReplica ? 1 : 0), (backup.TxId.Value, warnings.Count));

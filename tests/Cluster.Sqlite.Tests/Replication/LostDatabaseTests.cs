@@ -14,7 +14,7 @@ public class LostDatabaseTests : ReplicatorTestBase
         await WriteAsync(holder);
         var log = new WarningSignal();
         string path = Database.PathOf("next.db");
-        var starting = SqliteReplicator.StartAsync(path, Replica, options with { RestoreIfMissing = true, Logger = log });
+        var starting = SqliteReplicator.StartAsync(path, Replica, options with { Logger = log });
         await log.Warned.WaitAsync(LiveDatabase.Patience);
         await WriteAsync(holder);
         await holder.StopAsync();
@@ -33,7 +33,7 @@ public class LostDatabaseTests : ReplicatorTestBase
         await first.AbortAsync();
         Database.Delete();
 
-        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var second = await StartAsync();
         Assert.Equal("9", Database.Run("SELECT count(*) FROM t"));
         await WriteAsync(second);
         await AssertRestoresAsync();
@@ -45,9 +45,7 @@ public class LostDatabaseTests : ReplicatorTestBase
         await using (var first = await StartAsync()) await WriteAsync(first);
         Database.Delete();
         File.CreateSymbolicLink(Database.Path, Database.PathOf("target.db"));
-        await using (var waiting = await StartAsync()) await Assert.ThrowsAsync<FileNotFoundException>(() => waiting.SyncAsync());
-
-        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var restoring = await StartAsync();
         Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
     }
 
@@ -65,7 +63,7 @@ public class LostDatabaseTests : ReplicatorTestBase
 
         File.Delete(Database.Path + "-wal");
         File.Delete(Database.Path + "-shm");
-        await replicator.SyncAsync();
+        await using var flagged = await SupersedeAsync(replicator);
         Assert.Equal("new", Database.Run("SELECT v FROM u"));
         Assert.Contains("-wal", Assert.IsType<IOException>(error).Message);
         await AssertRestoresAsync();
@@ -89,7 +87,7 @@ public class LostDatabaseTests : ReplicatorTestBase
         Database.Delete();
         File.WriteAllText(Database.Path + "-wal", "the last commits");
         var log = new WarningSignal();
-        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true, Logger = log });
+        await using var restoring = await StartAsync(Manual with { Logger = log });
         Assert.True(log.Warned.IsCompleted);
     }
 
@@ -99,7 +97,7 @@ public class LostDatabaseTests : ReplicatorTestBase
         await using (var first = await StartAsync()) await WriteAsync(first);
         Database.Delete();
         Tool.Run("install", [], "-m", "660", "/dev/null", Database.Path);
-        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var restoring = await StartAsync();
         Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
         Assert.Equal("660", Convert.ToString((int)new FileInfo(Database.Path).UnixFileMode, 8));
     }

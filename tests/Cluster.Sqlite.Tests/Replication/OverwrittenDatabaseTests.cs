@@ -13,16 +13,16 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
     [InlineData("UPDATE t SET v = zeroblob(3000)")]
     [InlineData("DELETE FROM t WHERE id > 1; VACUUM")]
     [InlineData("UPDATE t SET v = zeroblob(30000)")]
-    public async Task A_file_that_is_copied_over_an_idle_database_is_replicated_whole(string difference)
+    public async Task A_file_that_is_copied_over_an_idle_database_needs_the_flag_and_is_replicated_whole(string difference)
     {
         await using var replicator = await StartAsync(Checkpointing);
         await WriteAsync(replicator, 2);
         Assert.True(replicator.CheckpointIfDue());
         string other = Overwrite(difference);
 
-        await replicator.SyncAsync();
+        await using var flagged = await SupersedeAsync(replicator);
         Database.AssertEquals(other);
-        await WriteAsync(replicator);
+        await WriteAsync(flagged);
         await AssertRestoresAsync();
     }
 
@@ -33,7 +33,8 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         await WriteAsync(replicator, 2);
         Assert.True(replicator.CheckpointIfDue());
         Overwrite("DELETE FROM t WHERE id > 3; UPDATE t SET v = zeroblob(3000); VACUUM");
-        await WriteAsync(replicator);
+        Database.Insert(3);
+        await using var flagged = await SupersedeAsync(replicator);
         await AssertRestoresAsync();
     }
 
@@ -47,7 +48,7 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
 
         File.Delete(Database.Path + "-wal");
         File.Delete(Database.Path + "-shm");
-        await replicator.SyncAsync();
+        await using var flagged = await SupersedeAsync(replicator);
         Database.AssertEquals(other);
         await AssertRestoresAsync();
     }
@@ -64,7 +65,7 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         await replicator.AbortAsync();
 
         Database.Delete();
-        await using var restoring = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var restoring = await StartAsync();
         Assert.Equal("6", Database.Run("SELECT count(*) FROM t"));
     }
 
@@ -75,7 +76,7 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         await WriteAsync(replicator);
         File.SetLastWriteTimeUtc(Database.Path, DateTime.UnixEpoch);
         await WriteAsync(replicator, 3);
-        Assert.Equal(2, replicator.Counters.FullCopies);
+        Assert.Equal(1, replicator.Counters.FullCopies);
         await AssertRestoresAsync();
     }
 
@@ -89,21 +90,48 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         await WriteAsync(replicator);
         Database.Run("PRAGMA wal_checkpoint");
         Overwrite($"UPDATE t SET v = zeroblob(3000) WHERE id = {rows}");
-        for (int i = 0; i < syncs; i++) await WriteAsync(replicator);
-        Assert.Equal(2, replicator.Counters.FullCopies);
-        await AssertRestoresAsync();
+        var error = await Assert.ThrowsAnyAsync<IOException>(() => WriteAsync(replicator, syncs));
+        Assert.Matches("replaced.* or damaged", error.Message);
+        Assert.Equal("ok\n0", LiveDatabase.Shell(await RestoreAsync(), "PRAGMA integrity_check", "SELECT sum(v = zeroblob(3000)) FROM t"));
     }
 
     [Fact]
-    public async Task The_warning_about_a_copy_that_is_found_late_says_what_is_in_doubt_and_what_to_do()
+    public async Task A_commit_on_top_of_a_hidden_copy_is_not_uploaded_although_the_audit_has_not_reached_its_pages()
     {
-        var log = new WarningSignal();
-        await using var replicator = await StartAsync(Manual with { Logger = log });
-        await WriteAsync(replicator);
+        Database.Insert(6000);
+        Database.Run("CREATE TABLE late(id INTEGER PRIMARY KEY, v); INSERT INTO late VALUES(1, 'first'), (2, 'second')");
+        await using var replicator = await StartAsync();
+        await replicator.SyncAsync();
         Database.Run("PRAGMA wal_checkpoint");
-        Overwrite("UPDATE t SET v = zeroblob(3000)");
-        await WriteAsync(replicator);
-        Assert.Contains("may restore wrongly. Check the database", await log.Warned.WaitAsync(LiveDatabase.Patience));
+        Overwrite("UPDATE late SET v = 'other' WHERE id = 1");
+        Database.Run("UPDATE late SET v = 'changed' WHERE id = 2");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => replicator.SyncAsync());
+        Assert.Equal("first\nsecond", LiveDatabase.Shell(await RestoreAsync(), "SELECT v FROM late"));
+    }
+
+    [Fact]
+    public async Task Checkpoints_of_the_application_that_leave_pages_out_are_not_taken_for_a_copy()
+    {
+        var random = new Random(1);
+        Database.Insert(20);
+        await using var replicator = await StartAsync(Checkpointing);
+        await replicator.SyncAsync();
+        for (int step = 0; step < Loops.Of(6000); step++)
+        {
+            Time.Advance(TimeSpan.FromSeconds(1));
+            int choice = random.Next(20);
+            if (choice < 8) Database.Run($"UPDATE t SET v = randomblob({random.Next(9000)}) WHERE id % 7 = {random.Next(7)}");
+            else if (choice < 9) Database.Run("DELETE FROM t WHERE id > 20; VACUUM");
+            else if (choice < 10) Database.Insert(5);
+            else if (choice < 14) Database.Run("PRAGMA wal_checkpoint");
+            else if (choice < 19) await replicator.SyncAsync(wait: false, default);
+            else replicator.CheckpointIfDue();
+        }
+
+        await replicator.SyncAsync();
+        Assert.Equal(1, replicator.Counters.FullCopies);
+        await AssertRestoresAsync();
     }
 
     [Fact]
@@ -127,7 +155,7 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
         Overwrite("UPDATE t SET v = zeroblob(3000)");
         File.SetLastWriteTimeUtc(Database.Path, time);
         Assert.Contains("outside SQLite", (await Assert.ThrowsAnyAsync<Exception>(() => replicator.SnapshotAsync(default))).Message);
-        await replicator.SyncAsync();
+        await using var flagged = await SupersedeAsync(replicator);
         await AssertRestoresAsync();
     }
 

@@ -117,7 +117,7 @@ public class ReplicaMaintenanceTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task An_idle_database_causes_no_requests()
+    public async Task The_maintenance_of_an_idle_database_causes_no_requests()
     {
         await using var store = new UnreliableStore(Replica);
         await using var replicator = await SqliteReplicator.StartAsync(Database.Path, store, Manual);

@@ -93,11 +93,11 @@ public class ReplicationCostTests : ReplicatorTestBase
         await using (var first = await StartAsync()) await WriteAsync(first, 2);
         Database.Delete();
         if (!keepsMeta) Directory.Delete(Meta, recursive: true);
-        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var second = await StartAsync();
         Database.Insert();
         Database.Close();
         await second.SyncAsync();
-        Assert.Equal((0, "0:1-1 0:2-2 0:3-3 0:4-4 1:1-3"), (second.Counters.FullCopies, await FilesAsync()));
+        Assert.Equal((0, "0:1-1 0:2-2 0:3-3"), (second.Counters.FullCopies, await FilesAsync()));
         await AssertRestoresAsync();
     }
 
@@ -110,7 +110,7 @@ public class ReplicationCostTests : ReplicatorTestBase
         await first.SyncAsync(wait: false, CancellationToken.None);
         await first.AbortAsync();
         Database.Delete();
-        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var second = await StartAsync();
         await WriteAsync(second, 1);
         await second.CompactAsync(1);
         Assert.Empty(await second.ValidateAsync());
@@ -133,7 +133,7 @@ public class ReplicationCostTests : ReplicatorTestBase
         File.Delete(Level0File(3));
         Database.Delete();
         Time.Advance(TimeSpan.FromSeconds(1));
-        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var second = await StartAsync();
         await WriteAsync(second, 3);
         Time.Advance(TimeSpan.FromHours(1));
         await second.MaintainAsync();

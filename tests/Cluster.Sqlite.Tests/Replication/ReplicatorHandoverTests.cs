@@ -10,13 +10,13 @@ namespace Cluster.Sqlite.Tests;
 public class ReplicatorHandoverTests : ReplicatorTestBase
 {
     [Fact]
-    public async Task An_older_state_can_be_moved_into_place_after_a_clean_stop()
+    public async Task An_older_state_can_be_moved_into_place_after_a_clean_stop_and_needs_the_flag()
     {
         await RunAsync(leavesWal: false);
         Assert.Equal(0, new FileInfo(Database.Path + "-wal").Length);
         File.Move(Database.PathOf("old.db"), Database.Path, overwrite: true);
         Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
-        await (await StartAsync()).StopAsync();
+        await (await SupersedeAsync()).StopAsync();
         await AssertRestoresAsync();
     }
 
@@ -32,7 +32,7 @@ public class ReplicatorHandoverTests : ReplicatorTestBase
 
         File.Delete(Database.Path + "-wal");
         File.Delete(Database.Path + "-shm");
-        await (await StartAsync()).StopAsync();
+        await (await SupersedeAsync()).StopAsync();
         Assert.Equal("3", Database.Run("SELECT count(*) FROM t"));
         await AssertRestoresAsync();
     }
@@ -56,9 +56,9 @@ public class ReplicatorHandoverTests : ReplicatorTestBase
     {
         await RunAsync(leavesWal: true);
         // That release kept no checksums, and no digest after a delta.
-        byte[] position = new byte[LocalPosition.Bytes];
+        byte[] position = new byte[LocalPosition.ExtendedBytes];
         (StagingFolder.Peek(Meta)! with { Digest = 0 }).Write(position);
-        File.WriteAllBytes(Path.Join(Meta, "position"), position);
+        File.WriteAllBytes(Path.Join(Meta, "position"), position[..LocalPosition.Bytes]);
         File.Delete(Path.Join(Meta, "checksums-v1"));
         string[] files = isCopied ? [Database.Path, Database.Path + "-wal"] : [];
         Array.ForEach(files, file => File.Copy(file, file + ".new"));

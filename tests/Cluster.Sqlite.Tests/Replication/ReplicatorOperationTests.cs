@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Replication;
 using Cluster.Storage.Archive.Age;
 using Xunit;
 
@@ -45,7 +46,7 @@ public class ReplicatorOperationTests : ReplicatorTestBase
         Assert.Equal(new(new(3), new(2), false), await replicator.GetSyncStatusAsync());
         using var other = new LiveDatabase();
         Time.Advance(TimeSpan.FromSeconds(5));
-        await (await SqliteReplicator.StartAsync(other.Path, Replica, Manual)).StopAsync();
+        await (await SqliteReplicator.StartAsync(other.Path, Replica, Manual with { Supersede = new(2) })).StopAsync();
         Assert.Equal(new(new(3), new(3), false), await replicator.GetSyncStatusAsync());
     }
 
@@ -95,7 +96,7 @@ public class ReplicatorOperationTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_reset_needs_a_stopped_database_and_leads_to_a_full_copy()
+    public async Task A_reset_needs_a_stopped_database_and_an_unchanged_one_continues_with_a_delta()
     {
         await using (var running = await StartAsync())
         {
@@ -104,8 +105,9 @@ public class ReplicatorOperationTests : ReplicatorTestBase
         }
 
         SqliteReplicator.Reset(Database.Path);
+        Assert.Null(StagingFolder.Peek(Meta));
         await using var replicator = await StartAsync();
-        Assert.Equal((2ul, 1), (await WriteAsync(replicator), (int)replicator.Counters.FullCopies));
+        Assert.Equal((2ul, 0), (await WriteAsync(replicator), (int)replicator.Counters.FullCopies));
         await AssertRestoresAsync();
     }
 

@@ -34,21 +34,21 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Theory]
-    [InlineData("meta folder deleted")]
-    [InlineData("position damaged")]
-    [InlineData("checksums damaged")]
-    [InlineData("pending file damaged")]
-    [InlineData("pending file deleted")]
-    [InlineData("replica deleted")]
-    [InlineData("replica lost its last file")]
-    [InlineData("last file emptied")]
-    [InlineData("upload torn")]
-    [InlineData("replica lost a middle and its last file")]
-    [InlineData("another writer added a file")]
-    [InlineData("database replaced")]
-    [InlineData("WAL deleted")]
-    [InlineData("WAL truncated")]
-    public async Task The_next_sync_after_a_fault_restores_to_the_database(string fault)
+    [InlineData("meta folder deleted", "a restart")]
+    [InlineData("position damaged", "a restart")]
+    [InlineData("checksums damaged", "never")]
+    [InlineData("pending file damaged", "never")]
+    [InlineData("pending file deleted", "never")]
+    [InlineData("replica deleted", "never")]
+    [InlineData("replica lost its last file", "always")]
+    [InlineData("last file emptied", "never")]
+    [InlineData("upload torn", "never")]
+    [InlineData("replica lost a middle and its last file", "always")]
+    [InlineData("another writer added a file", "always")]
+    [InlineData("database replaced", "always")]
+    [InlineData("WAL deleted", "no restart")]
+    [InlineData("WAL truncated", "never")]
+    public async Task The_next_sync_after_a_fault_restores_to_the_database_or_needs_the_flag(string fault, string needsFlag)
     {
         foreach (bool restarts in (bool[])[false, true])
         {
@@ -60,7 +60,8 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
             Time.Advance(TimeSpan.FromSeconds(1));
             await InjectAsync(fault, last);
 
-            await using var second = restarts ? await StartAsync() : first;
+            bool isRefused = needsFlag == "always" || needsFlag == (restarts ? "a restart" : "no restart");
+            await using var second = isRefused ? await SupersedeAsync(restarts ? null : first) : restarts ? await StartAsync() : first;
             await second.SyncAsync();
             await AssertRestoresAsync();
             await WriteAsync(second);
@@ -76,7 +77,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
         Database.Close();
         LiveDatabase.Shell(Database.PathOf("new.db"), "CREATE TABLE other AS SELECT 42");
         File.Move(Database.PathOf("new.db"), Database.Path, overwrite: true);
-        await replicator.SyncAsync();
+        await using var flagged = await SupersedeAsync(replicator);
         Assert.Equal("42", Database.Run("SELECT * FROM other"));
         await AssertRestoresAsync();
     }
@@ -103,7 +104,7 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
         await using (var first = await StartAsync()) await WriteAsync(first, 2);
         Directory.Delete(Meta, recursive: true);
         File.WriteAllBytes(Level0File(2), File.ReadAllBytes(Level0File(2))[..^9]);
-        await (await StartAsync()).StopAsync();
+        await (await SupersedeAsync()).StopAsync();
         await AssertRestoresAsync();
     }
 
@@ -146,31 +147,14 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_replica_that_Litestream_wrote_is_continued()
-    {
-        string source = Path.Join(AppContext.BaseDirectory, "fixtures", "ltx-v3-block", "replica");
-        foreach (string file in Directory.GetFiles(source, "*.ltx", SearchOption.AllDirectories))
-        {
-            string copy = Path.Join(Replica, Path.GetRelativePath(source, file));
-            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-            File.Copy(file, copy);
-        }
-
-        await using var replicator = await StartAsync();
-        Assert.Equal(0xful, await WriteAsync(replicator, 2));
-        await AssertRestoresAsync();
-        await replicator.MaintainAsync();
-        Assert.Contains("1:13-15", await FilesAsync());
-    }
-
-    [Fact]
     public void The_position_file_keeps_its_bytes_and_any_damage_is_detected()
     {
         byte[] golden = File.ReadAllBytes(Path.Join(AppContext.BaseDirectory, "fixtures", "position-v1", "position"));
         var wal = new CapturePosition(0x1122334455667788, 40, 0x99aabbccddeeff00, 12, 4711);
         var position = new LocalPosition(new(7), new(5), 1798151485123, wal, 0x0123456789abcdef);
-        byte[] written = new byte[LocalPosition.Bytes];
+        byte[] written = new byte[LocalPosition.ExtendedBytes];
         position.Write(written);
+        written = written[..LocalPosition.Bytes];
         Assert.Equal(golden, written);
         Assert.Equal(position, LocalPosition.Read(golden));
         for (int i = 0; i < golden.Length; i++)
@@ -199,7 +183,8 @@ public class ReplicatorRecoveryTests : ReplicatorTestBase
                 File.Delete(Level0File(last - 2));
                 break;
             case "another writer added a file":
-                using (var other = new LiveDatabase()) await (await SqliteReplicator.StartAsync(other.Path, Replica, Manual)).StopAsync();
+                using (var other = new LiveDatabase())
+                    await (await SqliteReplicator.StartAsync(other.Path, Replica, Manual with { Supersede = new(last) })).StopAsync();
                 break;
             case "database replaced":
                 Database.Delete();

@@ -1,5 +1,6 @@
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport.Storage;
+using Xunit;
 
 namespace Cluster.Sqlite.Tests;
 
@@ -53,11 +54,32 @@ public abstract class ReplicatorTestBase : IDisposable
         return string.Join(' ', (await store.ListAllAsync()).Select(file => $"{file.Level}:{file.MinTxId.Value}-{file.MaxTxId.Value}"));
     }
 
-    protected async Task AssertRestoresAsync(ReplicaOptions? replica = null)
+    protected async Task AssertRestoresAsync(ReplicaOptions? replica = null) => Database.AssertEquals(await RestoreAsync(null, replica));
+
+    /// <summary>Returns the path of the copy.</summary>
+    protected async Task<string> RestoreAsync(TxId? txId = null, ReplicaOptions? replica = null)
     {
         string output = Database.PathOf(Path.GetRandomFileName());
         await using var store = ReplicaStore.Open(replica ?? new ReplicaOptions { Path = Replica });
-        await SqliteRestore.RestoreAsync(store, output);
-        Database.AssertEquals(output);
+        await SqliteRestore.RestoreAsync(store, output, new() { TxId = txId });
+        return output;
+    }
+
+    /// <summary>Asserts that the database is refused and the replica untouched, and returns a replicator that was told to go on.</summary>
+    /// <param name="running">It is refused first, and then ended.</param>
+    protected async Task<SqliteReplicator> SupersedeAsync(SqliteReplicator? running = null)
+    {
+        string files = await FilesAsync();
+        if (running is not null)
+        {
+            await Assert.ThrowsAsync<ReplicaHistoryException>(() => running.SyncAsync());
+            await running.AbortAsync();
+        }
+
+        var refusal = await Assert.ThrowsAsync<ReplicaHistoryException>(() => StartAsync());
+        Assert.Equal(files, await FilesAsync());
+        var replicator = await StartAsync(Manual with { Supersede = refusal.TxId });
+        await replicator.SyncAsync();
+        return replicator;
     }
 }

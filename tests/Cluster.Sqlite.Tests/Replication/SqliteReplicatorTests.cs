@@ -71,12 +71,12 @@ public class SqliteReplicatorTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_missing_database_is_restored_on_request()
+    public async Task A_missing_database_is_restored()
     {
         await using (var first = await StartAsync()) await WriteAsync(first, 2);
         Database.Close();
         File.Delete(Database.Path);
-        await using var second = await StartAsync(Manual with { RestoreIfMissing = true });
+        await using var second = await StartAsync();
         Assert.Equal("6", Database.Run("SELECT count(*) FROM t"));
         await WriteAsync(second);
         await AssertRestoresAsync();
@@ -161,8 +161,10 @@ public class SqliteReplicatorTests : ReplicatorTestBase
         var options = Manual with { LeaseDuration = TimeSpan.FromHours(1) };
         using var other = new LiveDatabase();
         await using var first = await SqliteReplicator.StartAsync(other.Path, Replica, options);
+        other.Insert();
         await first.SyncAsync();
-        await using var second = await StartAsync(options);
+        await Assert.ThrowsAsync<ReplicaHistoryException>(() => StartAsync(options));
+        await using var second = await StartAsync(options with { Supersede = new(1) });
         await Assert.ThrowsAsync<ReplicaLeaseException>(() => second.SyncAsync());
 
         Time.Advance(TimeSpan.FromHours(2));
@@ -172,8 +174,8 @@ public class SqliteReplicatorTests : ReplicatorTestBase
         await AssertRestoresAsync();
 
         await second.StopAsync();
-        Assert.Equal(3ul, (await first.SyncAsync()).ReplicatedTxId.Value);
-        Assert.Equal(2, first.Counters.FullCopies);
+        await Assert.ThrowsAsync<ReplicaHistoryException>(() => first.SyncAsync());
+        await AssertRestoresAsync();
     }
 
     [Fact]

@@ -15,6 +15,10 @@ internal sealed class UnreliableStore(string folder) : IReplicaStore
 
     public Func<Task>? BeforeWrite { get; set; }
 
+    public Func<Task>? BeforeList { get; set; }
+
+    public Func<Task>? BeforeOpen { get; set; }
+
     public int Requests => Volatile.Read(ref _requests);
 
     public string Type => "unreliable";
@@ -25,9 +29,17 @@ internal sealed class UnreliableStore(string folder) : IReplicaStore
 
     public Task CheckAsync(CancellationToken cancellation) => Reach().CheckAsync(cancellation);
 
-    public Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation) => Reach().ListAsync(level, cancellation);
+    public async Task<IReadOnlyList<LtxFileInfo>> ListAsync(int level, CancellationToken cancellation)
+    {
+        if (BeforeList is { } wait) await wait();
+        return await Reach().ListAsync(level, cancellation);
+    }
 
-    public Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation) => Reach().OpenAsync(file, cancellation);
+    public async Task<Stream> OpenAsync(LtxFileInfo file, CancellationToken cancellation)
+    {
+        if (BeforeOpen is { } wait) await wait();
+        return await Reach().OpenAsync(file, cancellation);
+    }
 
     public Task DeleteAsync(IReadOnlyList<LtxFileInfo> files, CancellationToken cancellation) => Reach().DeleteAsync(files, cancellation);
 

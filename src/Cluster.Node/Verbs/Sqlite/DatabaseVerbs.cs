@@ -41,7 +41,7 @@ internal static class DatabaseVerbs
         if (!File.Exists(database.Path)) return [database.Path, "no database", "-", "-", "-"];
         string wal = SizeOf(new FileInfo(database.Path + "-wal") is { Exists: true } file ? file.Length : 0);
         return StagingFolder.Peek(database.MetaPath) is { TxId.IsZero: false } position
-            ? [database.Path, "ok", position.TxId.ToString(), wal, position.ReplicatedTxId.ToString()]
+            ? [database.Path, position.IsFileForeign ? "replaced" : "ok", $"{position.TxId}", wal, $"{position.ReplicatedTxId}"]
             : [database.Path, "not initialized", "-", wal, "-"];
     }
 
@@ -62,7 +62,8 @@ internal static class DatabaseVerbs
         {
             var (database, meta) = config.FindLocal(parsed, parsed.GetValue(path)!);
             SqliteReplicator.Reset(database, new() { MetaPath = meta });
-            parsed.InvocationConfiguration.Output.WriteLine($"{database}: the local state is cleared. The next sync is a full copy.");
+            parsed.InvocationConfiguration.Output.WriteLine(
+                $"{database}: the local state is cleared. If the file differs from the backup, the next start needs -supersede.");
         });
         return command;
     }

@@ -4,7 +4,6 @@ using Cluster.Server.Logging;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Daemon.Service;
-using Cluster.Sqlite.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Verbs.Sqlite;
@@ -16,7 +15,17 @@ internal sealed class ReplicateVerb
     private readonly Option<string> _exec = new("--exec") { Description = "Runs a command and exits with it.", HelpName = "COMMAND" };
     private readonly Option<string> _socket = new("--socket") { Description = "Opens the control socket at this path.", HelpName = "PATH" };
     private readonly Option<string> _level = new("--log-level") { Description = $"One of {LogLevels.Names}.", HelpName = "LEVEL" };
-    private readonly Option<bool> _restore = new("--restore-if-db-not-exists") { Description = "First restores missing databases." };
+    private readonly Option<bool> _restore = new("--restore-if-db-not-exists")
+    {
+        Description = "Also restores the missing databases of a `dir`. Others are always restored.",
+    };
+
+    private readonly Option<string> _supersede = new("--supersede")
+    {
+        Description = "Makes the file the latest state of a backup that it does not continue, if that ends at this TXID.",
+        HelpName = "[DB=]TXID",
+    };
+
     private readonly Option<bool> _once = new("--once") { Description = "Syncs once and exits." };
     private readonly Option<bool> _snapshot = new("--force-snapshot") { Description = "With -once: also writes a snapshot." };
     private readonly Option<bool> _retention = new("--enforce-retention") { Description = "With -once: also applies retention." };
@@ -27,7 +36,7 @@ internal sealed class ReplicateVerb
     {
         _command = new("replicate", "Replicates databases to a folder or to S3 until it is stopped.")
         {
-            _pair, _exec, _socket, _level, _restore, _once, _snapshot, _retention,
+            _pair, _exec, _socket, _level, _restore, _supersede, _once, _snapshot, _retention,
         };
         _config = new ConfigOptions(_command);
         _command.SetAction(RunAsync);
@@ -100,10 +109,8 @@ internal sealed class ReplicateVerb
         if (parsed.GetValue(_exec) is { } exec) config = config with { Exec = exec };
         if (parsed.GetValue(_socket) is { } socket) config = config with { SocketPath = SqliteConfig.ExpandPath(socket) };
         if (parsed.GetValue(_restore))
-        {
-            var folders = config.Folders.Select(folder => folder with { Root = Restoring(folder.Root) });
-            config = config with { Databases = [.. config.Databases.Select(Restoring)], Folders = [.. folders] };
-        }
+            config = config with { Folders = [.. config.Folders.Select(folder => folder with { RestoresAll = true })] };
+        if (parsed.GetValue(_supersede) is { } choice) config = config.Superseding(choice);
 
         // LOG_LEVEL may be meant for the child process, so a value that is unknown here is no error.
         var level = parsed.GetValue(_level) is { } name
@@ -117,9 +124,6 @@ internal sealed class ReplicateVerb
         if (config is { Databases: [], Folders: [] } && (once || config.SocketPath is null))
             throw new SettingsException("no databases specified in configuration");
         return config with { LogLevel = level ?? config.LogLevel };
-
-        static DatabaseConfig Restoring(DatabaseConfig database) =>
-            database with { Options = database.Options with { RestoreIfMissing = true } };
     }
 
     /// <summary>One database's failure does not keep the others from being synced.</summary>

@@ -120,7 +120,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
         Assert.StartsWith("0 ", await RunAsync("reset -config @/c.yml @/a.db"));
         Assert.Contains("not initialized", await RunAsync("status -config @/c.yml @/a.db"));
         Assert.StartsWith("0 ", await RunAsync("replicate -config @/c.yml -once -force-snapshot -enforce-retention"));
-        Assert.True(File.Exists(Expand("@/r/ltx/9/0000000000000001-0000000000000002.ltx")));
+        Assert.True(File.Exists(Expand("@/r/ltx/9/0000000000000001-0000000000000001.ltx")));
     }
 
     [Fact]
@@ -178,12 +178,39 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Continuing_the_replica_of_another_database_warns()
+    public async Task The_replica_of_another_database_is_refused_before_the_command_runs_unless_its_TXID_is_named()
     {
         Write("@/b.db");
-        Assert.DoesNotContain("history", await RunAsync("replicate -once @/a.db @/r"));
-        Assert.Contains("restore -txid 0000000000000001", await RunAsync("replicate -once -log-level warn @/b.db @/r"));
-        Assert.DoesNotContain("history", await RunAsync("replicate -once -restore-if-db-not-exists @/c.db @/r"));
+        Assert.StartsWith("0 ", await RunAsync("replicate -once @/a.db @/r"));
+        Assert.Matches("(?s)^1 .*-supersede 0000000000000001", await RunAsync("replicate -exec @/none @/b.db @/r"));
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -supersede 0000000000000001 @/b.db @/r"));
+        Assert.Matches("(?s)^1 .*-supersede 0000000000000002", await RunAsync("replicate -once -supersede 0000000000000001 @/a.db @/r"));
+        Assert.StartsWith("0 ", await RunAsync("replicate -once @/c.db @/r"));
+        Assert.True(SqliteConnection.IsDatabase(Expand("@/c.db")));
+    }
+
+    [Fact]
+    public async Task In_a_folder_the_flag_names_its_database_and_a_deleted_one_stays_deleted()
+    {
+        File.WriteAllText(Expand("@/c.yml"), Expand("dbs: [{ dir: @, pattern: '*.db', replica: { path: @/r } }]"));
+        Write("@/b.db");
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -config @/c.yml"));
+        foreach (string file in Directory.GetFiles(_folder, "*.db*")) File.Delete(file);
+        Write("@/a.db");
+        Assert.Contains("name one", await RunAsync("replicate -once -config @/c.yml -supersede 0000000000000001"));
+        Assert.StartsWith("1 ", await RunAsync("replicate -once -config @/c.yml"));
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -config @/c.yml -supersede @/a.db=0000000000000001"));
+        Assert.False(File.Exists(Expand("@/b.db")));
+    }
+
+    [Fact]
+    public async Task Health_fails_when_another_replicator_has_continued_the_replica()
+    {
+        await StartAsync(OneDatabase);
+        Assert.StartsWith("0 ", await RunAsync("sync -wait -socket @/s @/a.db"));
+        Write("@/b.db");
+        Assert.StartsWith("0 ", await RunAsync("replicate -once -supersede 0000000000000001 @/b.db @/r"));
+        await UntilAsync("health/ready", "-supersede 0000000000000002");
     }
 
     [Theory]
@@ -196,6 +223,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     [InlineData("replicate -config @/c.yml @/a.db @/r", "-config flag")]
     [InlineData("replicate -once -exec true @/a.db @/r", "cannot be used with exec")]
     [InlineData("replicate -force-snapshot @/a.db @/r", "need -once")]
+    [InlineData("replicate -supersede 12 @/a.db @/r", "16 hexadecimal digits")]
     [InlineData("replicate -once @/none.db @/r", "does not exist")]
     [InlineData("replicate @/c.yml @/r", "not a SQLite database")]
     [InlineData("replicate -exec @/none @/a.db @/r", "cannot start")]

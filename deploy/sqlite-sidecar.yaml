@@ -38,7 +38,8 @@ spec:
         - name: replicator
           restartPolicy: Always
           image: localhost/cluster:0.7.0-preview
-          args: [sqlite, replicate, -restore-if-db-not-exists, -config, /etc/replica/litestream.yml]
+          # If the volume and the backup disagree, it exits, and its log says how to choose. The application then does not start.
+          args: [sqlite, replicate, -config, /etc/replica/litestream.yml]
           envFrom:
             - secretRef: {name: app-replica}
           ports:

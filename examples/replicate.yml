@@ -63,23 +63,22 @@ logging:
   stderr: false
 
 dbs:
-  # The database need not exist yet. Each takes eight file descriptors.
+  # A database that is missing or has 0 bytes is restored at the start, or else awaited. Each takes eight file descriptors.
   - path: /data/app.db
 
     # In place of path: all SQLite files in a folder whose names match. Each one's relative path is appended to the replica.
     # recursive includes subfolders, and watch follows databases that are created or deleted later.
-    # A restore brings back every matching database that has a backup, so delete the backup of one that is to stay deleted.
-    # `replicate -once -restore-if-db-not-exists` restores a whole folder.
+    # restore-if-db-not-exists, also as a flag, brings back every matching database that has a backup, even one that you have deleted.
+    # Delete a backup before you use its name for a new database.
     # dir: /data/tenants
     # pattern: "*.db"
     # recursive: false
     # watch: false
+    # restore-if-db-not-exists: false
 
     # The folder of the local state. The default is .NAME-replicate beside the database.
     # meta-path: /data/.app.db-replicate
 
-    # Restores a database that is missing or has 0 bytes, at the start.
-    restore-if-db-not-exists: false
     # How often commits are captured. Each capture is one file and one restorable state. If this key is not set, a sync-interval above
     # 1s gets one capture, and one more whenever the WAL has grown by min-checkpoint-page-count.
     monitor-interval: 1s

@@ -17,10 +17,8 @@ LABEL org.opencontainers.image.title="Cluster" \
 COPY --from=build /source/out /opt/cluster/
 COPY deploy/ready /opt/cluster/
 COPY hocon /opt/cluster/hocon/
-# The image files of earlier releases had the program in /var/lib/cluster-program.
-RUN ln -s Cluster.Node /opt/cluster/cluster && ln -s /opt/cluster /var/lib/cluster-program && \
-    ln -s /opt/cluster/Cluster.Node /usr/local/bin/cluster && install -d -o "$APP_UID" -g "$APP_UID" /var/lib/cluster
-ENV PATH=$PATH:/var/lib/cluster-program
+RUN ln -s Cluster.Node /opt/cluster/cluster && ln -s /opt/cluster/Cluster.Node /usr/local/bin/cluster && \
+    install -d -o "$APP_UID" -g "$APP_UID" /var/lib/cluster
 USER $APP_UID
 # The data folder is ./data.
 WORKDIR /var/lib/cluster
@@ -28,4 +26,5 @@ VOLUME /var/lib/cluster
 EXPOSE 7379 8379 4053
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["/opt/cluster/ready"]
 ENTRYPOINT ["cluster"]
-CMD ["node", "-D", "cluster.resp.host=0.0.0.0", "-D", "cluster.resp.announce-host=127.0.0.1"]
+# A new node makes a password for its clients, in data/keep/default.password.
+CMD ["start", "-D", "cluster.resp.host=0.0.0.0", "-D", "cluster.resp.announce-host=127.0.0.1"]

@@ -11,7 +11,7 @@ x-node: &node
     CLUSTER_STOP_WAIT: 10m
     # For `docker compose exec node-1 cluster status`.
     CLUSTER_SECRET: ${CLUSTER_SECRET:?put 32 random characters into .env, as docs/operations/production.md shows}
-    # Optional: the password of the clients.
+    # The password of the clients, as cluster.resp.password. Without one here or stored in the cluster, the nodes refuse to start.
     CLUSTER_CLIENT_PASSWORD:
   configs:
     - source: cluster
@@ -22,7 +22,7 @@ services:
     <<: *node
     hostname: node-1
     command: >-
-      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
+      start --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-1 -D akka.remote.dot-netty.tcp.hostname=node-1 -D cluster.resp.announce-port=7379
     ports: ["127.0.0.1:7379:7379", "127.0.0.1:8379:8379"]
     volumes: ["node-1:/var/lib/cluster"]
@@ -31,7 +31,7 @@ services:
     <<: *node
     hostname: node-2
     command: >-
-      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
+      start --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-2 -D akka.remote.dot-netty.tcp.hostname=node-2 -D cluster.resp.announce-port=7380
     ports: ["127.0.0.1:7380:7379", "127.0.0.1:8380:8379"]
     volumes: ["node-2:/var/lib/cluster"]
@@ -40,7 +40,7 @@ services:
     <<: *node
     hostname: node-3
     command: >-
-      node --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
+      start --config /etc/cluster/cluster.conf ${CLUSTER_OPTIONS:-}
       -D cluster.node-name=node-3 -D akka.remote.dot-netty.tcp.hostname=node-3 -D cluster.resp.announce-port=7381
     ports: ["127.0.0.1:7381:7379", "127.0.0.1:8381:8379"]
     volumes: ["node-3:/var/lib/cluster"]

@@ -106,6 +106,7 @@ spec:
             - name: CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: cluster, key: secret}}
           args:
+            # Another name of `start`. With it, a cluster that stores no settings can also go back to release 0.6.0.
             - node
             - --config=/etc/cluster/cluster.conf
             - -Dcluster.secret-file=/etc/cluster/secret

@@ -34,6 +34,6 @@ patches:
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.tls.key=/etc/cluster-tls/tls.key}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.resp.tls=on}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.resp.acl-file=/etc/cluster/users.acl}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.http.require-tls=on}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.http.require-credentials=on}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.http.require-tls=auto}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.http.require-credentials=auto}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: -Dcluster.log-format=json}

@@ -15,8 +15,7 @@ image:
   # The names of Secrets.
   pullSecrets: []
 
-# The set of defaults. Write "0.5" for a new cluster. It then reads its users and cluster-wide settings from these values once, when it is
-# founded, and keeps them. Empty = no set: each node follows these values at every start.
+# Has no effect, because there is only one set of defaults.
 defaults: ""
 
 # true or null = clients see one Redis server. false = they see a Redis Cluster.

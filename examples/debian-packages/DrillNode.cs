@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace DebianPackages;
 
-/// <summary>One node of a local three-node cluster, started with ./cluster node and the shipped configuration.</summary>
+/// <summary>One node of a local three-node cluster, with three shards and the default ports.</summary>
 public sealed partial class DrillNode(string repository, string folder, int number) : IDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(2) };
@@ -36,8 +36,7 @@ public sealed partial class DrillNode(string repository, string folder, int numb
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string argument in (string[])["node", "--config", $"hocon/three-nodes/{Name}.conf", "--data", Path.Combine(folder, Name)])
-            start.ArgumentList.Add(argument);
+        foreach (string argument in Arguments()) start.ArgumentList.Add(argument);
         var process = Process.Start(start) ?? throw new InvalidOperationException($"{Name} did not start");
         var log = new StreamWriter(Path.Combine(folder, $"{Name}.log"), append: true) { AutoFlush = true };
         var ready = new TaskCompletionSource();
@@ -70,6 +69,18 @@ public sealed partial class DrillNode(string repository, string folder, int numb
     public void Dispose()
     {
         if (Runs) Kill();
+    }
+
+    private string[] Arguments()
+    {
+        var seeds = Enumerable.Range(4053, 3).Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\"");
+        string[] definitions =
+        [
+            $"cluster.node-name={Name}", $"cluster.resp.port={Resp.Port}", $"cluster.http.port={8378 + number}",
+            $"akka.remote.dot-netty.tcp.port={4052 + number}", $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]",
+            "cluster.bootstrap-expect=3", "cluster.shards=3", "cluster.identity=cluster",
+        ];
+        return ["start", "--data", Path.Combine(folder, Name), .. definitions.SelectMany(definition => new[] { "-D", definition })];
     }
 
     [LibraryImport("libc", EntryPoint = "kill")]

@@ -6,7 +6,6 @@ var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddCluster(options =>
 {
     options.DataDirectory = "data/embedded";
-    options.Defaults = "0.5";
     builder.Configuration.Bind("Cluster", options);
 });
 builder.Services.AddSingleton<IConnectionMultiplexer>(services =>

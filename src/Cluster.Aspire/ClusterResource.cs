@@ -14,11 +14,9 @@ public sealed class ClusterResource : Resource, IResourceWithConnectionString
     /// <summary>Holds one folder for each node.</summary>
     public string DataDirectory { get; internal set; }
 
-    /// <summary>For StackExchange.Redis, and so for Aspire's Redis clients. It names all nodes.</summary>
-    /// <remarks>With a set of defaults it also has the recommended timeouts.</remarks>
-    public ReferenceExpression ConnectionStringExpression => Settings.ContainsKey("cluster.defaults")
-        ? ReferenceExpression.Create($"{Addresses("redis")},{RecommendedConnection.StackExchangeOptions}")
-        : Addresses("redis");
+    /// <summary>For StackExchange.Redis, and so for Aspire's Redis clients. It has all nodes and the recommended timeouts.</summary>
+    public ReferenceExpression ConnectionStringExpression =>
+        ReferenceExpression.Create($"{Addresses("redis")},{RecommendedConnection.StackExchangeOptions}");
 
     /// <summary>The nodes' HTTP ports as HOST:PORT, separated by commas. SQL and buckets are served there.</summary>
     public ReferenceExpression HttpAddresses => Addresses("http");

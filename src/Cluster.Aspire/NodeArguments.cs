@@ -28,7 +28,8 @@ internal static class NodeArguments
             $"akka.cluster.seed-nodes=[{string.Join(',', seeds)}]",
         ];
         string folder = Path.Combine(cluster.DataDirectory, NameOf(index));
-        return [.. Program(), "node", "--standalone", "--data", folder, .. definitions.SelectMany(text => new[] { "-D", text })];
+        // A cluster that stores no settings has its identity only from --standalone.
+        return [.. Program(), "start", "--standalone", "--data", folder, .. definitions.SelectMany(text => new[] { "-D", text })];
     }
 
     public static string NameOf(int index) => $"node-{index + 1}";

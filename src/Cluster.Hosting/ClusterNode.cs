@@ -6,6 +6,7 @@ using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
 using Cluster.Server.Http;
 using Cluster.Server.Settings;
+using Cluster.Server.Start;
 using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -261,31 +262,38 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         if (_ended.Task.IsCompleted) throw new ClusterNodeException(_failure?.Message ?? "The node was stopped.", _failure);
     }
 
-    private async Task<(LoadedSettings, DiscoveredSeeds?, DepartureMark)> PrepareAsync()
+    private async Task<(PreparedStart, DiscoveredSeeds?, DepartureMark)> PrepareAsync()
     {
-        // Until the seed nodes are known, only a sole founder passes the checks.
-        var loaded = _options.DiscoveryService is null ? _options.Load() : _options.Load("cluster.bootstrap-expect=1");
-        var mark = new DepartureMark(loaded.Settings.DataDir);
+        var request = _options.Request();
+        var given = SettingsLoader.Peek(SettingsLoader.LayersOf(request.Files, request.Definitions, request.Data));
+        var mark = new DepartureMark(SettingsResolver.Folder(given));
         string[] former = mark.Prepare();
         DiscoveredSeeds? found = null;
-        if (_options.DiscoveryService is not null)
-        {
-            var system = Application?.Invoke() ?? throw new SettingsException("DiscoveryService needs a host with an ActorSystem");
-            found = new DiscoveredSeeds(system, _options, loaded.Settings, Log);
-            await found.StartAsync(() => Host?.Health.Shards?.HearsAll == true, Task.WhenAny(_stop.Task, _ended.Task));
-            if (found.Count == 0) throw new SettingsException($"the service {_options.DiscoveryService} has given no seed nodes");
-        }
+        bool hasMoreSeeds = former.Length > 0 || _options.DiscoveryService is not null;
+        request = request with { Rejoins = former.Length > 0, FindSeeds = hasMoreSeeds ? FindSeedsAsync : null };
+        var start = await request.PrepareAsync().ConfigureAwait(false);
+        foreach (string note in start.Notes) Log.LogWarning("{Note}", note);
+        return (start, found, mark);
 
-        string seeds = string.Join(',', former.Union(found ?? loaded.Settings.SeedNodes.AsEnumerable()).Select(Definition.Quote));
-        if (former.Length > 0) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]", "cluster.bootstrap-expect=0");
-        else if (found is not null) loaded = _options.Load($"akka.cluster.seed-nodes=[{seeds}]");
-        return (loaded, found, mark);
+        async Task<string> FindSeedsAsync(ClusterSettings settings)
+        {
+            if (_options.DiscoveryService is not null) found = await DiscoverAsync(settings).ConfigureAwait(false);
+            return $"{SettingsResolver.SeedNodesKey}={Definition.ListOf(former.Union(found ?? settings.SeedNodes.AsEnumerable()))}";
+        }
+    }
+
+    private async Task<DiscoveredSeeds> DiscoverAsync(ClusterSettings settings)
+    {
+        var system = Application?.Invoke() ?? throw new SettingsException("DiscoveryService needs a host with an ActorSystem");
+        var found = new DiscoveredSeeds(system, _options, settings, Log);
+        await found.StartAsync(() => Host?.Health.Shards?.HearsAll == true, Task.WhenAny(_stop.Task, _ended.Task));
+        return found.Count > 0 ? found : throw new SettingsException($"the service {_options.DiscoveryService} has given no seed nodes");
     }
 
     /// <summary>Returns false if the node has to start again, with the settings of the cluster that it has joined.</summary>
-    private async Task<bool> RunHostAsync(LoadedSettings loaded, DiscoveredSeeds? seeds, DepartureMark mark)
+    private async Task<bool> RunHostAsync(PreparedStart start, DiscoveredSeeds? seeds, DepartureMark mark)
     {
-        await using var host = new NodeHost(loaded, TextWriter.Null, _logs) { Seeds = seeds };
+        await using var host = new NodeHost(start.Settings, TextWriter.Null, _logs) { Seeds = seeds, BringsArchive = start.BringsArchive };
         await host.StartAsync().ConfigureAwait(false);
         (_departure, _host) = (new Departure(host, mark, Log), host);
         if (_listening.TrySetResult()) _ = SettleAsync();
@@ -313,9 +321,9 @@ public sealed class ClusterNode : IAsyncDisposable, IDisposable
         try
         {
             if (_stop.Task.IsCompleted) return;
-            var (loaded, seeds, mark) = await PrepareAsync().ConfigureAwait(false);
+            var (start, seeds, mark) = await PrepareAsync().ConfigureAwait(false);
             bool hasEnded = false;
-            while (!hasEnded) hasEnded = await RunHostAsync(loaded, seeds, mark).ConfigureAwait(false);
+            while (!hasEnded) hasEnded = await RunHostAsync(start, seeds, mark).ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Cluster.Node.Configuration;
 using Cluster.Server.Settings;
+using Cluster.Server.Start;
 
 namespace Cluster.Hosting;
 
@@ -9,10 +10,7 @@ namespace Cluster.Hosting;
 /// </summary>
 public sealed class ClusterOptions
 {
-    /// <summary>
-    /// A set of safer defaults, such as "0.5", which `cluster start` uses. A new cluster then acts like one Redis, and stores its users and
-    /// settings for all nodes.
-    /// </summary>
+    /// <summary>Has no effect, because there is only one set of defaults.</summary>
     public string? Defaults { get; set; }
 
     /// <summary>Unique in the cluster. The default is "node-1".</summary>
@@ -37,7 +35,7 @@ public sealed class ClusterOptions
     public int? BootstrapExpect { get; set; }
 
     /// <summary>
-    /// Acts like one Redis, as `--standalone` does: a new cluster gets one replicated shard, and clients may combine any keys.
+    /// Acts like one Redis, as `--standalone` does. A new cluster does so anyway, but one that stores no settings has it only from here.
     /// </summary>
     public bool Standalone { get; set; }
 
@@ -68,15 +66,13 @@ public sealed class ClusterOptions
     /// <summary>The name or number of their remoting port. The default is the discovered one, or else that of this node.</summary>
     public string? DiscoveryPort { get; set; }
 
-    /// <param name="overrides">As -D takes them.</param>
-    internal LoadedSettings Load(params string[] overrides)
+    internal StartRequest Request()
     {
         if (MinimumNodes < 1) throw new SettingsException($"{nameof(MinimumNodes)}: expected at least 1, got {MinimumNodes}");
         if (DiscoveryPort is not null && DiscoveryService is null)
             throw new SettingsException($"{nameof(DiscoveryPort)} needs {nameof(DiscoveryService)}");
         (string Key, string? Value)[] definitions =
         [
-            (DefaultSets.Key, Text(Defaults)),
             ("cluster.node-name", Text(NodeName)),
             ("cluster.data-dir", Text(DataDirectory)),
             ("cluster.resp.port", Number(Port)),
@@ -92,7 +88,7 @@ public sealed class ClusterOptions
             ("akka.coordinated-shutdown.run-by-clr-shutdown-hook", "off"),
         ];
         var given = definitions.Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}");
-        return SettingsLoader.Load([.. ConfigFiles], [.. given, .. overrides], dataDir: null);
+        return new StartRequest([.. ConfigFiles], [.. given], Data: null);
     }
 
     private static string? Text(string? text) => text is null ? null : Definition.Quote(text);

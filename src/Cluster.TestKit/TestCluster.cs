@@ -4,8 +4,7 @@ using Cluster.Server.Settings;
 namespace Cluster.TestKit;
 
 /// <summary>
-/// Nodes for a test, each a process on loopback with a temporary folder. They have the settings of `cluster start`. Disposing ends them and
-/// deletes their data.
+/// Nodes for a test, each a process on loopback with a temporary folder. Disposing ends them and deletes their data.
 /// </summary>
 public sealed class TestCluster : IAsyncDisposable, IDisposable
 {
@@ -82,7 +81,6 @@ public sealed class TestCluster : IAsyncDisposable, IDisposable
         for (int i = 1; i <= count; i++) _nodes.Add(new TestNode($"node-{i}", In($"node-{i}"), switchboard));
         File.WriteAllText(In("usual.conf"), Definition.FileOf(new Dictionary<string, string>
         {
-            [DefaultSets.Key] = DefaultSets.Newest,
             ["cluster.memory-limit"] = "512MiB",
             ["cluster.bootstrap-expect"] = $"{count}",
             ["akka.cluster.seed-nodes"] = Definition.ListOf(_nodes.Select(node => node.SeedAddress)),

@@ -48,8 +48,9 @@ public sealed class AppHostTests : IDisposable
         using var http = new HttpClient();
         string? address = await store.Resource.HttpAddresses.GetValueAsync(_patience.Token);
         Assert.Contains("shop", await http.GetStringAsync($"http://{address}/api/sqlite"));
+        string? forRedis = await store.Resource.ConnectionStringExpression.GetValueAsync(_patience.Token);
         Assert.Equal(
-            $"Hosts={await store.Resource.ConnectionStringExpression.GetValueAsync(_patience.Token)}:{address!.Split(':')[1]}",
+            $"Hosts={forRedis!.Split(',')[0]}:{address!.Split(':')[1]}",
             await store.Resource.ClientConnectionString.GetValueAsync(_patience.Token));
     }
 

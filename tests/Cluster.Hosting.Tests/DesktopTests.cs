@@ -192,7 +192,7 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
     }
 
     private NodeProcess StartLocal() => _local = NodeProcess.Start(
-        "local", "--data", Root, "-D", $"cluster.archive.url={Path.Combine(Root, "archive")}",
+        "start", "--nodes", "3", "--data", Root, "-D", $"cluster.archive.url={Path.Combine(Root, "archive")}",
         "-D", "cluster.election-timeout=3s", "-D", "cluster.write-timeout=20s", // All of Wine's sockets wait for one thread.
         "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", $"akka.remote.dot-netty.tcp.port={Ports.TakeRange(3)}");
 

@@ -25,6 +25,7 @@ public class GuideTests(ITestOutputHelper log)
         {
             using var folder = new TemporaryFolder();
             File.CreateSymbolicLink(Path.Combine(folder.Path, "cluster"), BuiltProgram.File);
+            Directory.CreateSymbolicLink(Path.Combine(folder.Path, "hocon"), Repository.Path("hocon"));
             using var terminal = new Terminal(folder.Path, ownNetwork: true, Client.Patience);
             await new ShownCommands(terminal, log).RunAsync(Repository.Text(guide));
         });

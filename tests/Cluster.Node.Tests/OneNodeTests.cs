@@ -47,7 +47,7 @@ public class OneNodeTests
     }
 
     [Fact]
-    public async Task SIGTERM_ends_the_node_with_code_0_and_nothing_on_stdout_but_the_ready_line()
+    public async Task SIGTERM_ends_the_node_with_code_0_and_nothing_on_stdout_but_the_ready_line_and_how_to_connect()
     {
         using var folder = new TemporaryFolder();
         using var node = NodeProcess.StartNode(folder.Path, "cluster.node-name=n7", "cluster.shards=2");
@@ -65,7 +65,7 @@ public class OneNodeTests
 
         node.Terminate();
         Assert.Equal(0, await node.ExitCodeAsync());
-        await Assert.ThrowsAsync<EndOfStreamException>(node.LineAsync);
+        Assert.Matches(@"^connect to .*\n\.NET: .*\n\z", await node.RestAsync());
         Assert.False(File.Exists(Path.Combine(folder.Path, "node.pid")));
     }
 
@@ -115,7 +115,7 @@ public class OneNodeTests
         using var folder = new TemporaryFolder();
         int port = Ports.Take();
         using var cluster = NodeProcess.Start(
-            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
+            "start", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
             $"akka.remote.dot-netty.tcp.port={port}");
         var ready = await cluster.ReadyAsync();
         Assert.Equal("node-1", ready.Name);
@@ -135,7 +135,7 @@ public class OneNodeTests
         using var folder = new TemporaryFolder();
         int port = Ports.Take();
         using var cluster = NodeProcess.Start(
-            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
+            "start", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
             $"akka.remote.dot-netty.tcp.port={port}");
         await cluster.ReadyAsync();
         cluster.Terminate();
@@ -150,7 +150,7 @@ public class OneNodeTests
     {
         using var folder = new TemporaryFolder();
         using var cluster = NodeProcess.Start(
-            "local", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0",
+            "start", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0",
             "-D", $"akka.remote.dot-netty.tcp.port={Ports.Take()}");
         await cluster.ReadyAsync();
         string pidFile = Path.Combine(folder.Path, "node-1", "node.pid");

@@ -23,6 +23,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         using var proxy = new S3Proxy(server.Endpoint);
         string url = Url(server.Endpoint);
         var written = new Dictionary<string, string>();
+        await LiveAsync(S3Server.Key, static _ => Task.CompletedTask);
         await LiveAsync("stranger", async node =>
         {
             await WriteAsync(node, written, 50);
@@ -108,7 +109,8 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
     [Trait("Guarantee", "G45")]
     public async Task A_disk_that_filled_up_during_an_archive_outage_is_freed_afterwards()
     {
-        string mount = Path.Combine(_folder.Path, "mounted"), url = Path.Combine(mount, "archive"), value = new('x', 48 << 10);
+        string url = Path.Combine(_folder.Path, "mounted", "archive"), value = new('x', 48 << 10);
+        var mount = new ArchiveMount(Path.GetDirectoryName(url)!);
         using var disk = new SmallDisk(Path.Combine(_folder.Path, "node"), 40 << 20);
         var written = new Dictionary<string, string>();
         using var node = Node(
@@ -116,7 +118,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
             "cluster.free-bytes-high=12MiB", "cluster.reserve-bytes=1MiB");
         await RunAsync(node, async () =>
         {
-            await node.StartAsync();
+            await mount.StartWithoutAsync(node);
             using var client = node.Connect();
 
             // Overwrite the same keys, so that only the log grows. The log cannot be deleted before it is archived.
@@ -129,7 +131,7 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
                 return reply.Text.StartsWith("MISCONF", StringComparison.Ordinal) ? null : $"{writes} writes";
             });
             await ArchiveCommand.StatusTellsAsync(node, "create or mount it");
-            Directory.CreateDirectory(mount);
+            mount.Return();
 
             // Otherwise the back-off could delay the next attempt for too long.
             Assert.Equal(0, (await ArchiveCommand.RunAsync(node.Log, "snapshot", "--http", $"127.0.0.1:{node.HttpPort}")).Code);

@@ -61,9 +61,10 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
         using var node = new Member(
             "archived", Path.Combine(_store.Path, "node"), 0, $"cluster.archive.url={late}", "cluster.archive.max-behind-bytes=1MiB",
             "cluster.segment-bytes=64KiB");
+        var mount = new ArchiveMount(Path.GetDirectoryName(late)!);
         try
         {
-            await node.StartAsync();
+            await mount.StartWithoutAsync(node);
             using var client = node.Connect();
             string value = new('x', 16 << 10);
             int written = 0;
@@ -81,7 +82,7 @@ public sealed class ArchiveScenarios(ITestOutputHelper output) : IDisposable
             Assert.Equal(1, await CodeAsync(node.Log, "status", "--http", $"127.0.0.1:{node.HttpPort}"));
             Assert.NotNull((await client.AnswerAsync("GET", "key:0")).Text);
 
-            Directory.CreateDirectory(Path.GetDirectoryName(late)!);
+            mount.Return();
             var back = await Poll.UntilAsync(
                 "writes go on by themselves", async () => (await client.CallAsync("SET", "after", "1")).IsOk ? null : "refused");
             output.WriteLine($"{written} writes before they were refused; they went on {back.TotalSeconds:F1} s after the store was there");

@@ -76,7 +76,7 @@ public class StartScenarios(ITestOutputHelper output)
         int resp = Ports.TakeRange(3), http = Ports.TakeRange(3), remoting = Ports.TakeRange(3);
         var log = new NodeLog("local");
         using var local = NodeProcess.Start(
-            log, "local", "--nodes", "3", "--data", folder.Path,
+            log, "start", "--nodes", "3", "--data", folder.Path,
             "-D", $"cluster.resp.port={resp}", "-D", $"cluster.http.port={http}", "-D", $"akka.remote.dot-netty.tcp.port={remoting}");
         try
         {

@@ -39,6 +39,7 @@ spec:
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
         {{- include "cluster.env" (list $root "127.0.0.1") | nindent 8 }}
       args:
+        {{- /* Another name of `start`. With it, a cluster that stores no settings can also go back to release 0.6.0. */}}
         - node
         - --config=/etc/cluster/discovery.conf
         - --config=/etc/cluster/cluster.conf

@@ -22,29 +22,24 @@ Every node gets the same limit, which the smallest volume decides.
 
 {{/*
 The settings of a role. A change restarts its pods. Takes (list $ ROLE).
-With a set of defaults, the chart adds no default of its own to what the set decides or the cluster stores.
+The chart has no defaults of its own for what a new cluster stores. It writes out identity and the two keys of HTTP, because a cluster that
+stores no settings has other defaults for them.
 */}}
 {{- define "cluster.settings" -}}
 {{- $root := first . }}
 {{- $role := last . }}
 {{- $values := $root.Values }}
 {{- $group := get $values (print $role "s") }}
-{{- $hasNoSet := not $values.defaults }}
 {{- $everywhere := ternary "::" "0.0.0.0" (default false $values.ipv6) }}
 {{- $log := include "cluster.retainedLog" $root -}}
 cluster {
-  {{- with $values.defaults }}
-  defaults = {{ quote . }}
-  {{- end }}
   role = {{ $role }}
   region = ${?POD_ZONE}
   data-dir = "/var/lib/cluster/data"
-  {{- if or $hasNoSet $values.shards }}
-  shards = {{ $values.shards | default 1 }}
+  {{- if $values.shards }}
+  shards = {{ $values.shards }}
   {{- end }}
-  {{- if or $hasNoSet (kindIs "bool" $values.standalone) }}
   identity = {{ ternary "cluster" "standalone" (eq (toString $values.standalone) "false") }}
-  {{- end }}
   log-format = json
   memory-limit = {{ div (mul 9 (include "cluster.mebibytes" $group.memory)) 10 }}MiB
   wal-keep-bytes = {{ min 1024 $log }}MiB
@@ -54,26 +49,22 @@ cluster {
   resp.acl-file = "/etc/cluster-credentials/users.acl"
   resp.host = "{{ $everywhere }}"
   http.host = "{{ $everywhere }}"
-  {{- if $hasNoSet }}
-  http.require-credentials = on
-  {{- end }}
+  http.require-credentials = auto
   {{- if $values.tls.enabled }}
   tls.certificate = "/etc/cluster-tls/tls.crt"
   tls.key = "/etc/cluster-tls/tls.key"
   resp.tls = on
-  {{- if $hasNoSet }}
-  http.require-tls = on
-  {{- end }}
+  http.require-tls = auto
   {{- end }}
   {{- with include "cluster.archiveUrl" $root }}
   archive.url = {{ quote . }}
-  {{- if or $hasNoSet $values.archive.keepFor }}
-  archive.keep-for = {{ $values.archive.keepFor | default "7d" }}
+  {{- if $values.archive.keepFor }}
+  archive.keep-for = {{ $values.archive.keepFor }}
   {{- end }}
-  {{- if or $hasNoSet $values.archive.recipients }}
+  {{- if $values.archive.recipients }}
   archive.recipients = {{ toJson $values.archive.recipients }}
   {{- end }}
-  {{- if or $hasNoSet $values.archive.replaces }}
+  {{- if $values.archive.replaces }}
   archive.replaces = {{ toJson $values.archive.replaces }}
   {{- end }}
   {{- end }}

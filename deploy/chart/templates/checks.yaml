@@ -16,8 +16,8 @@
 {{- if eq (toString .Values.enabled) "false" }}
 {{- fail (printf "enabled: it works only if the parent chart's dependency has `condition: %s.enabled`" .Chart.Name) }}
 {{- end }}
-{{- /* Values without `defaults` may be those of a running release, whose names must stay. */}}
-{{- if and .Values.defaults (contains "/charts/" .Template.BasePath) (not .Values.fullnameOverride) }}
+{{- /* The names of a running release must stay. */}}
+{{- if and .Release.IsInstall (not .Values.job.task) (contains "/charts/" .Template.BasePath) (not .Values.fullnameOverride) }}
 {{- fail (printf "fullnameOverride: a dependency needs a name beside its parent's. If the cluster exists, its name is %s" $name) }}
 {{- end }}
 {{- if and .Values.archive.url .Values.archive.claim }}

@@ -1,4 +1,4 @@
 var builder = DistributedApplication.CreateBuilder(args);
-var store = builder.AddCluster("store", nodes: 3).WithSetting("cluster.defaults", "0.5");
+var store = builder.AddCluster("store", nodes: 3);
 builder.AddProject<Projects.Visits>("visits").WithHttpEndpoint().WithReference(store).WaitFor(store);
 builder.Build().Run();

@@ -3,17 +3,16 @@ using Cluster.Node.Configuration;
 using Cluster.Node.Local;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
+using Cluster.Server.Start;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Launching;
 
-/// <summary>
-/// The one path of `node`, `local` and `start`. It runs a node in this process, or several in child processes, which each take this path
-/// again. A verb only gives its definitions, its number of nodes and its <see cref="Preset"/>.
-/// </summary>
-/// <param name="Definitions">Those that the verb's options stand for come first, so that -D overrides them.</param>
-internal sealed record Launch(string[] Files, string[] Definitions, string? Data)
+/// <summary>Runs a node in this process, or several in child processes, which each take this path again.</summary>
+internal sealed record Launch(StartRequest Request)
 {
     /// <summary>Null runs one node in this process.</summary>
     public int? Nodes { get; init; }
@@ -22,21 +21,27 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
     public bool WithParent { get; init; }
 
     /// <summary>Returns the exit code.</summary>
-    public Task<int> RunAsync(Preset preset, InvocationConfiguration console) =>
-        Nodes is { } count ? RunSeveralAsync(preset, count, console) : RunOneAsync(preset, console);
+    public Task<int> RunAsync(InvocationConfiguration console) =>
+        Nodes is { } count ? RunSeveralAsync(count, console) : RunOneAsync(console);
+
+    /// <summary>A single node would refuse that line. A restored one would begin to archive again.</summary>
+    private static string? ProblemOfRepeating(NodeHost host) =>
+        host.Health.Settings?.Settings.WithOwnArchive() is not null && host.Health.Verdict.Nodes.Length == 1
+            ? "its line names an archive, which the cluster has ended: stop it, and start it without that"
+            : null;
 
     /// <summary>A pipe is empty the second time, so the node would come back without its folder or its password.</summary>
-    private string? ProblemOfRunningAgain(Preset preset, LoadedSettings loaded, NodeHost host) =>
+    private string? ProblemOfRunningAgain(LoadedSettings loaded, NodeHost host) =>
         loaded.Layers.Select(layer => layer.Pipe).OfType<string>().FirstOrDefault() is { } pipe
             ? $"its configuration came through the pipe {pipe}, which cannot be read again: stop it and start it by hand"
-            : ProcessCalls.ProblemOfRunningAgain() ?? ProblemOfFiles(loaded) ?? preset.ProblemOfRepeating(host);
+            : ProcessCalls.ProblemOfRunningAgain() ?? ProblemOfFiles(loaded) ?? ProblemOfRepeating(host);
 
     /// <summary>Reads the operator's files again, as the next start will.</summary>
     private string? ProblemOfFiles(LoadedSettings loaded)
     {
         try
         {
-            if (Files is not []) SettingsLoader.Load([.. loaded.Layers.Select(Reread)]);
+            if (Request.Files is not []) SettingsLoader.Load([.. loaded.Layers.Select(Reread)]);
             return null;
         }
         catch (SettingsException e)
@@ -44,19 +49,36 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
             return $"its next start would fail: {e.Message}";
         }
 
-        ConfigLayer Reread(ConfigLayer layer) => layer.IsFile && Files.Contains(layer.Origin) ? ConfigLayer.FromFile(layer.Origin) : layer;
+        ConfigLayer Reread(ConfigLayer layer) =>
+            layer.IsFile && Request.Files.Contains(layer.Origin) ? ConfigLayer.FromFile(layer.Origin) : layer;
     }
 
-    private async Task<int> RunOneAsync(Preset preset, InvocationConfiguration console)
+    private async Task<PreparedStart> PrepareAsync(TextWriter errors)
+    {
+        var start = await Request.PrepareAsync().ConfigureAwait(false);
+        foreach (string note in start.Notes) await errors.WriteLineAsync($"cluster: {note}").ConfigureAwait(false);
+        if (start.Folder.IsMember && LocalAccess.Publish(start.Folder, start.Settings.Settings) is { } problem)
+            await errors.WriteLineAsync($"cluster: {problem}").ConfigureAwait(false);
+        return start;
+    }
+
+    private void Guide(NodeHost host, PreparedStart start)
+    {
+        var guide = new StartGuide(start.Folder);
+        if (start.Folder.IsMember || !WithParent) host.Greeting = guide.Lines;
+        if (start.Folder is { IsMember: true, JoinedPin: null }) host.FindArchiveKey = () => guide.FindArchiveKey(host.Settings.NodeName);
+    }
+
+    private async Task<int> RunOneAsync(InvocationConfiguration console)
     {
         var stopWait = StopWait.OfEnvironment();
         var parentAsked = new Lazy<Task>(() => WithParent ? ParentWatch.WhenAskedAsync() : Task.Delay(Timeout.Infinite));
         while (true)
         {
-            var (loaded, prepare) = await preset.LoadAsync(this, console.Error).ConfigureAwait(false);
-            // Under `cluster local` a second Ctrl-C ends the parent, and so its nodes.
+            var start = await PrepareAsync(console.Error).ConfigureAwait(false);
+            // Under --nodes a second Ctrl-C ends the parent, and so its nodes.
             using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: WithParent);
-            var running = RunUntilRestartAsync(preset, loaded, prepare, console, signals, stopWait, parentAsked);
+            var running = RunUntilRestartAsync(start, console, signals, stopWait, parentAsked);
             if (await running.ConfigureAwait(false) is { } code) return code;
 
             // A signal that has come since the node stopped would be lost with this program.
@@ -69,9 +91,9 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
 
     /// <summary>Returns the exit code, or null if the node has stopped to start again.</summary>
     private async Task<int?> RunUntilRestartAsync(
-        Preset preset, LoadedSettings loaded, Action<NodeHost>? prepare, InvocationConfiguration console, StopSignals signals,
-        StopWait stopWait, Lazy<Task> parentAsked)
+        PreparedStart start, InvocationConfiguration console, StopSignals signals, StopWait stopWait, Lazy<Task> parentAsked)
     {
+        var loaded = start.Settings;
         using var output = new ServerOutput(console.Output, console.Error);
         var stopAsked = Task.WhenAny(signals.WhenAskedAsync(), parentAsked.Value);
         var restart = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -86,13 +108,13 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
         while (true)
         {
             var logs = new LoggerFactory(otlp is null ? [log] : [log, otlp]);
-            var host = new NodeHost(loaded, output, logs) { OwnsProcess = true };
+            var host = new NodeHost(loaded, output, logs) { OwnsProcess = true, BringsArchive = start.BringsArchive };
             var nodeLog = logs.CreateLogger("node");
             int code;
             await using (host.ConfigureAwait(false))
             {
-                host.Health.Restart = new SelfRestart(() => ProblemOfRunningAgain(preset, loaded, host), () => restart.TrySetResult());
-                prepare?.Invoke(host);
+                host.Health.Restart = new SelfRestart(() => ProblemOfRunningAgain(loaded, host), () => restart.TrySetResult());
+                Guide(host, start);
                 await host.StartAsync().ConfigureAwait(false);
                 using var ended = new CancellationTokenSource();
                 var mayStop = stopWait.UntilAsync(signals, host, nodeLog, ended.Token);
@@ -108,9 +130,26 @@ internal sealed record Launch(string[] Files, string[] Definitions, string? Data
         }
     }
 
-    private async Task<int> RunSeveralAsync(Preset preset, int count, InvocationConfiguration console)
+    /// <summary>Each node gets its own values as a file too, so that `cluster start --data FOLDER` brings one back.</summary>
+    private async Task<LocalPlan> PlanAsync(int count)
     {
-        var plan = await preset.PlanAsync(this, count).ConfigureAwait(false);
+        var given = SettingsLoader.Peek(SettingsLoader.LayersOf(Request.Files, Request.Definitions, Request.Data));
+        if (Request is not { Listen: null, Token: null, Authority: null } || SecretsFolder.NamedBy(given) is not null)
+            throw new NodeRefusedException($"--nodes runs on loopback: it goes with none of --listen, --join, {TokenSource.Variable}, "
+                + $"--authority and {SecretSection.SecretsDir.Key}");
+        var plan = LocalPlan.Create(count, Request.Definitions, Request.Data, Request.Files);
+        string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
+        if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
+            throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
+        if (!plan.Nodes.Any(node => ShardFolders.AreIn(node.Folder)))
+            await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: false).ConfigureAwait(false);
+        foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);
+        return plan with { Greeting = StartGuide.ForLoopback };
+    }
+
+    private async Task<int> RunSeveralAsync(int count, InvocationConfiguration console)
+    {
+        var plan = await PlanAsync(count).ConfigureAwait(false);
         using var signals = new StopSignals(HangUp.Stops);
         using var output = new ServerOutput(console.Output, console.Error);
         using var errors = new ServerOutput(console.Error, console.Error);

@@ -36,7 +36,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
         var settings = loaded.Settings;
         if (settings.Remoting.Port == 0)
             throw new SettingsException(
-                "akka.remote.dot-netty.tcp.port: `cluster local` needs a fixed port, so that the nodes can find each other");
+                "akka.remote.dot-netty.tcp.port: --nodes needs a fixed port, so that the nodes can find each other");
         CheckPorts(settings, nodes);
         string[] given = [.. (files ?? []).SelectMany(file => new[] { "--config", file }), .. definitions.SelectMany(Define)];
         return new LocalPlan([.. Enumerable.Range(0, nodes).Select(index =>
@@ -45,7 +45,7 @@ internal sealed record LocalPlan(ImmutableArray<LocalNode> Nodes)
             string name = own["cluster.node-name"];
             string folder = Path.Combine(settings.DataDir, name);
             var last = own.SelectMany(setting => Define($"{setting.Key}={setting.Value}"));
-            return new LocalNode(name, ["node", "--data", folder, .. given, .. last]) { Folder = folder, Own = own };
+            return new LocalNode(name, ["start", "--data", folder, .. given, .. last]) { Folder = folder, Own = own };
         })]);
     }
 

@@ -21,10 +21,9 @@ internal static class ClusterProgram
         output.NewLine = errors.NewLine = "\n"; // the same output on every system
         if (arguments is ["help", .. var topic]) arguments = [.. topic, "--help"];
         if (arguments is [SqliteVerb.Name, ..]) return await SqliteVerb.RunAsync(arguments, output, errors).ConfigureAwait(false);
-        bool isNode = WithVerb(arguments)[0] is "node" or StartVerb.Name;
+        bool isNode = WithVerb(arguments)[0] is StartVerb.Name or StartVerb.OtherName;
         var root = new RootCommand("A sharded, replicated, durable store that speaks the Redis protocol.") { HelpName = "cluster" };
         root.Add(StartVerb.Create());
-        root.Add(NodeVerb.Create());
         if (!isNode) AddOtherVerbs(root, arguments);
         if (UsageError.OfVerbs(root, arguments) is { } unknown) return Refuse(errors, unknown);
         var parsed = root.Parse(WithVerb(arguments), new ParserConfiguration { ResponseFileTokenReplacer = null });
@@ -52,7 +51,7 @@ internal static class ClusterProgram
     /// <summary>Every verb with all its subverbs. A run builds only those that it needs.</summary>
     public static IEnumerable<Command> AllVerbs()
     {
-        RootCommand root = [StartVerb.Create(), NodeVerb.Create()];
+        RootCommand root = [StartVerb.Create()];
         AddOtherVerbs(root, [BucketVerb.Name]);
         return root.Subcommands.Select(verb => verb.Name == SqliteVerb.Name ? SqliteVerb.Create([]) : verb);
     }
@@ -60,7 +59,7 @@ internal static class ClusterProgram
     /// <summary>A node starts sooner without them.</summary>
     private static void AddOtherVerbs(RootCommand root, string[] arguments)
     {
-        root.Add(LocalVerb.Create());
+        root.Add(SecretsVerb.Create());
         root.Add(StatusVerb.Create());
         root.Add(StatusVerb.CreateNodes());
         root.Add(TokenVerb.Create());
@@ -88,11 +87,11 @@ internal static class ClusterProgram
         root.Add(VersionVerb.Create());
     }
 
-    /// <summary>The default verb is `node`.</summary>
+    /// <summary>The default verb is `start`.</summary>
     private static string[] WithVerb(string[] arguments)
     {
         bool verb = arguments.Length > 0 && (!arguments[0].StartsWith('-') || arguments[0] is "--help" or "-h" or "-?" or "--version");
-        return verb ? arguments : ["node", .. arguments];
+        return verb ? arguments : [StartVerb.Name, .. arguments];
     }
 
     private static int Refuse(TextWriter errors, string message)

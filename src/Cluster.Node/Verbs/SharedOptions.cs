@@ -38,14 +38,6 @@ internal static class SharedOptions
         return option;
     }
 
-    public static Option<bool> Standalone() => new("--standalone")
-    {
-        Description = "Acts like one Redis: short for -D cluster.shards=1 -D cluster.identity=standalone.",
-    };
-
-    public static string[] WithStandalone(bool isStandalone, string[] definitions) =>
-        isStandalone ? ["cluster.shards=1", "cluster.identity=standalone", .. definitions] : definitions;
-
     public static Option<string[]> Definitions() => new("-D")
     {
         Description = "Sets one configuration key; may be repeated, overrides the files.",

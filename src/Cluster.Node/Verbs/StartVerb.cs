@@ -1,15 +1,15 @@
 using System.CommandLine;
 using Cluster.Node.Launching;
 using Cluster.Node.Local;
-using Cluster.Node.Start;
 using Cluster.Server.Settings;
+using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs;
 
-/// <summary>`start`: writes a node's configuration with the newest set of defaults, and then runs it as `node` does.</summary>
+/// <summary>`start`, also called `node`: runs a node until it is stopped.</summary>
 internal static class StartVerb
 {
-    public const string Name = StartPreset.Verb;
+    public const string Name = "start", OtherName = "node";
 
     public static Command Create()
     {
@@ -37,22 +37,25 @@ internal static class StartVerb
         };
         var nodes = new Option<int?>("--nodes") { Description = "Runs 1 to 9 nodes on loopback, for trials and tests.", HelpName = "N" };
         var (config, data, definitions) = (SharedOptions.Config(), SharedOptions.Data(), SharedOptions.Definitions());
+        var standalone = new Option<bool>("--standalone")
+        {
+            Description = "Short for -D cluster.shards=1 -D cluster.identity=standalone, which a new cluster has anyway.",
+        };
         var withParent = new Option<bool>(LocalProcess.WithParentOption) { Hidden = true };
-        var command = new Command(Name, "Runs a node with safe defaults. The same line starts it again.")
-            { listen, join, archive, authority, nodes, config, data, definitions, withParent };
+        var command = new Command(Name, "Runs a node, also if no command is given. The same line starts it again.")
+            { listen, join, archive, authority, nodes, config, data, definitions, standalone, withParent };
+        command.Aliases.Add(OtherName);
         command.SetAction(parsed =>
         {
-            string[] settings = [.. DefinitionOf(parsed.GetValue(archive)), .. parsed.GetValue(definitions)!];
+            string[] likeOneRedis = parsed.GetValue(standalone) ? ["cluster.shards=1", "cluster.identity=standalone"] : [];
+            string[] settings = [.. likeOneRedis, .. DefinitionOf(parsed.GetValue(archive)), .. parsed.GetValue(definitions)!];
             var token = TokenSource.Of(parsed.GetValue(join));
             if (token is not null && parsed.GetValue(authority) is not null)
                 throw new NodeRefusedException("--authority is for the first node: one that joins gets the cluster's");
-            var launch = new Launch(parsed.GetValue(config)!, settings, parsed.GetValue(data))
-            {
-                Nodes = parsed.GetValue(nodes),
-                WithParent = parsed.GetValue(withParent),
-            };
-            var preset = new StartPreset(parsed.GetValue(listen), token, parsed.GetValue(authority));
-            return launch.RunAsync(preset, parsed.InvocationConfiguration);
+            var request = new StartRequest(
+                parsed.GetValue(config)!, settings, parsed.GetValue(data), parsed.GetValue(listen), token, parsed.GetValue(authority));
+            var launch = new Launch(request) { Nodes = parsed.GetValue(nodes), WithParent = parsed.GetValue(withParent) };
+            return launch.RunAsync(parsed.InvocationConfiguration);
         });
         return command;
     }

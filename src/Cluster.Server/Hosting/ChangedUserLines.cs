@@ -28,7 +28,7 @@ internal sealed class ChangedUserLines
     /// <summary>Null in a folder without hashes, whose lines count as unchanged.</summary>
     private SeenLines? _seen;
 
-    private byte[] _written = [];
+    private byte[] _written;
 
     /// <summary>The load of the ACL file that <see cref="_seen"/> covers.</summary>
     private object? _covered;
@@ -38,16 +38,23 @@ internal sealed class ChangedUserLines
     {
         (_path, _firstUsers) = (Path.Combine(dataFolder, SeenLines.FileName), firstUsers);
         (_access, _failures, _log) = (access, failures, log);
-        if (!File.Exists(_path)) return;
+        _seen = SeenIn(dataFolder);
+        _written = _seen?.ToBytes() ?? [];
+    }
+
+    /// <summary>Null for a folder without hashes.</summary>
+    /// <exception cref="NodeRefusedException">Their file is damaged.</exception>
+    public static SeenLines? SeenIn(string dataFolder)
+    {
+        string path = Path.Combine(dataFolder, SeenLines.FileName);
         try
         {
-            _written = File.ReadAllBytes(_path);
-            _seen = SeenLines.Read(_written);
+            return File.Exists(path) ? SeenLines.Read(File.ReadAllBytes(path)) : null;
         }
         catch (JsonException e)
         {
             throw new NodeRefusedException(
-                $"{_path} is damaged: {e.Message} Delete it. The cluster's users then stay as they are, whatever this node's files say");
+                $"{path} is damaged: {e.Message} Delete it. The cluster's users then stay as they are, whatever this node's files say");
         }
     }
 

@@ -236,6 +236,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, userLines, usersLog)
         {
             Refuse = line => _refused.TrySetResult(line),
+            RefusalOfUsers = () => OpenPort.RefusalIn(_node!.Topology!.Content, _settings, _resp.Access.OwnDefault),
             MayGoOn = HasNewestSettings,
             Amendment = () => BringsArchive ? _configuration.WithOwnArchive() : null,
         };
@@ -408,7 +409,14 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Runs off the dispatchers. Each shard's recovery starts with its actor.</summary>
     private HostedShards OpenShards(TopologyContent topology)
     {
-        if (_storage!.State.ClusterId is null && !_configuration.Fit(SharedDocument.SettingsOf(topology)))
+        // A node that joins ends here, before any shard depends on it.
+        if (_storage!.State.ClusterId is null && OpenPort.RefusalIn(topology, _settings, _resp!.Access.OwnDefault) is { } refusal)
+        {
+            _refused.TrySetResult(refusal);
+            throw new OperationCanceledException("the cluster needs no password");
+        }
+
+        if (_storage.State.ClusterId is null && !_configuration.Fit(SharedDocument.SettingsOf(topology)))
         {
             _outdated.SetResult();
             throw new OperationCanceledException("the cluster has other settings");

@@ -47,6 +47,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
     /// <summary>Gives settings that the node stores before it serves anybody, or null.</summary>
     public Func<StoredSettings?> Amendment { private get; init; } = static () => null;
 
+    /// <summary>Asked once the node's changed lines are stored. Says why it must not serve with its users, or null.</summary>
+    public required Func<string?> RefusalOfUsers { private get; init; }
+
     /// <summary>Ends the start with that line.</summary>
     public required Action<string> Refuse { private get; init; }
 
@@ -117,6 +120,12 @@ internal sealed class SharedConfigService : IAsyncDisposable
         if (await StoreChangedLinesAsync().ConfigureAwait(false) is { } error)
         {
             if (error.StartsWith("ERR ", StringComparison.Ordinal)) Refuse($"a changed user line cannot be stored: {error[4..]}");
+            return false;
+        }
+
+        if (RefusalOfUsers() is { } refusal)
+        {
+            Refuse(refusal);
             return false;
         }
 

@@ -1,7 +1,5 @@
 using Cluster.Node.Configuration;
 using Cluster.Node.Local;
-using Cluster.Server.Settings.Table;
-using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Local;
@@ -27,34 +25,6 @@ public class LocalPlanTests
     }
 
     [Fact]
-    public void The_nodes_are_those_of_the_example_files()
-    {
-        var plan = LocalPlan.Create(3, [], null);
-        for (int i = 0; i < 3; i++)
-        {
-            var ofExample = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i + 1}.conf")], [], null);
-            var ofPlan = Load(plan.Nodes[i]);
-            var (example, settings) = (ofExample.Settings, ofPlan.Settings);
-            // The folder is compared below, as a full path.
-            foreach (var setting in SettingTable.All.Except([ResourceSection.MemoryLimit, NodeSection.DataDir]))
-                Assert.Equal(ofExample.ValueOf(setting.Key), ofPlan.ValueOf(setting.Key));
-            Assert.False(
-                example.Secret.AreNeeded || settings.Secret.AreNeeded || example.RespPassword.AreNeeded || settings.RespPassword.AreNeeded);
-
-            // Lists and secrets are compared by reference.
-            Assert.Equal(example.HttpAllowedHosts, settings.HttpAllowedHosts);
-            Assert.Equal(example.Sqlite.Databases, settings.Sqlite.Databases);
-            example = example with { Sqlite = example.Sqlite with { Databases = settings.Sqlite.Databases } };
-            example = example with { HttpAllowedHosts = settings.HttpAllowedHosts };
-            example = example with { Values = settings.Values, WithoutProperty = settings.WithoutProperty };
-            Assert.Equal(
-                example with { SeedNodes = [], Secret = settings.Secret, RespPassword = settings.RespPassword },
-                settings with { SeedNodes = [], MemoryLimit = null });
-            Assert.Equal(example.SeedNodes, settings.SeedNodes.AsEnumerable());
-        }
-    }
-
-    [Fact]
     public void Port_0_stays_0() => Assert.Equal(0, Settings(LocalPlan.Create(2, ["cluster.resp.port=0"], null).Nodes[1]).Resp.Port);
 
     [Fact]
@@ -69,7 +39,7 @@ public class LocalPlanTests
 
     private static LoadedSettings Load(LocalNode node)
     {
-        Assert.Equal(["node", "--data"], node.Arguments.Take(2));
+        Assert.Equal(["start", "--data"], node.Arguments.Take(2));
         var definitions = node.Arguments.Skip(3).Where(argument => argument != "-D").ToArray();
         return SettingsLoader.Load([], definitions, node.Arguments[2]);
     }

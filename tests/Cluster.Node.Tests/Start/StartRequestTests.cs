@@ -2,20 +2,13 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
 using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Node.Start;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Platform;
-using Cluster.TestSupport;
+using Cluster.Server.Start;
 using Xunit;
 
 namespace Cluster.Node.Tests.Start;
@@ -23,30 +16,46 @@ namespace Cluster.Node.Tests.Start;
 /// <summary>What `cluster start` makes of a folder before the node runs.</summary>
 public sealed class StartRequestTests : IDisposable
 {
-    private static readonly string[] FreePorts = ["akka.remote.dot-netty.tcp.port=0", "cluster.resp.port=0", "cluster.http.port=0"];
-
-    private readonly TemporaryFolder _folder = new();
+    private readonly RequestedFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Without_options_the_node_has_the_set_and_stays_on_loopback()
+    public async Task Without_options_the_node_stays_on_loopback_and_gets_no_files()
     {
         var settings = (await PrepareAsync(listen: null)).Settings;
         Assert.Equal(("127.0.0.1", false), (settings.Resp.Host, settings.Tls.AreGiven));
+        Assert.Empty(_folder.Files());
     }
 
     [Fact]
-    public async Task An_empty_folder_on_loopback_founds_no_cluster_beside_the_archive_of_an_earlier_one()
+    public async Task An_empty_folder_on_loopback_founds_no_cluster_beside_the_archive_of_an_earlier_one() =>
+        Assert.Contains("use `cluster archive restore`", await RefusalAsync(listen: null, _folder.ArchiveOfAnother()));
+
+    [Fact]
+    public async Task With_seed_nodes_it_then_only_joins()
     {
-        using var archive = new TemporaryFolder();
-        var root = Directory.CreateDirectory(Path.Combine(archive.Path, new ArchiveRoot("", Guid.NewGuid(), 0).Path));
-        await File.WriteAllTextAsync(Path.Combine(root.FullName, ArchiveNames.Info(1)), "");
-        var request = new StartRequest([], [$"cluster.archive.url={Definition.Quote(archive.Path)}"], _folder.Path, null, null, null);
+        string[] founder = [RequestedFolder.Seeds, "cluster.bootstrap-expect=3"];
+        Assert.Equal(3, (await PrepareAsync(listen: null, founder)).Settings.BootstrapExpect);
 
-        var refusal = await Assert.ThrowsAsync<NodeRefusedException>(request.PrepareAsync);
+        var start = await _folder.Request([.. founder, _folder.ArchiveOfAnother()]).PrepareAsync();
 
-        Assert.Contains("use `cluster archive restore`", refusal.Message);
+        Assert.Equal(0, start.Settings.Settings.BootstrapExpect);
+        Assert.Contains("use `cluster archive restore`", Assert.Single(start.Notes));
+    }
+
+    [Fact]
+    public async Task A_restored_node_leaves_the_archive_of_another_cluster_alone()
+    {
+        _folder.StoreTopology(RequestedFolder.Founded(await PrepareAsync(listen: null)), isRestored: true);
+        string archive = _folder.ArchiveOfAnother(), file = _folder.Beside("cluster.conf");
+        File.WriteAllText(file, archive);
+        Assert.Contains("cluster.archive.replaces", await RefusalAsync(listen: null, archive));
+
+        var start = await (_folder.Request() with { Files = [file] }).PrepareAsync();
+
+        Assert.False(start.BringsArchive);
+        Assert.Contains("cluster.archive.replaces", Assert.Single(start.Notes));
     }
 
     [Fact, Trait("Platform", "Linux")]
@@ -58,7 +67,7 @@ public sealed class StartRequestTests : IDisposable
         Assert.Equal(["admin"], users.Where(user => user is { IsOn: true, HasAllRights: true }).Select(user => user.Name));
         Assert.DoesNotContain(users, user => user.IsOpen);
         Assert.StartsWith("[\"age1", loaded.ValueOf("cluster.archive.recipients"));
-        var files = Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories);
+        var files = Directory.GetFiles(_folder.Data, "*", SearchOption.AllDirectories);
         Assert.Single(files, file => File.ReadAllText(file).Contains("AGE-SECRET-KEY", StringComparison.Ordinal));
         if (!OperatingSystem.IsWindows())
             foreach (string file in files) Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -68,8 +77,8 @@ public sealed class StartRequestTests : IDisposable
     public async Task The_written_file_alone_runs_the_node_and_a_later_start_needs_no_listen()
     {
         var first = await PrepareAsync("localhost");
-        StoreTopology(Founded(first));
-        var plain = SettingsLoader.Load([new StartFolder(_folder.Path).NodeFile], [], dataDir: null).Settings;
+        _folder.StoreTopology(RequestedFolder.Founded(first));
+        var plain = SettingsLoader.Load([new StartFolder(_folder.Data).NodeFile], [], dataDir: null).Settings;
         var again = (await PrepareAsync(listen: null)).Settings;
         Assert.All([plain, again], settings => Assert.Equal(
             (first.Settings.Secret.Hashes.Single(), "localhost-0", first.Settings.Tls),
@@ -84,17 +93,24 @@ public sealed class StartRequestTests : IDisposable
     public async Task A_host_that_no_other_machine_could_use_is_refused(string host, string cause) =>
         Assert.Contains(cause, await RefusalAsync(host));
 
-    [Fact]
-    public async Task A_cluster_without_the_set_is_not_started_with_it()
+    [Theory, InlineData(1), InlineData(3)]
+    public async Task A_cluster_that_stores_no_settings_starts_with_its_own_files_and_gets_no_others(int nodes)
     {
-        StoreTopology(stored: null);
-        Assert.Contains("cluster config adopt 0.5", await RefusalAsync(listen: null));
+        _folder.StoreTopology(stored: null, nodes);
+        string[] before = _folder.Files();
+
+        var start = await _folder.Request("cluster.secret=0123456789abcdef", "cluster.resp.password=p", _folder.ArchiveOfAnother())
+            .PrepareAsync();
+
+        Assert.True(start is { Notes: [], BringsArchive: false, Settings.Settings.Archive: not null });
+        RequestedFolder.AssertSecret("0123456789abcdef", start.Settings);
+        Assert.Equal(before, _folder.Files());
     }
 
     [Fact]
     public async Task A_cluster_without_a_password_is_not_opened_to_the_network()
     {
-        StoreTopology(Founded(await PrepareAsync(listen: null)));
+        _folder.StoreTopology(RequestedFolder.Founded(await PrepareAsync(listen: null)));
         Assert.Contains("needs no password", await RefusalAsync("127.0.0.1"));
     }
 
@@ -103,14 +119,14 @@ public sealed class StartRequestTests : IDisposable
     [InlineData("cluster.archive.url=late", "cluster config set archive.url")]
     public async Task A_protection_that_a_later_start_could_not_give_is_refused(string definition, string remedy)
     {
-        StoreTopology(Founded(await PrepareAsync(listen: null)));
+        _folder.StoreTopology(RequestedFolder.Founded(await PrepareAsync(listen: null)));
         Assert.Contains(remedy, await RefusalAsync(listen: null, definition));
     }
 
     [Fact]
     public async Task One_node_is_not_founded_beside_the_data_of_several()
     {
-        Directory.CreateDirectory(Path.Combine(_folder.Path, "node-1", "shard-0000"));
+        Directory.CreateDirectory(Path.Combine(_folder.Data, "node-1", "shard-0000"));
         Assert.Contains("--nodes", await RefusalAsync(listen: null));
     }
 
@@ -118,7 +134,7 @@ public sealed class StartRequestTests : IDisposable
     public async Task The_folder_keep_gets_the_key_of_the_authority_apart_from_the_file_for_clients()
     {
         await PrepareAsync("127.0.0.1");
-        var folder = new StartFolder(_folder.Path);
+        var folder = new StartFolder(_folder.Data);
         Assert.DoesNotContain("KEY", File.ReadAllText(folder.Keep.AuthorityFile));
         Assert.Equal(File.ReadAllText(folder.AuthorityKeyFile).Trim(), OwnAuthority.Read(folder.Keep.Folder).Key);
     }
@@ -132,7 +148,7 @@ public sealed class StartRequestTests : IDisposable
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         Assert.StartsWith($"{key}: cannot listen", await RefusalAsync("127.0.0.1", $"{key}={((IPEndPoint)taken.LocalEndpoint).Port}"));
-        Assert.Empty(Directory.GetDirectories(_folder.Path));
+        Assert.Empty(Directory.GetDirectories(_folder.Data));
     }
 
     [Theory, Trait("Platform", "Linux")]
@@ -149,20 +165,20 @@ public sealed class StartRequestTests : IDisposable
         if (fault == "constrained") request.CertificateExtensions.Add(new X509Extension("2.5.29.30", onlyOneDomain, critical: true));
         var now = DateTimeOffset.UtcNow;
         using var root = request.CreateSelfSigned(now.AddDays(fault == "future" ? 3 : -3), now.AddYears(1));
-        string file = Path.Combine(_folder.Path, "corp.pem");
+        string file = Path.Combine(_folder.Data, "corp.pem");
         File.WriteAllText(file, $"{root.ExportCertificatePem()}\n{(fault == "keyless" ? "" : key.ExportPkcs8PrivateKeyPem())}");
 
-        var start = new StartRequest([], FreePorts, _folder.Path, "127.0.0.1", null, file);
+        var start = _folder.Request() with { Listen = "127.0.0.1", Authority = file };
 
-        Assert.Contains(cause, (await Assert.ThrowsAsync<NodeRefusedException>(start.PrepareAsync)).Message);
-        Assert.Empty(Directory.GetDirectories(_folder.Path));
+        Assert.Contains(cause, await RequestedFolder.RefusalAsync(start));
+        Assert.Empty(Directory.GetDirectories(_folder.Data));
     }
 
     [Fact]
     public async Task A_node_that_is_not_in_its_cluster_yet_takes_the_name_of_a_corrected_line()
     {
         var identity = new Dictionary<string, string> { [StartFolder.NameKey] = "db2", ["cluster.bootstrap-expect"] = "0" };
-        var folder = new StartFolder(_folder.Path);
+        var folder = new StartFolder(_folder.Data);
         folder.WriteFirst([]);
         folder.WriteMember("a-secret-from-a-token", NodeAuthority.Create(DateTimeOffset.UtcNow),
             identity.Append(new("akka.cluster.seed-nodes", "[\"akka.ssl.tcp://cluster@127.0.0.1:1\"]")), hasJoined: true);
@@ -173,7 +189,7 @@ public sealed class StartRequestTests : IDisposable
     [Fact]
     public void The_key_of_another_cluster_in_a_folder_keep_is_not_replaced()
     {
-        var (keep, now) = (new KeepFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var (keep, now) = (new KeepFolder(_folder.Data), DateTimeOffset.UtcNow);
         var kept = NodeAuthority.Create(now);
         keep.Write(kept);
         keep.RefuseOther(kept.Beside(NodeAuthority.Create(now)));
@@ -183,7 +199,7 @@ public sealed class StartRequestTests : IDisposable
     [Fact]
     public void A_common_root_or_a_missing_certificate_does_not_make_a_key_in_keep_that_of_this_cluster()
     {
-        var (keep, now) = (new KeepFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var (keep, now) = (new KeepFolder(_folder.Data), DateTimeOffset.UtcNow);
         var (root, kept, other) = (NodeAuthority.Create(now), NodeAuthority.Create(now), NodeAuthority.Create(now));
         keep.Write(new(kept.Certificates + root.Certificates, kept.Key));
         Assert.Throws<NodeRefusedException>(() => keep.RefuseOther(new(other.Certificates + root.Certificates, other.Key)));
@@ -195,36 +211,24 @@ public sealed class StartRequestTests : IDisposable
     [Fact]
     public async Task A_founder_takes_the_authority_that_lies_in_keep_and_sets_it_aside_for_a_given_one()
     {
-        var (folder, now) = (new StartFolder(_folder.Path), DateTimeOffset.UtcNow);
+        var (folder, now) = (new StartFolder(_folder.Data), DateTimeOffset.UtcNow);
         var (kept, given) = (NodeAuthority.Create(now), NodeAuthority.Create(now));
         folder.Keep.Write(kept);
         await PrepareAsync("127.0.0.1");
         Assert.Equal(kept.Certificates, File.ReadAllText(folder.AuthorityFile));
         Assert.Equal(kept.Key!.Trim(), OwnAuthority.Read(folder.Keep.Folder).Key);
 
-        string file = Path.Combine(_folder.Path, "corp.pem");
+        string file = Path.Combine(_folder.Data, "corp.pem");
         File.WriteAllText(file, given.Certificates + given.Key);
-        await new StartRequest([], FreePorts, _folder.Path, "127.0.0.1", null, file).PrepareAsync();
+        await (_folder.Request() with { Listen = "127.0.0.1", Authority = file }).PrepareAsync();
         Assert.Equal(given.Fingerprints, OwnAuthority.Read(folder.Keep.Folder).Fingerprints);
         string earlier = Assert.Single(Directory.GetFiles(folder.Keep.Folder, "earlier-*"));
         Assert.Equal(kept.Key.Trim(), OwnAuthority.Read(earlier).Key);
     }
 
-    private static SharedConfig Founded(LoadedSettings loaded) =>
-        SharedDocument.Founding(
-            StoredSettings.Of(loaded), FirstUsers.Of(loaded.Settings.Get(RespSection.FirstUsers), new AccessControl([])));
-
-    private void StoreTopology(SharedConfig? stored)
-    {
-        var node = new NodeEntry(Guid.NewGuid(), "a", "", "", "", "");
-        var topology = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [node]);
-        var state = BootstrapState.Empty with { Committed = topology with { SharedConfig = stored } };
-        new BootstrapFile(CurrentPlatform.Files, _folder.Path).Save(state);
-    }
-
     private async Task<LoadedSettings> PrepareAsync(string? listen, params string[] more) =>
-        (await new StartRequest([], [.. FreePorts, .. more], _folder.Path, listen, null, null).PrepareAsync()).Settings;
+        (await (_folder.Request(more) with { Listen = listen }).PrepareAsync()).Settings;
 
-    private async Task<string> RefusalAsync(string? listen, params string[] more) =>
-        (await Assert.ThrowsAsync<NodeRefusedException>(() => PrepareAsync(listen, more))).Message;
+    private Task<string> RefusalAsync(string? listen, params string[] more) =>
+        RequestedFolder.RefusalAsync(_folder.Request(more) with { Listen = listen });
 }

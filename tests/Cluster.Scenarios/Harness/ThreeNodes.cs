@@ -1,6 +1,6 @@
 namespace Cluster.Scenarios.Harness;
 
-/// <summary>Three nodes that form one cluster, configured as hocon/three-nodes is, on free ports.</summary>
+/// <summary>Three nodes that form one cluster together, on free ports.</summary>
 internal sealed class ThreeNodes : NodeGroup
 {
     /// <summary>Shorter than the default, to reveal a lost majority sooner, but longer than an election.</summary>

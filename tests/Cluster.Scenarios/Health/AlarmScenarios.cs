@@ -251,13 +251,15 @@ public sealed class AlarmScenarios : IDisposable
     public async Task The_store_and_the_monitor_each_have_their_own_remedy()
     {
         string url = $"http://127.0.0.1:{Ports.Take()}/";
-        using var node = await AloneAsync(
-            $"cluster.archive.url={PathOf("mount/archive")}", $"cluster.archive.heartbeat-url={url}",
+        using var node = new Member(
+            "one", PathOf("one"), 0, $"cluster.archive.url={PathOf("mount/archive")}", $"cluster.archive.heartbeat-url={url}",
             "cluster.archive.max-behind-bytes=1MiB", "cluster.segment-bytes=64KiB");
+        var mount = new ArchiveMount(PathOf("mount"));
+        await mount.StartWithoutAsync(node);
         await node.AlarmAsync("archive", PathOf("mount"));
         await FillAsync(node, 8);
         var alarm = await node.AlarmAsync("writes-stopped", PathOf("mount"));
-        Directory.CreateDirectory(PathOf("mount"));
+        mount.Return();
         await node.FollowAsync(alarm.Remedy);
 
         await node.AlarmAsync("heartbeat", "Fix the monitor");

@@ -165,26 +165,8 @@ public class SettingsTests
     }
 
     [Fact]
-    public void The_examples_are_valid_and_fit_together()
-    {
+    public void The_example_of_one_node_is_valid() =>
         Assert.Equal(1, SettingsLoader.Load([Repository.Path("hocon", "one-node.conf")], [], null).Settings.BootstrapExpect);
-        for (int i = 1; i <= 3; i++)
-        {
-            var loaded = SettingsLoader.Load([Repository.Path("hocon", "three-nodes", $"node-{i}.conf")], [], null);
-            Assert.Empty(loaded.Warnings);
-            Assert.Equal($"node-{i}", loaded.Settings.NodeName);
-            Assert.Equal(
-                (7378 + i, 8378 + i, 4052 + i), (loaded.Settings.Resp.Port, loaded.Settings.Http.Port, loaded.Settings.Remoting.Port));
-            Assert.Equal(3, loaded.Settings.BootstrapExpect);
-            Assert.Contains($"akka.tcp://cluster@127.0.0.1:{4052 + i}", loaded.Settings.SeedNodes);
-            var encrypted = SettingsLoader.Load(
-                [Repository.Path("hocon", "three-nodes-tls", $"node-{i}.conf")],
-                ["cluster.secret-file=", "cluster.secret=0123456789abcdef"], null);
-            Assert.Empty(encrypted.Warnings);
-            Assert.True(encrypted.Settings is { EnableSsl: true, HttpRequireTls: true, HttpRequireCredentials: true });
-            Assert.Equal((loaded.Settings.NodeName, loaded.Settings.Remoting), (encrypted.Settings.NodeName, encrypted.Settings.Remoting));
-        }
-    }
 
     private static LoadedSettings Load(params string[] definitions) => SettingsLoader.Load([], definitions, null);
 }

@@ -62,7 +62,7 @@ internal static class AdminClient
                 HttpStatusCode.NotFound =>
                     Refusal(ifAbsent ?? "is no node, or one of an older release, for which `cluster placement` lists the nodes"),
                 _ when body is [(byte)'{', ..] => new ApiErrorException(ApiJson.Read<ApiError>(body).Error),
-                var status => Refusal($"answers HTTP {(int)status}: {ErrorOf(body)}"),
+                var status => Refusal($"answers HTTP {(int)status}: {ApiError.TextOf(body)}"),
             };
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -77,19 +77,6 @@ internal static class AdminClient
         }
 
         Exception Refusal(string cause) => new NodeRefusedException($"the server at {node.Authority} {cause}");
-    }
-
-    /// <summary>The routes report errors as JSON. The guards and proxies report plain text.</summary>
-    public static string ErrorOf(byte[] body)
-    {
-        try
-        {
-            return ApiJson.Read<ApiError>(body).Error;
-        }
-        catch (JsonException)
-        {
-            return Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
-        }
     }
 
     /// <summary>A client for one database or bucket. Its base address is the route, the name and a slash.</summary>

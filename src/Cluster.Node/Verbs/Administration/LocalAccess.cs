@@ -7,15 +7,15 @@ using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
 using Cluster.Node.Configuration;
-using Cluster.Node.Start;
 using Cluster.Server.Resources;
+using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.Verbs.Administration;
 
 /// <summary>
-/// How verbs reach the node that `cluster start --listen` runs on this machine, and its cluster. They use the secret and the authority
+/// How verbs reach a node of --listen or cluster.secrets-dir on this machine, and its cluster. They use the secret and the authority
 /// in its data folder, so only whoever may read that folder gets in. The secret goes only to servers that this authority vouches for.
 /// </summary>
 /// <param name="Client">HOST:PORT. Null if that port has no TLS.</param>

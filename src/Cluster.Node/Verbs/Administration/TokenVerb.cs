@@ -7,9 +7,9 @@ namespace Cluster.Node.Verbs.Administration;
 /// <summary>`token`: prints only the token on stdout, so that a script can pass it on.</summary>
 internal static class TokenVerb
 {
-    private const string NoTokens = "takes no tokens, because `cluster start --listen` has not created its cluster. Start the new node "
-        + "as the others, with an empty folder, a new cluster.node-name and a running node in akka.cluster.seed-nodes "
-        + "(docs/older-setups.md)";
+    private const string NoTokens = "takes no tokens, because its cluster has no authority of --listen or `cluster secrets`. Start the "
+        + "new node as the others, with an empty folder, a new cluster.node-name and a running node in akka.cluster.seed-nodes "
+        + "(docs/operations/seed-nodes.md)";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 

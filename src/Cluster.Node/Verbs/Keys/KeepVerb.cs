@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Cluster.Node.Start;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Settings;
+using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs.Keys;
 

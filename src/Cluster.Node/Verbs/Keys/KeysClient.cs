@@ -29,7 +29,7 @@ internal sealed class KeysClient(string address, CancellationToken cancellation)
     /// <summary>Asks as a node that joins does, so that no second route gives the key away.</summary>
     public async Task<NodeAuthority> FetchAuthorityAsync()
     {
-        const string NoAuthority = "has no authority of `cluster start --listen`. Keep the files that its nodes are configured with";
+        const string NoAuthority = "has no authority of --listen or `cluster secrets`. Keep the files that its nodes are given";
         var token = await AskAsync<TokenDocument>(HttpMethod.Post, $"{JoinEndpoint.TokenPath}?seconds=120", NoAuthority)
             .ConfigureAwait(false);
         var shown = await AskAsync<AuthorityDocument>(HttpMethod.Get, JoinEndpoint.AuthorityPath, NoAuthority).ConfigureAwait(false);

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
-using Cluster.Node.Start;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs.Keys;
 

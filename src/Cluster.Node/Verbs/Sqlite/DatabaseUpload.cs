@@ -47,7 +47,7 @@ internal sealed class DatabaseUpload(string url, bool replaces) : IDisposable
             using var response = await _client.PostAsync(SqlCall.Pipeline, content, cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode)
-                throw Failure(AdminClient.ErrorOf(body), commits && response.StatusCode >= HttpStatusCode.InternalServerError);
+                throw Failure(ApiError.TextOf(body), commits && response.StatusCode >= HttpStatusCode.InternalServerError);
 
             var reply = JsonElement.Parse(body);
             _baton = reply.GetProperty("baton").GetString();

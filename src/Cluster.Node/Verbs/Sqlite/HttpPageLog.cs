@@ -85,7 +85,7 @@ internal sealed class HttpPageLog : IPageLogReader, IDisposable
                 HttpStatusCode.ServiceUnavailable => PageLogProblem.Unavailable,
                 _ => PageLogProblem.Unreadable,
             };
-            throw new PageLogException(problem, $"HTTP {(int)response.StatusCode}: {AdminClient.ErrorOf(body)}");
+            throw new PageLogException(problem, $"HTTP {(int)response.StatusCode}: {ApiError.TextOf(body)}");
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellation.IsCancellationRequested)
         {

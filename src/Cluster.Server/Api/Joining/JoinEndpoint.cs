@@ -31,7 +31,7 @@ internal sealed class JoinEndpoint(NodeHandle self, NodeSettings? loaded, AuditL
             ? settings
             : throw new RequestRefusedException(Status404NotFound, self.Backend is null
                 ? self.Loading
-                : "this node takes no tokens: it needs `cluster start --listen HOST`, or else defaults, a secret and tls.authority");
+                : "this node takes no tokens: it needs --listen or secrets-dir, or else stored settings, a secret and tls.authority");
 
     public HttpRoute[] Routes() =>
     [

@@ -93,7 +93,7 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
         {
             string? obstacle = peers.Tls is null ? "it has no TLS, so the new key would travel in plain text" : report?.Obstacle;
             if (obstacle is not null)
-                throw ConsoleRequest.Invalid($"{node} cannot rotate the {kind}: {obstacle}. docs/older-setups.md has other steps");
+                throw ConsoleRequest.Invalid($"{node} cannot rotate the {kind}: {obstacle}. See docs/operations/seed-nodes.md");
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
     public Func<string?>? FindArchiveKey { private get; init; }
 
     /// <summary>
-    /// Null in a cluster without a set of defaults, and until the node knows that its topology is the newest. An older one may have a
+    /// Null in a cluster that stores no settings, and until the node knows that its topology is the newest. An older one may have a
     /// stage that the files are past (M62).
     /// </summary>
     public KeysView? Current
@@ -48,7 +48,7 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
     {
         if (access.IsBehind) throw new RequestRefusedException(Status503ServiceUnavailable, AccessControl.BehindText);
         return Current ?? throw ConsoleRequest.Invalid(
-            "this cluster has no set of defaults, so its keys are changed in each node's files (docs/older-setups.md)");
+            "this cluster stores no settings, so its keys are changed in each node's files (docs/operations/seed-nodes.md)");
     }
 
     /// <exception cref="RequestRefusedException">It was refused, or its outcome is unknown.</exception>

@@ -1,11 +1,26 @@
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Cluster.Server.Http.Serving;
 
-internal sealed record ApiError(string Error);
+internal sealed record ApiError(string Error)
+{
+    /// <summary>The routes report errors as JSON. The guards and proxies report plain text.</summary>
+    public static string TextOf(byte[] body)
+    {
+        try
+        {
+            return ApiJson.Read<ApiError>(body).Error;
+        }
+        catch (JsonException)
+        {
+            return Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, 400)).ReplaceLineEndings("");
+        }
+    }
+}
 
 /// <summary>A record with an optional field that is null in some states and missing in others.</summary>
 internal interface IWritesNulls

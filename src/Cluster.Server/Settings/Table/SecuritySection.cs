@@ -46,7 +46,7 @@ internal static class SecuritySection
     """);
 
     public static readonly Setting<bool> AllowInsecure = Top.Add("allow-insecure", "off", OfNode, Switch, """
-    on = remoting and HTTP may listen on non-loopback addresses without a shared secret. Callers are then not authenticated.
-    Use it only if every host on the network is trusted. The node warns at every start.
+    on = remoting and HTTP may listen on non-loopback addresses without a shared secret, and the Redis port without a password. Callers
+    are then not authenticated. Use it only if every host on the network is trusted. The node warns at every start.
     """);
 }

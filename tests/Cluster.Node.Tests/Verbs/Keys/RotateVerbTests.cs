@@ -1,7 +1,7 @@
-using Cluster.Node.Start;
 using Cluster.Node.Tests.Start;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Resources;
+using Cluster.Server.Start;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text;
 using Cluster.Actors.PageLogs;
 using Cluster.Node.Configuration;
-using Cluster.Node.Verbs.Administration;
 using Cluster.Node.Verbs.Sqlite;
 using Xunit;
 
@@ -45,7 +44,7 @@ public class HttpPageLogTests
     [InlineData("the secret is needed\n", "the secret is needed")]
     [InlineData("", "")]
     public void An_error_reply_becomes_one_plain_line(string body, string line) =>
-        Assert.Equal(line, AdminClient.ErrorOf(Encoding.UTF8.GetBytes(body)));
+        Assert.Equal(line, ApiError.TextOf(Encoding.UTF8.GetBytes(body)));
 
     [Theory]
     [InlineData("cluster://localhost/app")]

@@ -1,11 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Cluster.Node.CommandLine;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>What a node tries before it stores its name and its keys, so that a corrected line finds nothing of a wrong one.</summary>
 /// <param name="given">The user's settings.</param>
@@ -43,7 +44,7 @@ internal sealed class StartChecks(SettingsReader given, ListenHost host)
 
     private string HostOf(string key) => given.IsGiven(key) ? given.Text(key) : host.Name;
 
-    /// <summary>Another name than that of --listen is left to the node.</summary>
+    /// <summary>Another name than that of the host is left to the node.</summary>
     private void TryPort(string hostKey, string portKey)
     {
         string name = HostOf(hostKey);
@@ -57,7 +58,7 @@ internal sealed class StartChecks(SettingsReader given, ListenHost host)
         catch (SocketException e)
         {
             throw new NodeRefusedException(e.SocketErrorCode == SocketError.AddressNotAvailable
-                ? $"{(name == host.Name ? "--listen" : hostKey)}: {name} is not an address of this machine"
+                ? $"{(name == host.Name ? host.Origin : hostKey)}: {name} is not an address of this machine"
                 : $"{portKey}: cannot listen on {name}:{port}: {e.Message}");
         }
     }

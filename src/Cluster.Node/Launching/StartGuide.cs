@@ -1,10 +1,11 @@
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
+using Cluster.Server.Start;
 using static Cluster.Server.Http.HostAndPort;
 using static Cluster.Server.Redis.Steering.RecommendedConnection;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Node.Launching;
 
 /// <summary>What `cluster start` tells its operator. It names files, and never what they hold.</summary>
 internal sealed class StartGuide(StartFolder folder)
@@ -23,7 +24,7 @@ internal sealed class StartGuide(StartFolder folder)
         if (!folder.IsMember) return ForLoopback([(node.Resp, node.Http)]);
         int colon = node.Resp.LastIndexOf(':');
         // A restored cluster, or one from loopback, has only the users that it had.
-        string user = folder.JoinedPin is null && !File.Exists(folder.FirstFile) ? "USER" : Founding.Administrator;
+        string user = folder.JoinedPin is null && !File.Exists(folder.FirstFile) ? "USER" : KeepFolder.Administrator;
         string[] connection =
         [
             $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {node.Resp[..colon]} -p {node.Resp[(colon + 1)..]} "
@@ -40,8 +41,8 @@ internal sealed class StartGuide(StartFolder folder)
         return
         [
             .. connection,
-            File.Exists(keep.PasswordFileOf(Founding.Administrator))
-                ? $"credentials: {keep.Folder} has the passwords of {Founding.Administrator} and {Founding.Scraper}, "
+            File.Exists(keep.PasswordFileOf(KeepFolder.Administrator))
+                ? $"credentials: {keep.Folder} has the passwords of {KeepFolder.Administrator} and {KeepFolder.Scraper}, "
                     + "and authority.pem for clients"
                 : $"authority: clients need {keep.AuthorityFile}, and trust this node with no earlier one",
             $"keep: move {keep.Folder} off this machine. A restore needs {(HasArchiveKey ? "all of it" : "it, the key of the archive")}, "

@@ -1,16 +1,17 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Node.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>
-/// The first node's command line also restarts it. After the loss of its disk, that line would found a second cluster. So a founder
-/// first looks for signs of the one that it was in (M48).
+/// A founder's command line also restarts it. After the loss of its disk, that line would found a second cluster. So every founder first
+/// looks for signs of the one that it was in (M48).
 /// </summary>
 internal static class EarlierCluster
 {
@@ -20,6 +21,7 @@ internal static class EarlierCluster
     /// <summary>Nodes dial a missing member every second. A dial to a machine that was off must time out first.</summary>
     private static readonly TimeSpan DialWait = TimeSpan.FromSeconds(5), LoopbackDialWait = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>For a founder with new secrets. Any other listens with its ActorSystem, and joins whoever dials it.</summary>
     /// <exception cref="NodeRefusedException">A node dials this address with TLS, or the port cannot be opened.</exception>
     public static async Task RefuseIfDialledAsync(ListenHost host, int remotingPort)
     {
@@ -40,27 +42,48 @@ internal static class EarlierCluster
                 $"no cluster is created, because the one at {dialler} expects a member at {host.Name}:{remotingPort}. {HowToJoin}");
     }
 
+    /// <param name="mayJoin">The node could take a token.</param>
     /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
     public static async Task RefuseIfArchivedAsync(ArchiveTarget? archive, bool mayJoin)
     {
-        if (await OthersAtAsync(archive).ConfigureAwait(false) is not [var other, ..]) return;
-        throw new NodeRefusedException(
-            $"no cluster is created, because {archive!.Address.Text} has the archive of cluster {other}. "
-            + (mayJoin ? $"{HowToJoin}. " : "")
-            + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give --archive another URL");
+        if (await OthersAtAsync(archive).ConfigureAwait(false) is [var other, ..])
+            throw new NodeRefusedException(Archived(archive!, other, mayJoin ? $"{HowToJoin}. " : ""));
     }
 
-    /// <summary>A restored cluster may be a trial, so it goes beside another's archive only on the operator's word.</summary>
-    /// <exception cref="NodeRefusedException">That word is missing.</exception>
-    public static async Task RefuseUnlessReplacedAsync(ArchiveTarget archive, Guid restored)
+    /// <summary>For a founder with seed nodes, which may be running that very cluster. Returns why it must only join, or null.</summary>
+    /// <exception cref="NodeRefusedException">The archive cannot be read.</exception>
+    public static async Task<string?> WhyOnlyJoinAsync(ArchiveTarget? archive)
+    {
+        try
+        {
+            return await OthersAtAsync(archive).ConfigureAwait(false) is [var other, ..]
+                ? Archived(archive!, other, "This node joins through its seed nodes, or waits for them. ")
+                : null;
+        }
+        catch (ObjectStoreException e)
+        {
+            throw new NodeRefusedException($"no cluster is created, because the archive cannot be checked for an earlier one: {e.Message}. "
+                + "A node that only joins needs no such check: set cluster.bootstrap-expect = 0");
+        }
+    }
+
+    /// <summary>
+    /// A restored cluster may be a trial, so it goes beside another's archive only on the operator's word. Returns what is missing, or
+    /// null.
+    /// </summary>
+    public static async Task<string?> WhyNotBesideAsync(ArchiveTarget archive, Guid restored)
     {
         Guid[] others = [.. (await OthersAtAsync(archive).ConfigureAwait(false)).Where(cluster => cluster != restored)];
-        if (others is []) return;
+        if (others is []) return null;
         string ids = Definition.ListOf(archive.Replaces.Concat(others).Select(cluster => $"{cluster}"));
-        throw new NodeRefusedException($"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "
+        return $"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "
             + $"-D {ShellWord.Of($"cluster.archive.replaces={ids}")}, and retention will delete its archive in time. "
-            + "For a trial, leave --archive out or give another URL");
+            + "For a trial, leave --archive out or give another URL";
     }
+
+    private static string Archived(ArchiveTarget archive, Guid other, string howToJoin) =>
+        $"no cluster is created, because {archive.Address.Text} has the archive of cluster {other}. {howToJoin}"
+        + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give the archive another URL";
 
     /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
     private static async Task<Guid[]> OthersAtAsync(ArchiveTarget? archive)

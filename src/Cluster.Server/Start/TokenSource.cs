@@ -1,6 +1,7 @@
+using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Joining;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>The token of --join, of the file that it names, or of the variable. No message quotes it.</summary>
 internal sealed class TokenSource(string origin, string given)

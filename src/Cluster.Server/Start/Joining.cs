@@ -4,12 +4,14 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Cluster.Actors.Remoting;
+using Cluster.Node.CommandLine;
 using Cluster.ObjectStores;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Http.Serving;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>
 /// Trades a token for the cluster's secrets (M47). The first request sends nothing and trusts nobody: it fetches the authority, which
@@ -96,7 +98,7 @@ internal static class Joining
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, url) { Content = body };
         using var response = await client.SendAsync(request).ConfigureAwait(false);
         byte[] reply = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
-        if (response.StatusCode != HttpStatusCode.OK) throw new HttpRequestException(AdminClient.ErrorOf(reply));
+        if (response.StatusCode != HttpStatusCode.OK) throw new HttpRequestException(ApiError.TextOf(reply));
         return ApiJson.Read<T>(reply);
     }
 }

@@ -1,13 +1,15 @@
 using System.Security.Cryptography;
+using Cluster.Node.CommandLine;
 using Cluster.Server.Resources;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>The value of --authority: a file with certificates and perhaps their key, or a <see cref="KeepFolder"/>.</summary>
 internal static class OwnAuthority
 {
+    /// <param name="origin">The option or the key that has named the path.</param>
     /// <exception cref="NodeRefusedException">It is no authority.</exception>
-    public static NodeAuthority Read(string path)
+    public static NodeAuthority Read(string path, string origin = "--authority")
     {
         try
         {
@@ -18,7 +20,7 @@ internal static class OwnAuthority
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            throw new NodeRefusedException($"--authority {path}: {e.Message}");
+            throw new NodeRefusedException($"{origin} {path}: {e.Message}");
         }
     }
 }

@@ -1,27 +1,29 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Node.CommandLine;
 using Cluster.Server.Settings;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
-/// <summary>The value of --listen: how other machines reach this one.</summary>
-internal sealed record ListenHost(string Name, IPAddress Address)
+/// <summary>How other machines reach this one.</summary>
+/// <param name="Origin">The option or the key that has named it.</param>
+internal sealed record ListenHost(string Name, IPAddress Address, string Origin)
 {
     /// <exception cref="NodeRefusedException">No other machine could use it.</exception>
-    public static ListenHost Of(string typed)
+    public static ListenHost Of(string typed, string origin)
     {
         string name = typed.Trim() is ['[', .. var inner, ']'] ? inner : typed.Trim();
         if (Uri.CheckHostName(name) == UriHostNameType.Unknown || typed.Contains("]:", StringComparison.Ordinal))
-            throw new NodeRefusedException($"--listen: expected a host name or an IP address without a port, got '{typed}'. "
+            throw new NodeRefusedException($"{origin}: expected a host name or an IP address without a port, got '{typed}'. "
                 + "-D sets cluster.resp.port, cluster.http.port and akka.remote.dot-netty.tcp.port");
         if (SettingsRules.IsAny(name))
-            throw new NodeRefusedException($"--listen: expected the name or address at which other machines reach this one, got '{name}'");
-        if (IPAddress.TryParse(name, out var literal)) return new(name, literal);
-        var address = Resolve(name);
+            throw new NodeRefusedException($"{origin}: expected the name or address at which other machines reach this one, got '{name}'");
+        if (IPAddress.TryParse(name, out var literal)) return new(name, literal, origin);
+        var address = Resolve(name, origin);
         if (IPAddress.IsLoopback(address) && !SettingsRules.IsLoopback(name))
-            throw new NodeRefusedException($"--listen: on this machine {name} is {address}, which no other machine reaches. "
+            throw new NodeRefusedException($"{origin}: on this machine {name} is {address}, which no other machine reaches. "
                 + "Correct its line in /etc/hosts, or give the machine's IP address");
-        return new(name, address);
+        return new(name, address, origin);
     }
 
     /// <summary>A node with another port gets it as a part of its name, so that several can share a machine.</summary>
@@ -30,7 +32,7 @@ internal sealed record ListenHost(string Name, IPAddress Address)
         + (isDefaultPort ? "" : $"-{clientPort}");
 
     /// <summary>As the node's listeners choose.</summary>
-    private static IPAddress Resolve(string name)
+    private static IPAddress Resolve(string name, string origin)
     {
         try
         {
@@ -39,7 +41,7 @@ internal sealed record ListenHost(string Name, IPAddress Address)
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            throw new NodeRefusedException($"--listen: the name {name} has no address ({e.Message})");
+            throw new NodeRefusedException($"{origin}: the name {name} has no address ({e.Message})");
         }
     }
 }

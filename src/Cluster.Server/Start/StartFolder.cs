@@ -4,9 +4,10 @@ using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>
 /// The files that `cluster start` writes into a data folder (docs/formats/start-folder.md). Each is replaced atomically, and is durable
@@ -20,7 +21,7 @@ internal sealed class StartFolder(string dataFolder)
 
     public string Data => dataFolder;
 
-    /// <summary>All that `cluster node --config` needs once the node is in a cluster.</summary>
+    /// <summary>What the start adds to the operator's settings. A single node on loopback has none.</summary>
     public string NodeFile => In("node.conf");
 
     /// <summary>What a node needs only until it is in a cluster.</summary>
@@ -38,29 +39,21 @@ internal sealed class StartFolder(string dataFolder)
     /// <summary>The node has its secret, its authority and its name.</summary>
     public bool IsMember => File.Exists(MemberFile);
 
-    /// <summary>That of the token with which it got them. Null on the first node.</summary>
+    /// <summary>That of the token with which it got them. Null on a node that has had no token.</summary>
     public byte[]? JoinedPin => File.Exists(PinFile) ? Convert.FromHexString(File.ReadAllText(PinFile).Trim()) : null;
 
-    /// <summary>That of the last --listen, or null.</summary>
+    /// <summary>That of the last start, or null.</summary>
     public string? Host => IsMember && File.Exists(NodeFile) ? SettingsLoader.Peek([ConfigLayer.FromFile(NodeFile)]).Text(HostKey) : null;
 
     private string MemberFile => In("member.conf");
 
     private string PinFile => In("joined");
 
-    /// <summary>It stays, because `cluster start --nodes` may have written it.</summary>
-    public void WriteForLoopback()
-    {
-        if (!File.Exists(NodeFile)) WriteNode([]);
-    }
-
-    public void WriteNode(IEnumerable<KeyValuePair<string, string>> settings) =>
-        Write(NodeFile, Header + Definition.FileOf(settings.Prepend(new(DefaultSets.Key, DefaultSets.Newest))));
+    public void WriteNode(IEnumerable<KeyValuePair<string, string>> settings) => Write(NodeFile, Header + Definition.FileOf(settings));
 
     /// <summary>At each start, because the host or the folder's path may have changed.</summary>
     public void WriteForNetwork(string host) => Write(NodeFile, Header + "include required(\"member.conf\")\n" + Definition.FileOf(
     [
-        new(DefaultSets.Key, DefaultSets.Newest),
         new("cluster.data-dir", dataFolder),
         new("cluster.resp.host", host),
         new("cluster.http.host", host),

@@ -1,12 +1,20 @@
 using System.Security.Cryptography;
+using System.Text;
+using Cluster.Node.CommandLine;
+using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Server.Users;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Node.Start;
+namespace Cluster.Server.Start;
 
 /// <summary>What the operator keeps off the nodes. With it and the archive, a lost cluster comes back for its clients.</summary>
 internal sealed class KeepFolder(string path)
 {
+    public const string Administrator = "admin", Scraper = "prometheus", RecipientsKey = "cluster.archive.recipients";
+
     public string Folder => path;
 
     public string ArchiveKeyFile => Path.Combine(path, "archive.key");
@@ -19,6 +27,25 @@ internal sealed class KeepFolder(string path)
     public string PasswordFileOf(string user) => Path.Combine(path, $"{user}.password");
 
     public bool HasAuthority => File.Exists(AuthorityKeyFile) && File.Exists(AuthorityFile);
+
+    /// <summary>
+    /// Makes the passwords and the archive's key, unless they are here. Returns the settings of a new cluster that go with them, which
+    /// hold nothing secret. The archive gets a key also while there is none, so that one that is added later is encrypted too.
+    /// </summary>
+    public Dictionary<string, string> FirstSettings(bool needsArchiveKey)
+    {
+        string[] users = ["user default off", UserLine(Administrator, "~* &* +@all"), UserLine(Scraper, "http:metrics")];
+        var first = new Dictionary<string, string> { [ClientSettings.FirstUsersKey] = Definition.ListOf(users) };
+        if (needsArchiveKey) first[RecipientsKey] = Definition.ListOf([$"{ArchiveKey().Recipient}"]);
+        return first;
+    }
+
+    /// <summary>Makes the user's password, unless it is here.</summary>
+    public string UserLine(string name, string rules)
+    {
+        string password = StartFolder.ReadOrCreate(PasswordFileOf(name), SecretFile.NewSecret);
+        return $"user {name} on #{UserRules.HashOf(Encoding.UTF8.GetBytes(password))} {rules}";
+    }
 
     /// <summary>The files may be another cluster's, even one under the same root.</summary>
     /// <exception cref="NodeRefusedException">They have nothing in common with that authority.</exception>
@@ -61,6 +88,9 @@ internal sealed class KeepFolder(string path)
             throw new NodeRefusedException($"{path} cannot be written: {e.Message}");
         }
     }
+
+    private AgeIdentity ArchiveKey() =>
+        AgeIdentity.Parse(StartFolder.ReadOrCreate(ArchiveKeyFile, () => AgeIdentity.Generate().ToSecretText()));
 
     private NodeAuthority Read() => new(
         File.Exists(AuthorityFile) ? File.ReadAllText(AuthorityFile) : "",

@@ -1,0 +1,28 @@
+using Cluster.Node.CommandLine;
+using Cluster.Node.Configuration;
+
+namespace Cluster.Server.Start;
+
+/// <summary>
+/// What starts one node, in the program or in an application. What it does follows from the data folder, so it can be repeated.
+/// </summary>
+/// <param name="Definitions">As -D takes them. Later ones override earlier ones.</param>
+/// <param name="Authority">A file or a folder.</param>
+internal sealed record StartRequest(
+    string[] Files, string[] Definitions, string? Data, string? Listen = null, TokenSource? Token = null, string? Authority = null)
+{
+    /// <summary>The node has left its cluster, and joins it again with the secrets that it has.</summary>
+    public bool Rejoins { get; init; }
+
+    /// <summary>Gives the definition of the seed nodes, for settings that are complete but for those.</summary>
+    public Func<ClusterSettings, Task<string>>? FindSeeds { get; init; }
+
+    /// <summary>Writes what the folder lacks, and decides whether the node resumes, joins or founds.</summary>
+    /// <exception cref="NodeRefusedException">The request does not fit the folder, or the cluster refuses it.</exception>
+    /// <exception cref="SettingsException">A setting is invalid.</exception>
+    public Task<PreparedStart> PrepareAsync() => new Preparation(this).RunAsync();
+}
+
+/// <param name="Notes">Lines for the operator.</param>
+/// <param name="BringsArchive">The request names an archive for a restored cluster that has none.</param>
+internal sealed record PreparedStart(LoadedSettings Settings, StartFolder Folder, IReadOnlyList<string> Notes, bool BringsArchive);

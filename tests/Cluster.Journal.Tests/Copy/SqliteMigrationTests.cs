@@ -112,7 +112,6 @@ public sealed class SqliteMigrationTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
-    [Trait("Promise", "0.3.0: Add the ids that have only snapshots to the list.")]
     public async Task CopyAsync_takes_the_ids_in_chunks_if_it_is_to_copy_only_the_given_ones()
     {
         await using var sql = new SqlApplication(

@@ -111,7 +111,11 @@ internal sealed unsafe class SqliteConnection : IDisposable
     {
         if (OperatingSystem.IsWindows() || !SqliteRestore.Exists(path)) return false;
         using var connection = Open(path, TimeSpan.Zero);
-        return Environment.GetLogicalDrives().Contains(connection.FilePath);
+
+        // Linux lists these characters as octal escapes, and .NET passes them on.
+        string file = connection.FilePath;
+        string escaped = file.Replace(@"\", @"\134").Replace(" ", @"\040").Replace("\t", @"\011").Replace("\n", @"\012");
+        return Environment.GetLogicalDrives().Any(mount => mount == file || mount == escaped);
     }
 
     /// <summary>

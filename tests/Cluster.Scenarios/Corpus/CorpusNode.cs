@@ -54,7 +54,7 @@ internal sealed class CorpusNode(UnpackedCorpus corpus, string name, string[] op
         return client;
     }
 
-    /// <summary>Repeats the request while the node is unavailable.</summary>
+    /// <summary>Repeats the request while the node is unavailable, and a read also after a timeout.</summary>
     /// <param name="request">The method and the path.</param>
     public static async Task<(int Status, string Text)> SendAsync(HttpClient client, string request, string? body = null)
     {
@@ -66,7 +66,7 @@ internal sealed class CorpusNode(UnpackedCorpus corpus, string name, string[] op
             if (body is not null) message.Content = new StringContent(body, Encoding.UTF8, "application/json");
             using var reply = await client.SendAsync(message);
             result = ((int)reply.StatusCode, await reply.Content.ReadAsStringAsync());
-            return reply.StatusCode == HttpStatusCode.ServiceUnavailable ? result.Text : null;
+            return (result.Status, words[0]) is (503, _) or (504, "GET") ? result.Text : null;
         }, Poll.Seldom);
         return result;
     }

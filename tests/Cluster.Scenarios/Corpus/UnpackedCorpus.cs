@@ -47,7 +47,9 @@ internal sealed class UnpackedCorpus : IDisposable
     /// <summary>Starts the first node of a restored cluster, with the users' files and the authority of the old one.</summary>
     public Task<CorpusNode> StartRestoredAsync(string folder)
     {
-        string[] tls = Expected.Authority is null ? [] : ["--listen", "127.0.0.1", "--authority", "node-1/keep"];
+        // Release 0.5.0 kept the authority's key only on the nodes.
+        string authority = File.Exists(PathOf("node-1/keep/authority.key")) ? "node-1/keep" : "node-1/start";
+        string[] tls = Expected.Authority is null ? [] : ["--listen", "127.0.0.1", "--authority", authority];
         return new CorpusNode(this, folder, ["--config", "common.conf", "--data", folder, .. tls]).StartAsync();
     }
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Cluster.Node.CommandLine;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
-using Cluster.Node.CommandLine;
 using Cluster.Server.Users;
 using Cluster.Shards.Status;
 using Cluster.Storage;
@@ -70,17 +70,27 @@ internal sealed class ChangedUserLines
             var lines = UserLine.AllOf(_firstUsers, _access);
             var plan = (_seen ?? SeenLines.Of(lines)).PlanFor(lines, stored(), hasAclFile: _access.File is not null);
             string? error = await CommitAsync(plan, commit).ConfigureAwait(false);
-            _failures.Note("a changed user line is not stored yet", error);
-            if (error is not null) return error;
-            _seen = plan.Next;
-            if (TryWrite(plan.Next)) _covered = load;
-            return null;
+            if (error is null)
+            {
+                _seen = plan.Next;
+                error = DisputeOf(plan.Disputed);
+                if (TryWrite(plan.Next) && error is null) _covered = load;
+            }
+
+            _failures.Note("a changed user line is not stored", error);
+            return error;
         }
         finally
         {
             _oneAtATime.Release();
         }
     }
+
+    private string? DisputeOf(List<string> names) => names is []
+        ? null
+        : $"ERR this node's files have changed the user {string.Join(", ", names)}, and so has the cluster. If the cluster is right, "
+            + $"undo the edit, or delete {_path} while the node is stopped. If the files are right, do that too, "
+            + "and then use ACL SETUSER or CONFIG SET requirepass";
 
     private async Task<string?> CommitAsync(SeenLines.Plan plan, SharedCommit commit)
     {

@@ -92,9 +92,9 @@ internal sealed class SharedConfigService : IAsyncDisposable
         {
             if (newer.IsCompleted) newer = node.TopologyNewerThanAsync(node.Topology?.Epoch ?? 0);
             Refresh();
-            // Founders that store all settings store that user too.
-            bool isStored = _copy.Document.Config is { AreKept: true };
-            string? own = access.OwnDefault is { IsUnprotected: false } rules && !isStored ? $"{rules}" : null;
+            // Founders that store all settings store that user too. A reader's may be meant only for its own clients.
+            bool offers = _copy.Document.Config is not { AreKept: true } && node.Topology?.Content.IsReader(_resp.NodeId) == false;
+            string? own = offers && access.OwnDefault is { IsUnprotected: false } rules ? $"{rules}" : null;
             if ((access.IsBehind || own != offered) && await TryCatchUpAsync(own).ConfigureAwait(false)) offered = own;
             if (!access.IsBehind && await StoreChangedLinesAsync().ConfigureAwait(false) is null)
             {

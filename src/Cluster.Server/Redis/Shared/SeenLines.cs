@@ -14,9 +14,10 @@ internal sealed record SeenLines(Dictionary<string, SeenLines.Entry> Users)
     public sealed record Entry(string Hash, bool IsInAclFile);
 
     /// <param name="Changes">For the cluster to store.</param>
+    /// <param name="Disputed">Users that a line and the cluster have both changed. Nothing tells which change was the later one.</param>
     /// <param name="Outliving">Users whose lines were removed, and for whom the cluster stores other rules than those lines had.</param>
     /// <param name="Next">What the node has seen once the changes are stored.</param>
-    public sealed record Plan(List<SharedChange> Changes, List<string> Outliving, SeenLines Next);
+    public sealed record Plan(List<SharedChange> Changes, List<string> Disputed, List<string> Outliving, SeenLines Next);
 
     public static SeenLines Of(Dictionary<string, UserLine> lines) =>
         new(lines.ToDictionary(line => line.Key, line => EntryOf(line.Value)));
@@ -37,13 +38,22 @@ internal sealed record SeenLines(Dictionary<string, SeenLines.Entry> Users)
     /// <param name="hasAclFile">Without that setting, the users that its file had are not named for removal.</param>
     public Plan PlanFor(Dictionary<string, UserLine> lines, IReadOnlyDictionary<string, string> stored, bool hasAclFile)
     {
-        var plan = new Plan([], [], new SeenLines(Users.ToDictionary()));
+        var plan = new Plan([], [], [], new SeenLines(Users.ToDictionary()));
         foreach (var (name, line) in lines)
         {
-            plan.Next.Users[name] = EntryOf(line);
-            bool isChanged = Users.GetValueOrDefault(name)?.Hash != line.Hash;
-            if (isChanged && stored.TryGetValue(name, out string? kept) && kept != line.Rules.ToString())
+            string? before = Users.GetValueOrDefault(name)?.Hash;
+            if (before != line.Hash && stored.TryGetValue(name, out string? kept) && !Describes(line.Hash, kept))
+            {
+                if (!Describes(before, kept) && !IsOpenDefault(kept))
+                {
+                    plan.Disputed.Add(name);
+                    continue;
+                }
+
                 plan.Changes.Add(new SharedChange { User = line.ToChange() });
+            }
+
+            plan.Next.Users[name] = EntryOf(line);
         }
 
         // Other entries stay, so that a start without a file does not make its lines look new at the next one.
@@ -52,12 +62,19 @@ internal sealed record SeenLines(Dictionary<string, SeenLines.Entry> Users)
         {
             plan.Next.Users.Remove(name);
             if (!stored.TryGetValue(name, out string? kept)) continue;
-            if (UserLine.HashOf(kept) == entry.Hash) plan.Changes.Add(new SharedChange { Deleted = [name] });
+            if (Describes(entry.Hash, kept)) plan.Changes.Add(new SharedChange { Deleted = [name] });
             else plan.Outliving.Add(name);
         }
 
         return plan;
     }
+
+    /// <summary>The line of cluster.resp.password describes any `default` that has its passwords.</summary>
+    private static bool Describes(string? hash, string stored) => hash == UserLine.HashOf(stored)
+        || (UserEditor.Parse(stored) is { Name: AccessControl.DefaultName } user
+            && hash == UserLine.HashOf(new AccessControl(user.PasswordHashes).OfPassword.ToString()));
+
+    private static bool IsOpenDefault(string stored) => UserEditor.Parse(stored) is { Name: AccessControl.DefaultName, IsOpen: true };
 
     private static Entry EntryOf(UserLine line) => new(line.Hash, line.Source == UserSource.AclFile);
 }

@@ -17,17 +17,14 @@ internal sealed record UserLine(UserRules Rules, UserSource Source)
 {
     public string Hash => HashOf(Rules.ToString());
 
-    /// <summary>By name. An unprotected `default` does not override one of the first users.</summary>
+    /// <summary>By name. An unprotected `default`, which Redis writes into its ACL files, only cancels the password.</summary>
     public static Dictionary<string, UserLine> AllOf(UserRules[] firstUsers, AccessControl access)
     {
         var lines = firstUsers.ToDictionary(user => user.Name, user => new UserLine(user, UserSource.FirstUsers));
-        if (!access.OfPassword.IsOpen) lines[AccessControl.DefaultName] = new(access.OfPassword, UserSource.Password);
+        bool isDefaultInFile = access.InFile.ContainsKey(AccessControl.DefaultName);
+        if (!access.OfPassword.IsOpen && !isDefaultInFile) lines[AccessControl.DefaultName] = new(access.OfPassword, UserSource.Password);
         foreach (var (name, rules) in access.InFile)
-        {
-            bool yields = name == AccessControl.DefaultName && rules.IsUnprotected && firstUsers.Any(user => user.Name == name);
-            if (!yields) lines[name] = new(rules, UserSource.AclFile);
-        }
-
+            if (name != AccessControl.DefaultName || !rules.IsUnprotected) lines[name] = new(rules, UserSource.AclFile);
         return lines;
     }
 

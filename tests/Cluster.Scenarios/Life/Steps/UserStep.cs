@@ -16,9 +16,14 @@ internal static class UserStep
         await ProcessFaults.OnTargetAsync(world, step, async node =>
         {
             string written = $"written-{world.Random.Next()}", ordered = $"ordered-{world.Random.Next()}";
-            await node.StopAsync();
-            FileUser.Write(node, written);
-            await node.StartAsync();
+            // An edit of a stale line would dispute the stored user, so the line is first brought up to date.
+            foreach (string password in (string[])[user.Password, written])
+            {
+                await node.StopAsync();
+                FileUser.Write(node, password);
+                await node.StartAsync();
+            }
+
             user.HasChangedTo(written);
             await AccessCheck.ExpectFileUserAsync(world);
 

@@ -47,12 +47,43 @@ public sealed class SeenLinesTests
     }
 
     [Fact]
-    public void A_changed_or_new_line_replaces_the_stored_user_whole()
+    public void A_changed_line_replaces_the_stored_user_whole()
     {
         Command("app", "on >stored ~* +@all http:admin");
-        Start(null, "user other on");
+        Start(null, "user app on >stored ~* +@all http:admin", "user other on");
         Start(null, "user other off", App);
         Assert.Equal(Line(App), Assert.Single(Stored).Value);
+    }
+
+    [Fact]
+    public void An_edit_that_a_node_sees_late_brings_back_no_password_that_a_command_has_replaced()
+    {
+        Command("default", "on >first ~* +@all");
+        Start("first");
+        Command("default", "on >third ~* +@all");
+        string stored = Stored["default"];
+        Assert.Equal(["default"], Start("second").Disputed);
+        Assert.Equal(["default"], Start("second").Disputed);
+        Assert.Empty(Start("third").Disputed);
+        Assert.Equal(stored, Stored["default"]);
+    }
+
+    [Fact]
+    public void A_first_password_protects_an_open_default()
+    {
+        Command("default", "on nopass ~* +@all");
+        Start(null);
+        Start("first");
+        Assert.Equal(Line("user default on >first ~* +@all"), Stored["default"]);
+    }
+
+    [Fact]
+    public void The_open_default_of_an_ACL_file_never_opens_the_stored_one()
+    {
+        Command("default", "off");
+        Start(null, "user default off");
+        Start("ignored", "user default on nopass ~* &* +@all");
+        Assert.Equal(Line("user default off"), Stored["default"]);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Configuration;
 using Cluster.Node.Local;
+using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
 using Cluster.Server.Resources;
@@ -25,16 +26,20 @@ internal sealed record Launch(StartRequest Request)
         Nodes is { } count ? RunSeveralAsync(count, console) : RunOneAsync(console);
 
     /// <summary>A single node would refuse that line. A restored one would begin to archive again.</summary>
-    private static string? ProblemOfRepeating(NodeHost host) =>
-        host.Health.Settings?.Settings.WithOwnArchive() is not null && host.Health.Verdict.Nodes.Length == 1
-            ? "its line names an archive, which the cluster has ended: stop it, and start it without that"
-            : null;
+    private static string? ProblemOfRepeating(LoadedSettings loaded, NodeHost host)
+    {
+        if (host.Health.Settings?.Settings.WithOwnArchive() is null || host.Health.Verdict.Nodes.Length != 1) return null;
+        bool isInFile = loaded.Layers.First(layer => layer.Config.HasPath(Protection.ArchiveKey)).IsFile;
+        return isInFile && host.Context?.Topology?.Content.RestoredFrom is null
+            ? null
+            : "its line names an archive, which the cluster has ended: stop it, and start it without that";
+    }
 
     /// <summary>A pipe is empty the second time, so the node would come back without its folder or its password.</summary>
     private string? ProblemOfRunningAgain(LoadedSettings loaded, NodeHost host) =>
         loaded.Layers.Select(layer => layer.Pipe).OfType<string>().FirstOrDefault() is { } pipe
             ? $"its configuration came through the pipe {pipe}, which cannot be read again: stop it and start it by hand"
-            : ProcessCalls.ProblemOfRunningAgain() ?? ProblemOfFiles(loaded) ?? ProblemOfRepeating(host);
+            : ProcessCalls.ProblemOfRunningAgain() ?? ProblemOfFiles(loaded) ?? ProblemOfRepeating(loaded, host);
 
     /// <summary>Reads the operator's files again, as the next start will.</summary>
     private string? ProblemOfFiles(LoadedSettings loaded)

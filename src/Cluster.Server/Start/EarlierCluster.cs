@@ -73,7 +73,16 @@ internal static class EarlierCluster
     /// </summary>
     public static async Task<string?> WhyNotBesideAsync(ArchiveTarget archive, Guid restored)
     {
-        Guid[] others = [.. (await OthersAtAsync(archive).ConfigureAwait(false)).Where(cluster => cluster != restored)];
+        Guid[] others;
+        try
+        {
+            others = [.. (await OthersAtAsync(archive).ConfigureAwait(false)).Where(cluster => cluster != restored)];
+        }
+        catch (ObjectStoreException e)
+        {
+            return $"the archive cannot be checked for another cluster: {e.Message}";
+        }
+
         if (others is []) return null;
         string ids = Definition.ListOf(archive.Replaces.Concat(others).Select(cluster => $"{cluster}"));
         return $"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "

@@ -145,7 +145,7 @@ internal sealed class Preparation
     {
         var settings = loaded.Settings;
         string self = $"@{settings.Remoting.Host}:{settings.Remoting.Port}";
-        bool hasPeers = settings.SeedNodes.Any(seed => !seed.EndsWith(self, StringComparison.Ordinal));
+        bool hasPeers = settings.BootstrapExpect > 1 || settings.SeedNodes.Any(seed => !seed.EndsWith(self, StringComparison.Ordinal));
         if (hasPeers && await EarlierCluster.WhyOnlyJoinAsync(settings.Archive).ConfigureAwait(false) is { } cause)
         {
             _notes.Add(cause);

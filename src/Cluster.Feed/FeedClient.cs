@@ -60,11 +60,12 @@ public sealed class FeedClient : IDisposable
 
     /// <summary>The changes of a key come in order. Applying one twice may give another result, so resume at the right cursor.</summary>
     /// <param name="cursor">That of the last batch whose results were stored. Null if there are no results. A slot of the kind
-    /// consumer or archiver then begins at its confirmed position, without a copy.</param>
+    /// consumer or archiver then begins at its confirmed position, unless the range has FromCopy.</param>
     public async IAsyncEnumerable<FeedBatch> ReadAsync(
         string? cursor = null, FeedRange range = FeedRange.All, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        string options = (range.HasFlag(FeedRange.FromNow) ? "&from=now" : "") + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "");
+        string from = range.HasFlag(FeedRange.FromNow) ? "&from=now" : range.HasFlag(FeedRange.FromCopy) ? "&from=copy" : "";
+        string options = from + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "");
         for (var failover = BeginCall(); ;)
         {
             var (node, began) = (failover.Node, Stopwatch.GetTimestamp());

@@ -40,4 +40,7 @@ public enum FeedRange
 
     /// <summary>It ends once it has delivered every write that was acknowledged before it began.</summary>
     UntilNow = 2,
+
+    /// <summary>Without a cursor it begins with a copy, also on a slot of the kind consumer or archiver.</summary>
+    FromCopy = 4,
 }

@@ -6,7 +6,7 @@ public enum FeedError
     /// <summary>No node has served the request within <see cref="FeedClientOptions.RetryFor"/>. The cursor is still good.</summary>
     Unavailable = 0,
 
-    /// <summary>Changes after the cursor are gone. Discard the results, and read without a cursor.</summary>
+    /// <summary>Changes after the cursor are gone. Discard the results, and read without a cursor, with FeedRange.FromCopy.</summary>
     Gap = 1,
 
     /// <summary>The cursor is of another cluster, or from before a restore or an unsafe recovery. Do as for a gap.</summary>

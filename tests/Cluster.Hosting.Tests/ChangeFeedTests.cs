@@ -33,8 +33,9 @@ public sealed class ChangeFeedTests : IDisposable
         await node.ConfirmAsync("audit", first[^1]);
         Assert.Equal(["del a"], (await node.ReadUntilNowAsync("audit")).Texts());
 
-        string copy = await _http.GetStringAsync(new Uri(node.HttpAddress, "api/feeds/audit?from=copy&until=now"));
-        Assert.Contains("\"earlier\"", copy);
+        using var feed = node.Feed("audit", takesEdits: true);
+        var copy = await feed.ReadAsync(range: FeedRange.FromCopy | FeedRange.UntilNow).ToListAsync();
+        Assert.Contains(copy.SelectMany(batch => batch.Changes), change => change.Key.Span.SequenceEqual("earlier"u8));
     }
 
     [Fact]

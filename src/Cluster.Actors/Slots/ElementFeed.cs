@@ -42,7 +42,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     {
         var (origin, hasElements) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
         if (hasElements && position.Lsn < origin)
-            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again without a cursor", false);
+            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again from a copy", false);
         var reader = new ElementReader { TakesEdits = !hasElements };
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
         {
@@ -50,7 +50,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             if (position.Term != 0 && records.AfterTerm.Value != 0 && records.AfterTerm.Value != position.Term)
             {
                 throw new ChangeFeedException(
-                    $"shard {shard} has another record at LSN {position.Lsn} than the cursor: start again without a cursor", false)
+                    $"shard {shard} has another record at LSN {position.Lsn} than the cursor: start again from a copy", false)
                 {
                     IsOfOtherHistory = true,
                 };

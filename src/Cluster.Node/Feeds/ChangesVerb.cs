@@ -29,14 +29,21 @@ internal static class ChangesVerb
             Description = "Resumes at the cursor in this file, stores each later one there, and confirms it.", HelpName = "FILE",
         };
         var fromNow = new Option<bool>("--from-now") { Description = "Without a cursor, begins with the next write instead of a copy." };
+        var fromCopy = new Option<bool>("--from-copy") { Description = "Without a cursor, begins with a copy on any kind of slot." };
         var untilNow = new Option<bool>("--until-now") { Description = "Ends after the writes that are acknowledged now." };
-        var command = new Command("changes", "Prints a copy of the data, and then every change.") { slot, at, file, fromNow, untilNow };
+        var command = new Command("changes", "Prints a copy of the data, and then every change.")
+        {
+            slot, at, file, fromNow, fromCopy, untilNow,
+        };
         command.SetAction((parsed, cancellation) => ImportAction.RunAsync(parsed, _ =>
         {
+            if (parsed.GetValue(fromNow) && parsed.GetValue(fromCopy))
+                throw new NodeRefusedException("--from-now does not go with --from-copy");
             using var signals = new StopSignals(cancellation);
             using var access = FeedAccess.OpenAsync(parsed.GetValue(at)!, signals.Token).GetAwaiter().GetResult();
             using var feed = access.ClientOf(parsed.GetValue(slot)!);
             var range = (parsed.GetValue(fromNow) ? FeedRange.FromNow : 0) | (parsed.GetValue(untilNow) ? FeedRange.UntilNow : 0);
+            if (parsed.GetValue(fromCopy)) range |= FeedRange.FromCopy;
             var output = StandardStreams.FailingWithoutReader(parsed.InvocationConfiguration.Output);
             PrintAsync(feed, range, parsed.GetValue(file), output, signals.Token).GetAwaiter().GetResult();
             return true;

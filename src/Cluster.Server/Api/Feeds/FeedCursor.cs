@@ -37,7 +37,7 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         if (!bytes.StartsWith(cursor._header.AsSpan(..^SlotBytes)))
         {
             throw new ChangeFeedException(
-                "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again without a cursor", false)
+                "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again from a copy", false)
             {
                 IsOfOtherHistory = true,
             };

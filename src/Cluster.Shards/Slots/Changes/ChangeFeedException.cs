@@ -22,6 +22,6 @@ public sealed class ChangeFeedException(string message, bool isTransient) : Exce
     internal static bool IsOfOlderNode(string error) => SlotErrors.IsWithoutElements(error) || error == SlotErrors.UnknownCommand;
 
     internal static ChangeFeedException Passed(int shard) => new(
-        $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again without a cursor",
+        $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again from a copy",
         isTransient: false);
 }

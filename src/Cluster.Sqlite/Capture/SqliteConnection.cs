@@ -128,6 +128,8 @@ internal sealed unsafe class SqliteConnection : IDisposable
         try
         {
             string result = Execute("PRAGMA quick_check(1)")!;
+            // A leaked page harms no data. SQLite looks for those after the trees.
+            if (result.EndsWith("never used", StringComparison.Ordinal)) return null;
             return result.StartsWith("***", StringComparison.Ordinal) || result.StartsWith("wrong # of entries", StringComparison.Ordinal)
                 ? result.ReplaceLineEndings(" ")
                 : null;

@@ -86,9 +86,7 @@ public sealed class SqliteReplicator : IAsyncDisposable
     private bool IsAllUploaded =>
         _captureLoop.Error is null && _monitor.CapturedAt is not null && _staging.Position is { } at && at.TxId == at.ReplicatedTxId;
 
-    /// <summary>In release 0.2.0, a long sync interval deferred only uploads.</summary>
-    private bool DefersCaptures =>
-        _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval && !_staging.PredatesChecksums;
+    private bool DefersCaptures => _options.GivenMonitorInterval is null && _options.SyncInterval > _options.MonitorInterval;
 
     /// <summary>Starts to replicate to a folder, a file:// URL or an s3:// URL. A missing database is restored, or else awaited.</summary>
     /// <exception cref="StorageException">The target or its keys are wrong. If the database exists, an outage is retried.</exception>

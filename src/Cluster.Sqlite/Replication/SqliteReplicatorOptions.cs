@@ -19,7 +19,6 @@ public sealed record SqliteReplicatorOptions
     /// <summary>
     /// How often commits are captured. The commits of one capture share a transaction id and a file.
     /// Unless this is set, a longer <see cref="SyncInterval"/> gets one capture, and one more for every <see cref="CheckpointPages"/>.
-    /// That does not apply to a database whose local state is from release 0.2.0.
     /// </summary>
     public TimeSpan MonitorInterval { get => GivenMonitorInterval ?? TimeSpan.FromSeconds(1); init => GivenMonitorInterval = value; }
 

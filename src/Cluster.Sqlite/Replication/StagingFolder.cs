@@ -54,7 +54,7 @@ internal sealed class StagingFolder : IDisposable
 
     public bool IsHeld => _checksums is not null;
 
-    /// <summary>The folder is from release 0.2.0, and keeps its rules. Known once it is held.</summary>
+    /// <summary>The folder is from release 0.2.0. Known once it is held.</summary>
     public bool PredatesChecksums { get; private set; }
 
     public PageChecksums Checksums => _checksums ?? throw InUse();

@@ -13,14 +13,18 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
     /// <summary>Retention on a live replica can delete a planned file. The restore is then planned again.</summary>
     private const int AttemptsMax = 5;
 
+    private const int HeaderBytes = 100;
+
     private static readonly string[] JournalSuffixes = ["-wal", "-journal"];
 
-    /// <summary>Null: only the owner has access.</summary>
-    public UnixFileMode? Mode { get; init; }
+    /// <summary>Images often ship an empty placeholder, and opening a database creates one.</summary>
+    public bool FillsEmptyFile { get; init; }
+
+    private bool IsOutputTaken => Path.Exists(path) && !(FillsEmptyFile && new FileInfo(path) is { Exists: true, Length: 0 });
 
     public async Task<SqliteRestorePlan> RunAsync()
     {
-        if (Path.Exists(path))
+        if (IsOutputTaken)
             throw OutputExists();
         for (var attempt = 1; ; attempt++)
         {
@@ -78,13 +82,40 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         }
 
         cancellation.ThrowIfCancellationRequested();
-        if (Path.Exists(path))
+        if (IsOutputTaken)
             throw new SqliteRestoreException(SqliteRestoreProblem.OutputExists, $"another process created {path} during the restore");
         ClearSideFiles();
-        if (Mode is { } mode && !OperatingSystem.IsWindows()) File.SetUnixFileMode(output.Content.Path, mode);
         options.BeforePublish?.Invoke(output.Content, plan);
-        if (!output.Publish(replace: false))
+        if (IsOutputTaken)
             throw OutputExists();
+        if (Path.Exists(path))
+            Fill(output.Content);
+        else if (!output.Publish(replace: false))
+            throw OutputExists();
+    }
+
+    /// <summary>
+    /// An application may have the empty file open, and would go on with it if another file took its name. The header is written last, so
+    /// a crash leaves a file that SQLite refuses, and never a part of the database.
+    /// </summary>
+    private void Fill(IDataFile restored)
+    {
+        using var file = CurrentPlatform.Files.Wrap(CurrentPlatform.Files.OpenHandle(path, FileMode.Open), path);
+        var buffer = new byte[1 << 20];
+        Copy(from: HeaderBytes, to: restored.Length);
+        Copy(from: 0, to: Math.Min(HeaderBytes, restored.Length));
+
+        void Copy(long from, long to)
+        {
+            for (long at = from; at < to; at += buffer.Length)
+            {
+                var piece = buffer.AsSpan(0, (int)Math.Min(buffer.Length, to - at));
+                restored.Read(at, piece);
+                file.Write(at, piece);
+            }
+
+            file.Sync();
+        }
     }
 
     private void CheckIntegrity(string database)

@@ -33,17 +33,7 @@ public static class SqliteRestore
         if (options.IfDatabaseNotExists && HasContent(outputPath)) return null;
         try
         {
-            UnixFileMode? mode = null;
-            if (options.IfDatabaseNotExists && Exists(outputPath))
-            {
-                // Images often ship an empty placeholder. It stays if there is nothing to restore.
-                await PlanAsync(store, options, cancellation).ConfigureAwait(false);
-                mode = new FileInfo(FullPath(outputPath)).UnixFileMode;
-                if (!HasContent(outputPath))
-                    File.Delete(FullPath(outputPath));
-            }
-
-            var job = new RestoreJob(store, FullPath(outputPath), options, cancellation) { Mode = mode };
+            var job = new RestoreJob(store, FullPath(outputPath), options, cancellation) { FillsEmptyFile = options.IfDatabaseNotExists };
             return await job.RunAsync().ConfigureAwait(false);
         }
         catch (SqliteRestoreException error) when (error.Problem == SqliteRestoreProblem.NoBackup && options.IfReplicaExists)

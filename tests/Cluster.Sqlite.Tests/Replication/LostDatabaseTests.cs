@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Capture;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -89,6 +90,20 @@ public class LostDatabaseTests : ReplicatorTestBase
         var log = new WarningSignal();
         await using var restoring = await StartAsync(Manual with { Logger = log });
         Assert.True(log.Warned.IsCompleted);
+    }
+
+    [Fact]
+    public async Task An_application_that_has_opened_the_missing_database_early_gets_the_restored_one()
+    {
+        await using (var first = await StartAsync()) await WriteAsync(first);
+        Database.Delete();
+        File.WriteAllBytes(Database.Path, []);
+        using var early = SqliteConnection.Open(Database.Path, TimeSpan.Zero);
+        Assert.Equal("0", early.Execute("SELECT count(*) FROM sqlite_schema"));
+        await using var restoring = await StartAsync();
+        early.Execute("INSERT INTO t(v) VALUES('early')");
+        await restoring.SyncAsync();
+        Assert.Equal("4", LiveDatabase.Shell(await RestoreAsync(), "SELECT count(*) FROM t"));
     }
 
     [Fact]

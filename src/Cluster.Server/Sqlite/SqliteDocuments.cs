@@ -4,7 +4,13 @@ namespace Cluster.Server.Sqlite;
 internal sealed record DatabaseDocument(
     string Name, int Shard, string Role, string? WriterNode, string? WriterHttp,
     long Generation, long Txid, string? ReplicaPath, long ReplicaTxid, long LogBytes, string? Problem,
-    string? Id = null, string? ReplicaToken = null, long? ReplicaOpening = null);
+    string? Id = null, string? ReplicaToken = null, long? ReplicaOpening = null)
+{
+    /// <summary>Always null, like <see cref="Lease"/>. A node of level 10 reads no status that lacks the two.</summary>
+    public string? Path => null;
+
+    public string? Lease => null;
+}
 
 internal sealed record DatabaseList(DatabaseDocument[] Databases);
 

@@ -39,7 +39,7 @@ public sealed class ListedDatabaseTests : IDisposable
         var status = await _http.GetFromJsonAsync<JsonElement>(_url + "?txid=latest");
         Assert.Equal(Replica, status.GetProperty("replicaPath").GetString());
         Assert.Equal("7", TestDatabase.Run(Replica, "SELECT v FROM t"));
-        Assert.False(status.TryGetProperty("path", out _) || status.TryGetProperty("lease", out _));
+        Assert.Equal((null, null), (status.GetProperty("path").GetString(), status.GetProperty("lease").GetString()));
     }
 
     [Fact]

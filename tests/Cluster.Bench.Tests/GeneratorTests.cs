@@ -14,7 +14,8 @@ public sealed class GeneratorTests : IAsyncLifetime
 
     private Target Target => new([new DnsEndPoint("127.0.0.1", int.Parse(_node.Endpoint.Split(':')[^1]))]);
 
-    public async Task InitializeAsync() => _node = await ClusterNode.StartAsync();
+    public async Task InitializeAsync() =>
+        _node = await ClusterNode.StartAsync(options => options.Settings["cluster.identity"] = "cluster");
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
 

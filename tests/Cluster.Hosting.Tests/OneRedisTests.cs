@@ -68,9 +68,10 @@ public sealed class OneRedisTests
     [Fact]
     public async Task Status_shows_only_the_keys_that_its_caller_may_read()
     {
-        await using var node = await ClusterNode.StartAsync();
-        await node.RepliesAsync("MSET a 1 b 1", "ACL SETUSER default resetkeys ~b");
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.shards"] = "3");
+        await node.RepliesAsync("MSET a 1 b 1", "ACL SETUSER viewer on >p ~b +@all http:view");
         using var http = new HttpClient { BaseAddress = node.HttpAddress };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", "viewer:p");
         foreach (string path in new[] { "/api/status", "/api/overview" })
         {
             Assert.Contains(" with 'b' in ", (string?)JsonNode.Parse(await http.GetStringAsync(path))!["advice"]![0]);

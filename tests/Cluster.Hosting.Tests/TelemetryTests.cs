@@ -27,7 +27,7 @@ public class TelemetryTests
         provider.ForceFlush();
         Assert.Equal(1, exported.Values["cluster_command_calls_total a hset"]);
         Assert.Equal(3, exported.Values["cluster_resp_command_duration_seconds_bucket a +Inf"]);
-        Assert.Equal((1, 2), (exported.Values["cluster_shard_reads_total a 1"], exported.Values["cluster_shard_writes_total a 1"]));
+        Assert.Equal((1, 2), (exported.Values["cluster_shard_reads_total a 0"], exported.Values["cluster_shard_writes_total a 0"]));
 
         await http.GetStringAsync("/api/buckets"); // a part that starts late
         string[] page = (await http.GetStringAsync("/metrics")).Split('\n');

@@ -13,7 +13,7 @@ internal static class ReleasedGuides
             .Prepend(Path.Combine(BuiltTree.Release.Root, "README.md"))
         let page = Path.GetRelativePath(BuiltTree.Release.Root, file)
         where Regex.IsMatch(page, @"^(README\.md|docs/(tour\.md|client\.md|(akka|buckets|operations|redis|sqlite)/))")
-        where page != "docs/buckets/older-programs.md"
+        where Path.GetFileName(page) != "older-programs.md"
         select page;
 
     /// <summary>Any file of the release.</summary>

@@ -155,7 +155,7 @@ public sealed class BucketRuleTests
     private static async Task ArchiveAsync(IObjectStore store)
     {
         await using var bench = new UploadBench { Remote = store, Retention = new RetentionPolicy { KeepFor = default, SnapshotsMin = 1 } };
-        using var shard = new ReplicatedShard(7) { IsAtLevel8 = true };
+        using var shard = new ReplicatedShard(7);
         var archiver = await bench.StartAsync(0);
         for (var round = 0; round < 2; round++)
         {

@@ -1,3 +1,5 @@
+using Cluster.Scenarios.Health;
+
 namespace Cluster.Scenarios.Harness;
 
 /// <summary>The folder above an archive, which stands for a file system that can be away.</summary>

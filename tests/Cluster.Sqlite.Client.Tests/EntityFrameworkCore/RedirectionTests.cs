@@ -160,7 +160,8 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
     {
         using var relay = new Relay(node.Address);
         var pool = PoolOf(_database + relay.Setting);
-        using (var first = pool.CreateDbContext()) first.Database.ExecuteSqlRaw($"CREATE TABLE t(v); {creation}");
+        string setUp = $"CREATE TABLE t(v); {creation}";
+        using (var first = pool.CreateDbContext()) first.Database.ExecuteSqlRaw(setUp);
 
         using var next = pool.CreateDbContext();
         relay.DropReply("SELECT 42");

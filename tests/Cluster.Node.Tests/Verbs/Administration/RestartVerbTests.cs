@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.Tests.Start;
+using Cluster.Node.Tests.Launching;
 using Cluster.Scenarios.Harness;
 using Xunit;
 

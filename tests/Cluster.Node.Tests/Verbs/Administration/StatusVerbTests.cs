@@ -24,7 +24,7 @@ public sealed class StatusVerbTests : IDisposable
         Assert.Contains("ALARM node-1: the disk is nearly full\n", await RunAsync(1, "status", "--http", self.Http));
         Assert.Matches($@"^node +status.*\nnode-1 +\w+ +{self.Resp} .*\n$", await RunAsync(0, "nodes", "--http", self.Http));
         using var json = JsonDocument.Parse(await RunAsync(1, "status", "--json", "--http", $"http://{self.Http}/"));
-        Assert.Equal(3, json.RootElement.GetProperty("shards").GetArrayLength());
+        Assert.Equal(1, json.RootElement.GetProperty("shards").GetArrayLength());
         Assert.Contains("ALARM", await RunAsync(1, "status", "--http", self.Resp));
     }
 

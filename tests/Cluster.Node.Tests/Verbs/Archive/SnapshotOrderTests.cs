@@ -1,4 +1,4 @@
-using Cluster.Node.Tests.Start;
+using Cluster.Node.Tests.Launching;
 using Cluster.Scenarios.Harness;
 using Xunit;
 

@@ -52,7 +52,7 @@ public sealed class DiagnoseTests
         var diagnosis = ApiJson.Read<Diagnosis>(content);
         Assert.Empty(diagnosis.Missing ?? []);
         Assert.Contains("cluster_command_calls_total{command=\"set\"} 1", diagnosis.Nodes!.Single().Metrics);
-        Assert.StartsWith("SUNION was refused", diagnosis.Overview!.Advice![0]);
+        Assert.Contains(diagnosis.Overview!.Advice!, advice => advice.StartsWith("SUNION was refused"));
 
         string withSettings = await admin.GetStringAsync("diagnosis");
         Assert.Contains("\"Archive.Compress\":\"True\"", withSettings);

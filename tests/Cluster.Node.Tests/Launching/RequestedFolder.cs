@@ -14,7 +14,7 @@ using Cluster.Storage.Platform;
 using Cluster.TestSupport;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>A data folder that starts are prepared in, and room for files beside it. No node runs.</summary>
 internal sealed class RequestedFolder : IDisposable

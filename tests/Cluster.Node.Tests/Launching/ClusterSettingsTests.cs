@@ -6,9 +6,9 @@ using Cluster.Server.Api.Status;
 using Cluster.Server.Settings;
 using Cluster.Server.Tests.Settings;
 using Xunit;
-using static Cluster.Node.Tests.Start.StartedNode;
+using static Cluster.Node.Tests.Launching.StartedNode;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>Nodes whose files disagree with each other, or with what their cluster stores.</summary>
 [Trait("Tier", "2"), Trait("Platform", "Linux")]
@@ -59,6 +59,10 @@ public sealed class ClusterSettingsTests
 
         await node.StartAsync();
         Assert.StartsWith("-NOAUTH", await node.CallAsync("GET", "k"));
+        await node.StopAsync();
+
+        await node.RefusesAsync("and so has the cluster", Defining("cluster.resp.password=fourth"));
+        await node.StartAsync();
         node.Password = "third";
         Assert.Equal("v", await node.CallAsync("GET", "k"));
     }

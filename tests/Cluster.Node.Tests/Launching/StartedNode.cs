@@ -5,7 +5,7 @@ using Cluster.Server.Api.Status;
 using Cluster.Server.Resources;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>A node on loopback that keeps its folder and ports through restarts, and the verbs on its machine.</summary>
 internal sealed class StartedNode(string name, params string[] arguments) : IDisposable

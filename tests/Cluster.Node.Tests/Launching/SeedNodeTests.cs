@@ -3,7 +3,7 @@ using Cluster.Scenarios.Harness;
 using Cluster.Server.Settings;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>Three nodes that start from one file and the folder of `cluster secrets`.</summary>
 [Trait("Tier", "2"), Trait("Platform", "Linux")]

@@ -5,9 +5,9 @@ using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.TestSupport;
 using Xunit;
-using static Cluster.Node.Tests.Start.RequestedFolder;
+using static Cluster.Node.Tests.Launching.RequestedFolder;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>`cluster secrets`, and what a start makes of its folder.</summary>
 [Trait("Platform", "Linux")]

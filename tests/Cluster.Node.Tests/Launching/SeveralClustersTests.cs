@@ -2,7 +2,7 @@ using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>One user has started two clusters on one machine.</summary>
 [Trait("Tier", "2"), Trait("Platform", "Linux")]

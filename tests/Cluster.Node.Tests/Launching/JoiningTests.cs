@@ -4,7 +4,7 @@ using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Joining;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 [Trait("Tier", "2"), Trait("Platform", "Linux")]
 public sealed class JoiningTests : IDisposable

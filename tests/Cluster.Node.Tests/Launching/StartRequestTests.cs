@@ -11,7 +11,7 @@ using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
 using Xunit;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>What `cluster start` makes of a folder before the node runs.</summary>
 public sealed class StartRequestTests : IDisposable

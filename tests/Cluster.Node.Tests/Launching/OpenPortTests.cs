@@ -3,9 +3,9 @@ using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Xunit;
-using static Cluster.Node.Tests.Start.RequestedFolder;
+using static Cluster.Node.Tests.Launching.RequestedFolder;
 
-namespace Cluster.Node.Tests.Start;
+namespace Cluster.Node.Tests.Launching;
 
 /// <summary>Which starts may have a Redis port beyond loopback. None opens a port.</summary>
 public sealed class OpenPortTests : IDisposable

@@ -22,7 +22,7 @@ public sealed class OneRedisTests
     [Fact]
     public async Task StackExchange_Redis_uses_a_numbered_database_of_a_cluster()
     {
-        await using var node = await ClusterNode.StartAsync();
+        await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.identity"] = "cluster");
         await using var redis = await ConnectAsync(node);
         Assert.True(await redis.GetDatabase(1).StringSetAsync("a", 1));
         Assert.Equal(":0\r\n+OK\r\n:1\r\n*0\r\n+OK\r\n", await node.RepliesAsync("EXISTS a", "SELECT 1", "EXISTS a", "MODULE LIST"));
@@ -32,7 +32,7 @@ public sealed class OneRedisTests
     [Fact, Trait("Tier", "2")]
     public async Task Status_names_refused_commands_of_any_node_and_its_remedy_ends_them()
     {
-        await using var nodes = await ClusterNodes.StartAsync();
+        await using var nodes = await ThreeShardsAsync();
         string[] commands =
             ["CLIENT SETNAME mailer", "MSET a 1 b 1", "MULTI", "INCR c", "INCR a", "EXEC", "EVAL \"redis.call('incr', 'a')\" 1 b"];
         foreach (var node in nodes.Skip(1)) await node.RepliesAsync(commands);
@@ -53,7 +53,7 @@ public sealed class OneRedisTests
     [Fact, Trait("Tier", "2")]
     public async Task A_denial_in_a_stopped_script_is_logged_with_its_client_on_the_node_of_that_client()
     {
-        await using var nodes = await ClusterNodes.StartAsync();
+        await using var nodes = await ThreeShardsAsync();
         foreach (var node in nodes)
         {
             using var app = await LineClient.ConnectAsync(IPEndPoint.Parse(node.Endpoint));
@@ -78,6 +78,12 @@ public sealed class OneRedisTests
             Assert.DoesNotContain(Convert.ToBase64String("a"u8), await http.GetStringAsync(path + "?view=local"));
         }
     }
+
+    private static Task<ClusterNodes> ThreeShardsAsync() => ClusterNodes.StartAsync(3, options =>
+    {
+        options.Settings["cluster.shards"] = "3";
+        options.Settings["cluster.identity"] = "cluster";
+    });
 
     private static Task<ConnectionMultiplexer> ConnectAsync(ClusterNode node) =>
         ConnectionMultiplexer.ConnectAsync($"{node.Endpoint},connectTimeout=60000,asyncTimeout=60000");

@@ -148,7 +148,17 @@ public class StarvedPoolTests
     }
 
     /// <summary>On a new connection, without the pool. Returns the first line of the reply, or of a bulk reply's content.</summary>
+    /// <summary>An election can outlast a command, and a node without a majority closes its connections.</summary>
     private static string? Call(ClusterNode node, bool hasTls, params string[] words)
+    {
+        for (var waited = Stopwatch.StartNew(); ;)
+        {
+            string? reply = CallOnce(node, hasTls, words);
+            if (reply is not (null or ['-', ..]) || waited.Elapsed > Client.Patience) return reply;
+        }
+    }
+
+    private static string? CallOnce(ClusterNode node, bool hasTls, string[] words)
     {
         using var socket = new TcpClient();
         socket.SendTimeout = socket.ReceiveTimeout = (int)Client.Patience.TotalMilliseconds;
@@ -156,15 +166,9 @@ public class StarvedPoolTests
         Stream stream = hasTls ? new SslStream(socket.GetStream(), false, static (_, _, _, _) => true) : socket.GetStream();
         (stream as SslStream)?.AuthenticateAsClient("node");
         using var reader = new StreamReader(stream);
-        byte[] command = Encoding.ASCII.GetBytes($"*{words.Length}\r\n{string.Concat(words.Select(w => $"${w.Length}\r\n{w}\r\n"))}");
-        for (var waited = Stopwatch.StartNew(); ;)
-        {
-            stream.Write(command);
-            string? line = reader.ReadLine();
-            // On a busy machine an election can outlast a command.
-            if (line is ['-', ..] && waited.Elapsed < Client.Patience) continue;
-            return line is ['$', not '-', ..] ? reader.ReadLine() : line;
-        }
+        stream.Write(Encoding.ASCII.GetBytes($"*{words.Length}\r\n{string.Concat(words.Select(w => $"${w.Length}\r\n{w}\r\n"))}"));
+        string? line = reader.ReadLine();
+        return line is ['$', not '-', ..] ? reader.ReadLine() : line;
     }
 
     private static Dictionary<string, string> TlsSettings(TemporaryFolder folder)

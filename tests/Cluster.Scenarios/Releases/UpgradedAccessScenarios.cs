@@ -11,13 +11,16 @@ public sealed class UpgradedAccessScenarios : IDisposable
     private const string Owner = "default:first-password", Reader = "reader:reads", Leaver = "leaver:leaves", Stranger = "";
     private const string ReaderLine = "user reader on >reads ~shop:* +get", LeaverLine = "user leaver on >leaves ~* +@all";
 
+    /// <summary>Any user gets it, with only the buckets that its rules name.</summary>
+    private const string BucketList = "GET /api/buckets";
+
     private static readonly string[] Callers = [Owner, Reader, Leaver, "default:guessed", Stranger];
 
     /// <summary>Redis commands, and requests with a path.</summary>
     private static readonly string[] Calls =
     [
         "GET shop:open", "GET salaries", "SET salaries 1", "CONFIG GET maxmemory",
-        "GET /api/status", "GET /metrics", "GET /api/keys", "GET /api/buckets", "PUT /api/sqlite/app",
+        "GET /api/status", "GET /metrics", "GET /api/keys", BucketList, "PUT /api/sqlite/app",
     ];
 
     private readonly Folder _folder = new();
@@ -37,7 +40,7 @@ public sealed class UpgradedAccessScenarios : IDisposable
         var before = await AllowedAsync(_cluster.All[0]);
         Assert.Contains((Reader, "GET shop:open"), before);
         Assert.DoesNotContain((Reader, "GET salaries"), before);
-        Assert.Contains((Stranger, "GET /api/buckets"), before);
+        Assert.Contains((Stranger, BucketList), before);
 
         foreach (var node in _cluster.All)
         {
@@ -55,7 +58,7 @@ public sealed class UpgradedAccessScenarios : IDisposable
         foreach (var node in _cluster.All) await RestartAsync(node, NewOwner);
         foreach (var node in _cluster.All)
         {
-            Assert.Equal([(Reader, "GET shop:open")], await AllowedAsync(node));
+            Assert.Equal([(Reader, "GET shop:open"), (Reader, BucketList)], await AllowedAsync(node));
             Assert.Equal($"{2L << 30}", (await CallAsync(node, NewOwner, "CONFIG GET maxmemory")).Items![1].Text);
         }
     }
@@ -74,7 +77,7 @@ public sealed class UpgradedAccessScenarios : IDisposable
         var allowed = await AllowedAsync(node);
         Assert.Empty(allowed.Except(before));
         Assert.Equal(before.Where(one => !IsRequest(one.Call)), allowed.Where(one => !IsRequest(one.Call)));
-        Assert.Equal([Owner, Leaver], allowed.Where(one => IsRequest(one.Call)).Select(one => one.Caller).Distinct());
+        Assert.Equal([Owner, Reader, Leaver], allowed.Where(one => IsRequest(one.Call)).Select(one => one.Caller).Distinct());
     }
 
     private static async Task<List<(string Caller, string Call)>> AllowedAsync(Member node)

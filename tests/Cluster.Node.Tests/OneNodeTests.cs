@@ -33,16 +33,17 @@ public class OneNodeTests
     }
 
     [Fact, Trait("Tier", "2")]
-    public async Task Another_shard_count_for_an_existing_folder_gives_a_warning()
+    public async Task Another_shard_count_for_an_existing_folder_gives_advice()
     {
         using var folder = new TemporaryFolder();
         foreach (var (shards, warns) in new[] { ("2", false), ("auto", false), ("1", true) })
         {
             using var node = NodeProcess.StartNode(folder.Path, $"cluster.shards={shards}");
-            await node.ReadyAsync();
+            using var http = new HttpClient();
+            string status = await http.GetStringAsync($"http://{(await node.ReadyAsync()).Http}/api/status");
+            Assert.Equal(warns, status.Contains("which has no effect: the cluster has 2", StringComparison.Ordinal));
             node.Terminate();
             Assert.Equal(0, await node.ExitCodeAsync());
-            Assert.Equal(warns, node.Errors.Contains("has no effect: this cluster was formed with 2", StringComparison.Ordinal));
         }
     }
 

@@ -30,8 +30,8 @@ internal sealed class ChangedUserLines
 
     private byte[] _written;
 
-    /// <summary>The load of the ACL file that <see cref="_seen"/> covers.</summary>
-    private object? _covered;
+    /// <summary>The load of the ACL file and the stored users that <see cref="_seen"/> covers.</summary>
+    private (object Load, object Users)? _covered;
 
     /// <exception cref="NodeRefusedException">The file of hashes is damaged.</exception>
     public ChangedUserLines(string dataFolder, UserRules[] firstUsers, AccessControl access, LastingFailures failures, ILogger log)
@@ -40,7 +40,11 @@ internal sealed class ChangedUserLines
         (_access, _failures, _log) = (access, failures, log);
         _seen = SeenIn(dataFolder);
         _written = _seen?.ToBytes() ?? [];
+        foreach (var (name, entry) in _seen?.Users ?? [])
+            if (entry.HasYielded) access.RememberYielded(name, entry.Hash);
     }
+
+    private string? DisputeError => _access.Dispute is { } dispute ? $"ERR {dispute}" : null;
 
     /// <summary>Null for a folder without hashes.</summary>
     /// <exception cref="NodeRefusedException">Their file is damaged.</exception>
@@ -65,20 +69,17 @@ internal sealed class ChangedUserLines
         await _oneAtATime.WaitAsync().ConfigureAwait(false);
         try
         {
-            object load = _access.InFile;
-            if (load == _covered) return null;
+            var (load, users) = (_access.InFile, stored());
+            if (_covered is { } covered && covered.Load == load && covered.Users == users) return DisputeError;
             var lines = UserLine.AllOf(_firstUsers, _access);
-            var plan = (_seen ?? SeenLines.Of(lines)).PlanFor(lines, stored(), hasAclFile: _access.File is not null);
+            var plan = (_seen ?? SeenLines.Of(lines)).PlanFor(lines, users, hasAclFile: _access.File is not null);
             string? error = await CommitAsync(plan, commit).ConfigureAwait(false);
-            if (error is null)
-            {
-                _seen = plan.Next;
-                error = DisputeOf(plan.Disputed);
-                if (TryWrite(plan.Next) && error is null) _covered = load;
-            }
-
-            _failures.Note("a changed user line is not stored", error);
-            return error;
+            _failures.Note("a changed user line is not stored yet", error);
+            if (error is not null) return error;
+            _seen = plan.Next;
+            NoteDispute(plan.Disputed);
+            if (TryWrite(plan.Next)) _covered = (load, users);
+            return DisputeError;
         }
         finally
         {
@@ -86,11 +87,16 @@ internal sealed class ChangedUserLines
         }
     }
 
-    private string? DisputeOf(List<string> names) => names is []
-        ? null
-        : $"ERR this node's files have changed the user {string.Join(", ", names)}, and so has the cluster. If the cluster is right, "
-            + $"undo the edit, or delete {_path} while the node is stopped. If the files are right, do that too, "
-            + "and then use ACL SETUSER or CONFIG SET requirepass";
+    private void NoteDispute(List<string> names)
+    {
+        string? dispute = names is []
+            ? null
+            : $"this node's files have changed the user {string.Join(", ", names)}, and so has the cluster. If the cluster is right, "
+                + $"undo the edit, or delete {_path} while the node is stopped. If the files are right, do that too, "
+                + "and then use ACL SETUSER or CONFIG SET requirepass";
+        if (dispute is not null && dispute != _access.Dispute) _log.LogError("{Dispute}", dispute);
+        _access.Dispute = dispute;
+    }
 
     private async Task<string?> CommitAsync(SeenLines.Plan plan, SharedCommit commit)
     {

@@ -100,7 +100,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
             {
                 (var reported, overridden) = (overridden, access.Overridden);
                 foreach (string name in overridden.Except(reported))
-                    _log.LogWarning("the cluster keeps the user {User}, so this node's ACL file and password do not apply to it", name);
+                    _log.LogWarning("the cluster has changed or deleted the user {User}, so this node's files do not apply to it", name);
             }
 
             await newer.WaitAsync(ReviewInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

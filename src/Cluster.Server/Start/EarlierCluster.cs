@@ -87,6 +87,7 @@ internal static class EarlierCluster
         string ids = Definition.ListOf(archive.Replaces.Concat(others).Select(cluster => $"{cluster}"));
         return $"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "
             + $"-D {ShellWord.Of($"cluster.archive.replaces={ids}")}, and retention will delete its archive in time. "
+            + $"Once other nodes have joined, run `cluster config set archive.url URL archive.replaces {ShellWord.Of(ids)} --restart`. "
             + "For a trial, leave --archive out or give another URL";
     }
 

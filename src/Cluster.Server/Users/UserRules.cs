@@ -28,6 +28,9 @@ internal sealed record UserRules(bool IsOn, bool NeedsNoPassword, string[] Passw
         SkipsSanitizing ? "skip-sanitize-payload" : "sanitize-payload",
     ];
 
+    /// <summary>The hash of its line.</summary>
+    public string LineHash => HashOf(Encoding.Latin1.GetBytes(ToString()));
+
     /// <summary>A user that is off and may do nothing.</summary>
     public static UserRules Nothing(string name) => new(false, false, [], false, new Permissions(name, [new Selector()]));
 

@@ -8,7 +8,8 @@ public sealed class ReplicaHistoryException : IOException
     internal ReplicaHistoryException(string path, string address, TxId txId, string reason)
         : base($"{path}: nothing is uploaded, because {reason}. The backup {address} ends at TXID {txId}. "
             + "To keep the backup's state, stop the application, move the database away with its -wal and -shm files, and start again. "
-            + $"To make this file the latest state, start once with `-supersede {txId}`, or with the option Supersede in .NET") =>
+            + $"To make this file the latest state, start once with `-supersede {txId}`, or with the option Supersede in .NET. "
+            + $"Among several databases, give one such flag for each, as in `-supersede {path}={txId}`") =>
         TxId = txId;
 
     /// <summary>The replica's latest transaction, for <see cref="SqliteReplicatorOptions.Supersede"/>.</summary>

@@ -81,9 +81,33 @@ public sealed class ClusterSettingsTests
 
         await File.WriteAllLinesAsync(file, ["user stays on >new ~* +get"]);
         Assert.Equal("OK", await first.CallAsync("ACL", "LOAD"));
-        Assert.StartsWith("-WRONGPASS", await second.CallAsync("AUTH", "goes", "p"));
+        Assert.StartsWith("-WRONGPASS", await first.CallAsync("AUTH", "goes", "p"));
+        await Poll.UntilAsync("the other node has both changes", async () =>
+            await second.CallAsync("ACL", "USERS") is var users && users == "[default, stays]" ? null : users);
         Assert.StartsWith("-WRONGPASS", await second.CallAsync("AUTH", "stays", "old"));
         Assert.Equal("OK", await second.CallAsync("AUTH", "stays", "new"));
+    }
+
+    [Fact]
+    public async Task A_line_that_stays_in_a_file_brings_no_deleted_user_back_and_a_disputed_one_holds_up_a_restart()
+    {
+        using var folder = new Folder();
+        string file = Path.Combine(folder.Path, "users.acl");
+        await File.WriteAllLinesAsync(file, ["user gone on >p ~* +get", "user app on >first"]);
+        using var node = new StartedNode("one", ["start", .. Defining($"cluster.resp.acl-file={file}")]);
+        await node.StartAsync();
+        Assert.Equal("1", await node.CallAsync("ACL", "DELUSER", "gone"));
+        Assert.StartsWith("-WRONGPASS", await node.CallAsync("AUTH", "gone", "p"));
+        await node.StopAsync();
+        await node.StartAsync();
+        Assert.StartsWith("-WRONGPASS", await node.CallAsync("AUTH", "gone", "p"));
+
+        Assert.Equal("OK", await node.CallAsync("ACL", "SETUSER", "app", "resetpass", ">second"));
+        await File.WriteAllLinesAsync(file, ["user gone on >new ~* +get", "user app on >third"]);
+        Assert.Contains("and so has the cluster", await node.CallAsync("ACL", "LOAD"));
+        Assert.Equal(("OK", "OK"), (await node.CallAsync("AUTH", "gone", "new"), await node.CallAsync("AUTH", "app", "second")));
+        var (code, output) = await node.TryVerbAsync("restart");
+        Assert.True(code != 0 && (output + node.VerbErrors).Contains("and so has the cluster"), $"code {code}: {output}");
     }
 
     [Fact]

@@ -20,9 +20,9 @@ internal sealed class ReplicateVerb
         Description = "Also restores the missing databases of a `dir`. Others are always restored.",
     };
 
-    private readonly Option<string> _supersede = new("--supersede")
+    private readonly Option<string[]> _supersede = new("--supersede")
     {
-        Description = "Makes the file the latest state of a backup that it does not continue, if that ends at this TXID.",
+        Description = "Makes the file the latest state of a backup that it does not continue, if that ends at this TXID. Repeatable.",
         HelpName = "[DB=]TXID",
     };
 
@@ -110,7 +110,7 @@ internal sealed class ReplicateVerb
         if (parsed.GetValue(_socket) is { } socket) config = config with { SocketPath = SqliteConfig.ExpandPath(socket) };
         if (parsed.GetValue(_restore))
             config = config with { Folders = [.. config.Folders.Select(folder => folder with { RestoresAll = true })] };
-        if (parsed.GetValue(_supersede) is { } choice) config = config.Superseding(choice);
+        foreach (string choice in parsed.GetValue(_supersede) ?? []) config = config.Superseding(choice);
 
         // LOG_LEVEL may be meant for the child process, so a value that is unknown here is no error.
         var level = parsed.GetValue(_level) is { } name

@@ -86,9 +86,10 @@ internal sealed class SettingsWatch(
         return values;
     }
 
-    /// <summary>Null unless the node cannot start with the cluster's settings.</summary>
+    /// <summary>Null unless the node cannot start with the cluster's settings and users.</summary>
     public string? ProblemOfNextStart()
     {
+        if (access.Dispute is { } dispute) return dispute;
         if (Settings.Stored.Values.All(setting => !SettingScopes.Stored.Contains(setting.Key)
             || setting.Value == Settings.InForce.ValueOf(setting.Key)))
             return null;
@@ -164,7 +165,7 @@ internal sealed class SettingsWatch(
                 $"Send `CONFIG SET requirepass PASSWORD` to any node, or remove the password from {own.Name} and restart it."));
         else if (overridden is not [])
             findings.Advice.Add($"{own.Name}: its password or ACL file has no effect on {string.Join(", ", overridden)}, "
-                + "because the cluster stores other rules for them. `ACL SETUSER` changes those, and so does a change of their lines.");
+                + "because the cluster has changed or deleted them since. `ACL SETUSER` changes them.");
         if (access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host))
             findings.Advice.Add("clients on the network need no password. `CONFIG SET requirepass PASSWORD` sets one.");
     }

@@ -15,6 +15,10 @@ internal sealed class AccessControl
     private readonly ConcurrentDictionary<string, User> _users = new(StringComparer.Ordinal);
     private readonly Lock _changing = new();
     private readonly Dictionary<string, UserRules> _own = [];
+
+    /// <summary>By name, the hash of an own line whose user the cluster has stored. It does not bring a deleted user back (M80).</summary>
+    private readonly Dictionary<string, string> _yielded = [];
+
     private Dictionary<string, UserRules> _shared = [];
     private volatile IReadOnlyDictionary<string, UserRules> _inFile = new Dictionary<string, UserRules>();
     private UserRules? _fallback;
@@ -33,6 +37,9 @@ internal sealed class AccessControl
 
     /// <summary>The cluster's users may have changed while this node was away. Nobody may use data or administer meanwhile (M14).</summary>
     public bool IsBehind { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Why the node could not start with its present user lines, or null.</summary>
+    public string? Dispute { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public User Default { get; }
 
@@ -64,7 +71,7 @@ internal sealed class AccessControl
         }
     }
 
-    /// <summary>The users whose configuration on this node has no effect, because the cluster keeps others of their names.</summary>
+    /// <summary>The users whose configuration on this node has no effect, because the cluster has changed or deleted them.</summary>
     public string[] Overridden
     {
         get
@@ -72,7 +79,8 @@ internal sealed class AccessControl
             lock (_changing)
                 return [.. _own.Values.Where(own => !own.IsUnprotected && Differs(own)).Select(own => own.Name)];
 
-            bool Differs(UserRules own) => _shared.TryGetValue(own.Name, out var kept) && kept.ToString() != own.ToString();
+            bool Differs(UserRules own) =>
+                _shared.TryGetValue(own.Name, out var kept) ? kept.ToString() != own.ToString() : HasYielded(own);
         }
     }
 
@@ -86,7 +94,23 @@ internal sealed class AccessControl
     /// <summary>What the user would be if the cluster did not keep it.</summary>
     public UserRules? Unshared(string name)
     {
-        lock (_changing) return (name == DefaultName && _own[name].IsUnprotected ? _fallback : null) ?? _own.GetValueOrDefault(name);
+        lock (_changing)
+        {
+            if (name == DefaultName) return (_own[name].IsUnprotected ? _fallback : null) ?? _own[name];
+            return _own.GetValueOrDefault(name) is { } own && !HasYielded(own) ? own : null;
+        }
+    }
+
+    /// <summary>The cluster has stored that user since this node has had that line.</summary>
+    public bool HasYielded(UserRules line)
+    {
+        lock (_changing) return _yielded.TryGetValue(line.Name, out string? hash) && hash == line.LineHash;
+    }
+
+    /// <summary>What <see cref="HasYielded"/> said before this start. It precedes the first load of the ACL file.</summary>
+    public void RememberYielded(string name, string lineHash)
+    {
+        lock (_changing) _yielded[name] = lineHash;
     }
 
     public User? Find(ReadOnlySpan<byte> name) => _users.GetValueOrDefault(Encoding.Latin1.GetString(name));
@@ -133,6 +157,7 @@ internal sealed class AccessControl
         {
             foreach (string name in _own.Keys.Where(name => name != DefaultName)) _own.Remove(name);
             foreach (var (name, rules) in users) _own[name] = rules;
+            foreach (string name in _yielded.Keys.Where(name => !users.ContainsKey(name))) _yielded.Remove(name);
             _inFile = users;
             Enforce(_users.Keys.Union(_own.Keys));
         }
@@ -153,6 +178,7 @@ internal sealed class AccessControl
     {
         foreach (string name in names)
         {
+            if (name != DefaultName && _shared.ContainsKey(name) && _own.TryGetValue(name, out var own)) _yielded[name] = own.LineHash;
             var rules = _shared.GetValueOrDefault(name) ?? Unshared(name);
             if (rules is not null) _users.GetOrAdd(name, _ => new User(rules)).Rules = rules;
             else if (_users.TryRemove(name, out var user)) (user.Rules, user.IsDeleted) = (UserRules.Nothing(name), true);

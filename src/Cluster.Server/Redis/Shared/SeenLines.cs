@@ -11,7 +11,7 @@ internal sealed record SeenLines(Dictionary<string, SeenLines.Entry> Users)
 {
     public const string FileName = "node.users";
 
-    public sealed record Entry(string Hash, bool IsInAclFile);
+    public sealed record Entry(string Hash, bool IsInAclFile, bool HasYielded);
 
     /// <param name="Changes">For the cluster to store.</param>
     /// <param name="Disputed">Users that a line and the cluster have both changed. Nothing tells which change was the later one.</param>
@@ -70,11 +70,11 @@ internal sealed record SeenLines(Dictionary<string, SeenLines.Entry> Users)
     }
 
     /// <summary>The line of cluster.resp.password describes any `default` that has its passwords.</summary>
-    private static bool Describes(string? hash, string stored) => hash == UserLine.HashOf(stored)
-        || (UserEditor.Parse(stored) is { Name: AccessControl.DefaultName } user
-            && hash == UserLine.HashOf(new AccessControl(user.PasswordHashes).OfPassword.ToString()));
+    private static bool Describes(string? hash, string stored) => UserEditor.Parse(stored) is { } user
+        && (hash == user.LineHash
+            || (user.Name == AccessControl.DefaultName && hash == new AccessControl(user.PasswordHashes).OfPassword.LineHash));
 
     private static bool IsOpenDefault(string stored) => UserEditor.Parse(stored) is { Name: AccessControl.DefaultName, IsOpen: true };
 
-    private static Entry EntryOf(UserLine line) => new(line.Hash, line.Source == UserSource.AclFile);
+    private static Entry EntryOf(UserLine line) => new(line.Hash, line.Source == UserSource.AclFile, line.HasYielded);
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
 
@@ -15,7 +14,10 @@ internal enum UserSource
 /// <summary>A user as a node's files describe it.</summary>
 internal sealed record UserLine(UserRules Rules, UserSource Source)
 {
-    public string Hash => HashOf(Rules.ToString());
+    public string Hash => Rules.LineHash;
+
+    /// <inheritdoc cref="AccessControl.HasYielded"/>
+    public bool HasYielded { get; private init; }
 
     /// <summary>By name. An unprotected `default`, which Redis writes into its ACL files, only cancels the password.</summary>
     public static Dictionary<string, UserLine> AllOf(UserRules[] firstUsers, AccessControl access)
@@ -24,12 +26,13 @@ internal sealed record UserLine(UserRules Rules, UserSource Source)
         bool isDefaultInFile = access.InFile.ContainsKey(AccessControl.DefaultName);
         if (!access.OfPassword.IsOpen && !isDefaultInFile) lines[AccessControl.DefaultName] = new(access.OfPassword, UserSource.Password);
         foreach (var (name, rules) in access.InFile)
-            if (name != AccessControl.DefaultName || !rules.IsUnprotected) lines[name] = new(rules, UserSource.AclFile);
+        {
+            if (name == AccessControl.DefaultName && rules.IsUnprotected) continue;
+            lines[name] = new(rules, UserSource.AclFile) { HasYielded = access.HasYielded(rules) };
+        }
+
         return lines;
     }
-
-    /// <param name="line">As ACL LIST has it.</param>
-    public static string HashOf(string line) => UserRules.HashOf(Encoding.Latin1.GetBytes(line));
 
     /// <summary>Makes the stored user what the line says. A password says nothing of the user's rights, so those stay.</summary>
     public UserChange ToChange()

@@ -21,7 +21,7 @@ public sealed class ReshardVerbTests : IDisposable
     [Fact, Trait("Tier", "2")]
     public async Task A_move_is_previewed_joined_cancelled_with_its_reason_and_then_made()
     {
-        using var node = NodeProcess.StartNode(_folder.Path, "cluster.shards=1");
+        using var node = NodeProcess.StartNode(_folder.Path, "cluster.identity=cluster");
         var at = (await node.ReadyAsync()).Resp;
         using var client = await FillAsync(at);
         Assert.Contains("nothing moves", await RunAsync(0, at, "1"));
@@ -113,14 +113,17 @@ public sealed class ReshardVerbTests : IDisposable
     [Fact, Trait("Tier", "2")]
     public async Task Retired_shards_are_dropped_also_after_a_restart()
     {
-        using (var before = NodeProcess.StartNode(_folder.Path))
+        using (var before = NodeProcess.StartNode(_folder.Path, "cluster.shards=3"))
         {
-            Assert.Contains("retired", await RunAsync(0, (await before.ReadyAsync()).Resp, "1"));
+            var at = (await before.ReadyAsync()).Resp;
+            using var client = await FillAsync(at);
+            Assert.Contains("retired", await RunAsync(0, at, "1"));
+            Assert.Equal("+OK", await client.CallAsync("CONFIG SET cluster.keep-retired-shards 0"));
             before.Terminate();
             await before.ExitCodeAsync();
         }
 
-        using var node = NodeProcess.StartNode(_folder.Path, "cluster.keep-retired-shards=0");
+        using var node = NodeProcess.StartNode(_folder.Path);
         var ready = await node.ReadyAsync();
         using var patience = new CancellationTokenSource(Patience);
         TopologyDocument? topology = null;

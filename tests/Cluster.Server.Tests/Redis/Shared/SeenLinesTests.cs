@@ -110,8 +110,8 @@ public sealed class SeenLinesTests
     [Fact]
     public void The_stored_form_reads()
     {
-        var seen = SeenLines.Read("""{"users":{"app":{"hash":"00ff","isInAclFile":true}}}"""u8.ToArray());
-        Assert.Equal(new SeenLines.Entry("00ff", IsInAclFile: true), seen.Users["app"]);
+        var seen = SeenLines.Read("""{"users":{"app":{"hash":"00ff","isInAclFile":true,"hasYielded":false}}}"""u8.ToArray());
+        Assert.Equal(new SeenLines.Entry("00ff", IsInAclFile: true, HasYielded: false), seen.Users["app"]);
     }
 
     private static string Line(string text) => UserEditor.Parse(text)!.ToString();

@@ -62,12 +62,12 @@ internal sealed class NodeStorage : IDisposable
     public static NodeStorage Open(ClusterSettings settings, ILoggerFactory logs)
     {
         var folderLock = DataFolderLock.Acquire(settings.DataDir);
-        CheckWhole(settings.DataDir, folderLock);
         var threads = settings.Threads.PlanFor(ExpectedShards(settings));
         var writers = new WriterPool(threads.Sync) { BackgroundThreads = threads.Merge, HousekeepingThreads = threads.Hints };
         var votes = new WriterPool(threads: 1);
         try
         {
+            RefuseUnfinishedRestore(settings.DataDir);
             CheckIdentity(settings.DataDir);
             var environment = StorageEnvironment.ForProcess(writers, new StorageLog(logs.CreateLogger("storage"), TimeProvider.System));
             var limits = new SpaceLimits
@@ -114,16 +114,15 @@ internal sealed class NodeStorage : IDisposable
     }
 
     /// <summary>The shards of a partly restored folder end at arbitrary positions.</summary>
-    private static void CheckWhole(string folder, DataFolderLock folderLock)
+    internal static void RefuseUnfinishedRestore(string folder)
     {
         try
         {
             RestoreMark.CheckWhole(CurrentPlatform.Files, folder);
         }
-        catch (StorageException e)
+        catch (UnfinishedRestoreException e)
         {
-            folderLock.Dispose();
-            throw e is UnfinishedRestoreException ? new NodeRefusedException(e.Message) : e;
+            throw new NodeRefusedException(e.Message);
         }
     }
 

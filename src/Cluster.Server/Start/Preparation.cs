@@ -7,7 +7,6 @@ using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
@@ -41,7 +40,7 @@ internal sealed class Preparation
         var host = FindHost();
         // Without a host nothing is written, so wrong settings leave no folder behind.
         using var held = host is null ? null : DataFolderLock.Acquire(_folder.Data);
-        if (Directory.Exists(_folder.Data)) RestoreMark.CheckWhole(CurrentPlatform.Files, _folder.Data);
+        if (Directory.Exists(_folder.Data)) NodeStorage.RefuseUnfinishedRestore(_folder.Data);
         var topology = StoredTopology.In(_folder.Data);
         // With shards and without a topology, the folder is damaged. The node says so.
         bool isNew = topology is null && !ShardFolders.AreIn(_folder.Data);

@@ -108,7 +108,7 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
     private async Task PlacesAnOrderAsync(string program)
     {
         await using var node = await ClusterNode.StartAsync();
-        await StartAsync($"OTEL_SDK_DISABLED=true {program} '--ConnectionStrings:store=Hosts={node.Endpoint}'");
+        await StartAsync($"OTEL_SDK_DISABLED=true {program} '--ConnectionStrings:store=Hosts={node.Endpoint}:{node.HttpAddress.Port}'");
         await AwaitAsync("health", "^Healthy$");
         await AwaitAsync("orders/tea", "^204$", "-X PUT -w '%{http_code}'");
         Assert.Equal("""{"isOpen":true,"isPlaced":true,"isInvoiced":true,"isShipped":true}""", await CallAsync("orders/tea"));

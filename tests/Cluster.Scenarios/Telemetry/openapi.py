@@ -40,7 +40,7 @@ validate(document)
 operations = {one["operationId"]: (method, path, one) for path, item in document["paths"].items() for method, one in item.items()}
 called = set()
 
-call("createSlot", kind="consumer", **{"from": 1})
+call("createSlot", kind="consumer")
 call("advanceSlot", through=1)
 call("setSlotLimits", maxBytes=1 << 30)
 call("listSlots")

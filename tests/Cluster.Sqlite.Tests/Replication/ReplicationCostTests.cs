@@ -68,7 +68,7 @@ public class ReplicationCostTests : ReplicatorTestBase
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_long_sync_interval_defers_with_a_warning_but_never_for_a_state_that_lacked_checksums(bool lacked)
+    public async Task A_long_sync_interval_defers_with_a_warning_also_for_a_state_that_lacked_checksums(bool lacked)
     {
         await using (var first = await StartAsync()) await WriteAsync(first);
         if (lacked) File.Delete(Path.Join(Meta, "checksums-v1"));
@@ -76,12 +76,12 @@ public class ReplicationCostTests : ReplicatorTestBase
         {
             var log = new WarningSignal();
             await using var replicator = await StartAsync(Manual with { SyncInterval = TimeSpan.FromMinutes(10), Logger = log });
-            Assert.Equal(!lacked, log.Warned.IsCompleted);
+            Assert.True(log.Warned.IsCompleted);
             ulong before = await WriteAsync(replicator);
             Database.Insert();
             Time.Advance(TimeSpan.FromSeconds(1));
             replicator.CaptureUnlessThrottled();
-            Assert.Equal(lacked ? before + 1 : before, replicator.Status.TxId.Value);
+            Assert.Equal(before, replicator.Status.TxId.Value);
         }
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 namespace Cluster.Commands;
 
 /// <summary>What a key holds. The values are stored in the tags of keys: append only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum KeyType : byte
 {
     String = 0,

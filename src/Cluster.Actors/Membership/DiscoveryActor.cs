@@ -63,7 +63,7 @@ public sealed class DiscoveryActor : UntypedActor, IWithTimers
         _clock = new MonotonicClock(node.Time);
         _bootstrap = new BootstrapCore(
             settings.Self, settings.Expect, settings.Shards, settings.Replicas, node.BootstrapStore, Guid.NewGuid, settings.Levels)
-        { ReadDatabases = settings.ReadDatabases, Founding = settings.Founding };
+        { ReadDatabases = settings.ReadDatabases, Founding = settings.Founding, DifferencesTo = settings.DifferencesTo };
         _join = new JoinCore(settings.Self);
         _membership = new AkkaMembership(node, _join, Context.System, Self, _log);
         _conflicts = new ConflictLog(_log, _clock);

@@ -44,7 +44,7 @@ internal static class ApiWiring
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, health, alarms, peers),
             Keys = new KeysEndpoint(self, keys),
-            Feed = context => new FeedEndpoint(self, peers, () => resp.Guard.Limits.StallTimeout, context),
+            Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), context),
             NewGuard = settings =>
                 new HttpGuard(settings, resp.Access, resp.Audit, remote => resp.ApplyDefaults(new ClientSession(0, remote, null))),
             Ports = resp.Ports,

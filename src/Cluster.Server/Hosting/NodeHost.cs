@@ -156,7 +156,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     public RespBackend? Backend => _resp?.Backend;
 
     /// <summary>For a node that is ready.</summary>
-    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, () => _resp.Guard.Limits.StallTimeout);
+    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, StallRule.Of(_resp));
 
     /// <summary>The address advertised to clients, with the actual port.</summary>
     private string RespAddress
@@ -377,6 +377,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
                 Replicas = _settings.Replicas,
                 ReadDatabases = _settings.ReadDatabases,
                 Founding = _founding,
+                DifferencesTo = other => SharedDocument.Read(_founding).DifferencesTo(SharedDocument.Read(other)),
                 Levels = _levels,
                 // A closed port is dialled five times a second. A dial to a machine that was off must time out first.
                 DialWait = TimeSpan.FromSeconds(_settings.Remoting.Port == 0 ? 0 : SettingsRules.IsLoopback(address.Host!) ? 1 : 5),

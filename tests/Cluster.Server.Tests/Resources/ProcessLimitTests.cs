@@ -1,4 +1,5 @@
 using Cluster.Node.Tests.Support;
+using Cluster.Scenarios.Harness;
 using Cluster.Server.Resources;
 using Cluster.TestSupport;
 using Xunit;
@@ -103,5 +104,23 @@ public class ProcessLimitTests
         do line = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30));
         while (line!.Contains("cursor", StringComparison.Ordinal));
         Assert.Contains("\\u0000x\"],", line);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_reader_of_a_feed_that_stalls_is_counted_as_evicted()
+    {
+        using var folder = new TemporaryFolder();
+        using var node = NodeProcess.StartNode(folder.Path, "cluster.resp.stall-timeout=2s");
+        var ready = await node.ReadyAsync();
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{ready.Http}") };
+        (await http.PostAsync("/api/slots/feed?kind=consumer", null)).EnsureSuccessStatusCode();
+        using (var client = await LineClient.ConnectAsync(ready.Resp))
+            Assert.Equal(":4000000", await client.CallAsync("SETRANGE k 3999999 x"));
+        await using var stalled = await http.GetStreamAsync("/api/feeds/feed");
+        await Poll.UntilAsync("the eviction is counted", async () =>
+        {
+            string metrics = await http.GetStringAsync("/metrics");
+            return metrics.Contains("\ncluster_clients_evicted_total 1\n", StringComparison.Ordinal) ? null : metrics;
+        });
     }
 }

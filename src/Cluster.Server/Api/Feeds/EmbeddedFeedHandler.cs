@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>Serves the requests of a feed's client within the process, with all rights. It needs no port.</summary>
-internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, Func<TimeSpan> stallTimeout) : HttpMessageHandler
+internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, StallRule stalls) : HttpMessageHandler
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -38,7 +38,7 @@ internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, Fun
     {
         try
         {
-            var feed = new FeedEndpoint(self, peers, stallTimeout, context);
+            var feed = new FeedEndpoint(self, peers, stalls, context);
             var slots = new SlotsEndpoint(self, self.Backend!, peers, context);
             await (context.Request.Method switch
             {

@@ -15,8 +15,7 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>Serves one request for /api/feeds/SLOT: the elements of all shards under one cursor (docs/operations/feed.md).</summary>
-/// <param name="stallTimeout">How long the consumer may take no bytes. Zero is no limit.</param>
-internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeSpan> stallTimeout, HttpContext context)
+internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule stalls, HttpContext context)
 {
     public const string Path = "/api/feeds/";
 
@@ -158,9 +157,18 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, Func<TimeS
     private async Task SendAsync()
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        if (stallTimeout() is { Ticks: > 0 } timeout) limit.CancelAfter(timeout);
+        if (stalls.Timeout() is { Ticks: > 0 } timeout) limit.CancelAfter(timeout);
         _hasSent = true;
-        await context.Response.Body.WriteAsync(_lines.WrittenMemory, limit.Token).ConfigureAwait(false);
+        try
+        {
+            await context.Response.Body.WriteAsync(_lines.WrittenMemory, limit.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
+        {
+            stalls.CountEviction();
+            throw;
+        }
+
         _lines.ResetWrittenCount();
     }
 

@@ -55,6 +55,17 @@ internal sealed class SharedDocument
     public static SharedConfig Founding(StoredSettings settings, IEnumerable<UserRules> users) =>
         new SharedDocument { Config = settings, Users = LinesOf(users) }.Write();
 
+    /// <summary>Names the users and settings in which two founders differ. It shows no value, because some are secret.</summary>
+    public IEnumerable<string> DifferencesTo(SharedDocument other)
+    {
+        var users = KeysThatDiffer(Users, other.Users).Select(name => $"the user {name}");
+        var settings = KeysThatDiffer((Config ?? StoredSettings.None).Values, (other.Config ?? StoredSettings.None).Values);
+        return users.Concat(settings);
+    }
+
+    private static IEnumerable<string> KeysThatDiffer(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
+        one.Keys.Union(other.Keys).Where(key => one.GetValueOrDefault(key) != other.GetValueOrDefault(key)).Order(StringComparer.Ordinal);
+
     private static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
         users.OrderBy(user => user.Name, StringComparer.Ordinal).ToDictionary(user => user.Name, user => user.ToString());
 

@@ -42,8 +42,8 @@ public sealed class BootstrapCore
     private BootstrapState _state;
     private bool _waitsForSeed;
 
-    /// <summary>The proposer whose users or settings differ from this node's, by its last proposal.</summary>
-    private string? _dissenter;
+    /// <summary>Says in which users or settings the last proposal has differed from this node.</summary>
+    private string? _dissent;
 
     /// <param name="self">This node's topology entry.</param>
     /// <param name="expect">bootstrap-expect. With 0 the node only joins.</param>
@@ -71,6 +71,9 @@ public sealed class BootstrapCore
 
     /// <summary>The users and settings that a new cluster stores. Null on a node that is in one.</summary>
     internal SharedConfig? Founding { get; init; }
+
+    /// <summary>Names the users and settings in which another founder differs from <see cref="Founding"/>.</summary>
+    internal Func<SharedConfig?, IEnumerable<string>> DifferencesTo { get; init; } = _ => [];
 
     public TopologyContent? Committed => _state.Committed;
 
@@ -155,8 +158,8 @@ public sealed class BootstrapCore
             : $"waiting for {Names([seen[0]])} to form the cluster";
         else if (!agreed) Waiting = $"waiting for {_expect} nodes with bootstrap-expect = {_expect} that see each other; "
             + $"seen: {Names(seen)}{Obstacle(seen, unreachableSeed)}";
-        else if (_dissenter is not null && seen[0] != _self.Id) Waiting = $"waiting, because {_dissenter} has other users or other "
-            + "settings of the cluster: give all founders the same passwords, users and settings, and restart them";
+        else if (_dissent is not null && seen[0] != _self.Id) Waiting =
+            $"waiting, because {_dissent}: give all founders the same passwords, users and settings, and restart them";
         else if (seen[0] != _self.Id && !_waitsForSeed) Waiting = $"waiting for the proposal of {Names([seen[0]])}";
         else if (CommonLevel(seen) is not { } level) Waiting =
             $"the builds of {Names(seen)} have no feature level in common (see `cluster version`): run the same build on all nodes";
@@ -177,7 +180,7 @@ public sealed class BootstrapCore
         else if (_state.Stored is { } held && !message.Dead.Contains(held.Id))
             Reply(sender, new ProposalConflict(proposal.Id, _self.Id, held));
         // B7. The proposer asks again at its next tick, so the cluster forms once either node has been corrected.
-        else if (proposal.Content.SharedConfig != Founding) _dissenter = NameOf(proposal, proposal.Proposer);
+        else if (proposal.Content.SharedConfig != Founding) _dissent = DissentOf(proposal);
         // B6. The proposer may not know what this node knows. It asks again at its next tick.
         else if (KnownMember is null && !_waitsForSeed)
         {
@@ -393,6 +396,10 @@ public sealed class BootstrapCore
     }
 
     private string? FindRemote(Guid node) => _contacts.TryGetValue(node, out var contact) ? contact.Info.Node.Remote : null;
+
+    private string DissentOf(Proposal proposal) =>
+        $"{NameOf(proposal, proposal.Proposer)} has other users or other settings of the cluster "
+        + $"({string.Join(", ", DifferencesTo(proposal.Content.SharedConfig))})";
 
     private static string NameOf(Proposal proposal, Guid node) => proposal.Content.Find(node)?.Name ?? node.ToString();
 

@@ -34,6 +34,9 @@ public sealed record DiscoverySettings
     /// <inheritdoc cref="BootstrapCore.Founding"/>
     internal SharedConfig? Founding { get; init; }
 
+    /// <inheritdoc cref="BootstrapCore.DifferencesTo"/>
+    internal Func<SharedConfig?, IEnumerable<string>> DifferencesTo { get; init; } = _ => [];
+
     /// <summary>The feature levels that this process supports.</summary>
     public FeatureRange Levels { get; init; } = FeatureRange.OfThisBuild;
 

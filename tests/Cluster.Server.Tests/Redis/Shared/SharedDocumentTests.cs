@@ -42,6 +42,19 @@ public sealed class SharedDocumentTests
     }
 
     [Fact]
+    public void Founders_are_told_the_names_of_what_differs_and_no_value()
+    {
+        static SharedDocument Founder(string fsync, params string[] users) => SharedDocument.Read(SharedDocument.Founding(
+            StoredSettings.None.With(new Dictionary<string, string> { ["cluster.fsync"] = fsync, ["cluster.reads"] = "quorum" }),
+            users.Select(line => UserEditor.Parse(line)!)));
+
+        var own = Founder("os", "user default off", "user app on >one");
+        var other = Founder("always", "user default off", "user app on >two", "user extra off");
+        Assert.Equal(["the user app", "the user extra", "cluster.fsync"], own.DifferencesTo(other));
+        Assert.Empty(own.DifferencesTo(own));
+    }
+
+    [Fact]
     public void Stored_settings_have_the_form_of_the_golden_file()
     {
         var values = new Dictionary<string, string> { ["cluster.defaults"] = "0.5", ["cluster.archive.url"] = "/bäckup" };

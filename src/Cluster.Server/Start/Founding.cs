@@ -56,7 +56,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
         if (OpenPort.NeedsNoPassword(given, topology))
             throw new NodeRefusedException($"the cluster in {folder.Data} needs no password, and {cause} would open it to the network. "
                 + $"Start it without {cause}, send `CONFIG SET requirepass PASSWORD`, stop it, and repeat this command");
-        if (source is not null)
+        if (source is not null && topology.RestoredFrom is null)
         {
             var shared = CheckedCopyOf(source);
             folder.WriteMember(shared.Secret, shared.Authority, identity, hasJoined: false);
@@ -64,6 +64,9 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
         }
 
         string? kept = GivenAuthority;
+        if (source is not null && kept is null)
+            throw new NodeRefusedException($"a restored cluster takes nothing from {cause}, whose keys a rotation may have ended. "
+                + "Add --authority with your folder keep. Then add the other nodes with --join TOKEN");
         var authority = CheckedAuthority(kept);
         if (kept is null) folder.Keep.Write(authority);
         folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);
@@ -71,6 +74,8 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
 
     private SecretsFolder.Content CheckedCopyOf(SecretsFolder source)
     {
+        if (authorityFile is not null)
+            throw new NodeRefusedException($"{SecretSection.SecretsDir.Key} and --authority are both set: remove one");
         var shared = source.Read();
         Check(shared.Authority, SecretSection.SecretsDir.Key);
         return shared;

@@ -84,7 +84,7 @@ internal sealed class Preparation
     private void RefuseSecondSecrets()
     {
         string[] keys = [SecretSection.Secret.Key, SecretSection.SecretFile.Key, AuthorityFiles.CertificatesKey, AuthorityFiles.KeyKey];
-        if ((_request.Authority is null ? Array.Find(keys, _given.IsGiven) : "--authority") is { } other)
+        if (Array.Find(keys, _given.IsGiven) is { } other)
             throw new NodeRefusedException($"{SecretSection.SecretsDir.Key} and {other} are both set: remove one");
     }
 

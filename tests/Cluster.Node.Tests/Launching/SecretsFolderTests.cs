@@ -1,8 +1,10 @@
 using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Server.Start;
 using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Node.Tests.Launching.RequestedFolder;
@@ -95,7 +97,7 @@ public sealed class SecretsFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_restored_node_takes_the_folder_and_one_of_several_with_other_files_does_not()
+    public async Task A_single_node_takes_the_folder_and_one_of_several_with_other_files_does_not()
     {
         await MakeAsync();
         var stored = Founded(await _folder.PrepareAsync("cluster.resp.password=p"));
@@ -103,8 +105,28 @@ public sealed class SecretsFolderTests : IDisposable
         Assert.Contains("has other nodes", await RefusalAsync(_folder.Request(Named)));
         Assert.False(_folder.Start.IsMember);
 
-        _folder.StoreTopology(stored, isRestored: true);
+        _folder.StoreTopology(stored);
         AssertSecret(File.ReadAllText(Path.Combine(Secrets, "secret")).Trim(), await _folder.PrepareAsync(Named));
+    }
+
+    [Fact]
+    public async Task A_restored_node_takes_the_kept_authority_and_no_key_that_a_rotation_may_have_ended()
+    {
+        await MakeAsync();
+        var rotated = NodeAuthority.Create(DateTimeOffset.UtcNow);
+        var current = new KeepFolder(_folder.Beside("current"));
+        current.Write(rotated);
+        _folder.StoreTopology(Founded(await _folder.PrepareAsync("cluster.resp.password=p")), isRestored: true);
+        Assert.Contains("Add --authority", await RefusalAsync(_folder.Request(Named)));
+        Assert.False(_folder.Start.IsMember);
+
+        var request = _folder.Request(Named) with { Authority = current.Folder };
+        await request.PrepareAsync();
+        string secret = File.ReadAllText(_folder.Start.SecretFile);
+        Assert.NotEqual(File.ReadAllText(Path.Combine(Secrets, "secret")), secret);
+        Assert.Equal(rotated.Certificates, File.ReadAllText(_folder.Start.AuthorityFile));
+        AssertSecret(secret.Trim(), (await request.PrepareAsync()).Settings);
+        AssertSecret(secret.Trim(), await _folder.PrepareAsync(Named));
     }
 
     [Fact]
@@ -112,6 +134,7 @@ public sealed class SecretsFolderTests : IDisposable
     {
         Assert.Contains("run `cluster secrets` once", await RefusalAsync(_folder.Request(Named)));
         Assert.Contains("are both set", await RefusalAsync(_folder.Request(Named, "cluster.secret=0123456789abcdef")));
+        Assert.Contains("are both set", await RefusalAsync(_folder.Request(Named) with { Authority = Keep }));
         string refusal = await RefusalAsync(_folder.Request(TlsSeeds) with { Listen = "127.0.0.1" });
         Assert.Contains("--join TOKEN", refusal);
         Assert.Contains("cluster.secrets-dir", refusal);

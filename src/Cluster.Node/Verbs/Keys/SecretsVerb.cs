@@ -24,7 +24,7 @@ internal static class SecretsVerb
         };
         var own = new Option<string?>("--authority")
         {
-            Description = "Your own certificate authority, in PEM format. After a restore, name your folder keep.",
+            Description = "Your own certificate authority, in PEM format.",
             HelpName = "FILE",
         };
         var command = new Command("secrets", "Makes the secrets of a new cluster whose nodes start from configuration files.")

@@ -59,7 +59,6 @@ call("runSql1", {"stmt": {"sql": "SELECT 1"}})
 call("runSqlBatch1", {"batch": {"steps": []}})
 call("runSql2", {"requests": [{"type": "close"}]})
 call("runSqlCursor", {"batch": {"steps": []}})
-call("deleteDatabase")
 call("createIndex", {"fields": "a", "unique": False, "sparse": True})
 call("putDocument", {"a": 1})
 call("postDocuments", [{"a": 2}])
@@ -106,12 +105,12 @@ call("cancelReshard", move=1, status=400)
 call("createToken", seconds=60, status=404)
 call("getAuthority", status=404)
 call("rotate", {"kind": "secret"}, status=400)
-call("dismiss", topics="secret", status=400)
+call("dismiss", topics="secret")
 call("join", {"token": ""}, status=404)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
 
 # All others need no arguments.
-last = ["deleteDocument", "deleteBucket", "dropSlot", "signOut"]
+last = ["deleteDocument", "deleteDatabase", "deleteBucket", "dropSlot", "signOut"]
 for name in sorted(operations.keys() - called - set(last)) + last:
     call(name, {} if "requestBody" in operations[name][2] else None)
 print("valid")

@@ -89,7 +89,7 @@ public class ModelTests : BucketTest
     {
         var (filter, value) = (next.Filter(), next.Value());
         var matches = model.FindAll(document => NaiveQueries.Matches(document, filter));
-        var update = BsonDocument.Parse("{$set: {b: '$.a', count: {$plus: ['$.count', 1]}}, $unset: 'c'}").Add("a", value);
+        var update = BsonDocument.Parse("{$set: {b: {$expr: '$.a'}, count: {$plus: ['$.count', 1]}}, $unset: 'c'}").Add("a", value);
         buckets.ForEach(bucket => Assert.Equal(matches.Count, delete ? bucket.Delete(filter) : bucket.Update(filter, update)));
         foreach (var document in matches)
         {

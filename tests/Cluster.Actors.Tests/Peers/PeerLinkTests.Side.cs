@@ -106,7 +106,8 @@ public sealed partial class PeerLinkTests
         /// <summary>Says hello again and again in the name of that node, as one does that hears nothing.</summary>
         public void HearOnlyHellosOf(PeerAddress peer)
         {
-            var hello = new Hello(PeerProtocolVersion.Current, ClusterId, 0, peer.Node, peer.Name, 1, Node, 1);
+            var hello = new Hello(
+                PeerProtocolVersion.Current, ClusterId, 0, peer.Node, peer.Name, 1, Node, 1, Levels: FeatureRange.OfThisBuild);
             var (deaf, often) = (_system.ActorOf(Props.Create(() => new Sink<object>(Ignore))), TimeSpan.FromMilliseconds(100));
             _gate.Tell(new PeersChanged([peer, Remote]));
             _system.Scheduler.ScheduleTellRepeatedly(TimeSpan.Zero, often, _gate, hello, deaf);

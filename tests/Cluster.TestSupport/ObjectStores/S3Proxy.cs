@@ -42,7 +42,8 @@ internal sealed class S3Proxy : IDisposable
     public S3Proxy(Uri target)
     {
         _target = target;
-        _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false });
+        // MinIO closes a connection after it has refused an upload. Reusing that one would be a fault that no test has asked for.
+        _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.Zero });
         Endpoint = FreeEndpoint();
 
         _listener.Prefixes.Add(Endpoint + "");

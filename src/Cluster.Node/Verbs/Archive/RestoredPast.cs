@@ -33,7 +33,7 @@ internal static class RestoredPast
     /// <summary>It shows no password's hash.</summary>
     public static IEnumerable<string> Between(SharedDocument restored, SharedDocument newest)
     {
-        foreach (var (name, then, later) in Differing(restored.Users, newest.Users))
+        foreach (var (name, then, later) in SharedDocument.Differing(restored.Users, newest.Users))
         {
             string difference = then is null ? "is missing: it was added later"
                 : later is null ? "is back: it was removed later"
@@ -45,8 +45,8 @@ internal static class RestoredPast
 
         var (old, last) = (restored.Config ?? StoredSettings.None, newest.Config ?? StoredSettings.None);
         if (old.AreKept != last.AreKept) yield return "the cluster takes its settings from its files: it stored them later";
-        var settings = old.AreKept == last.AreKept ? Differing(old.Values, last.Values) : [];
-        foreach (var (key, then, later) in settings.Concat(Differing(restored.Settings, newest.Settings)))
+        var settings = old.AreKept == last.AreKept ? SharedDocument.Differing(old.Values, last.Values) : [];
+        foreach (var (key, then, later) in settings.Concat(SharedDocument.Differing(restored.Settings, newest.Settings)))
         {
             string remark = key != RecipientsKey ? ""
                 : then == "[]" ? ", so a new archive is not encrypted"
@@ -59,13 +59,6 @@ internal static class RestoredPast
         static string Words(string line, bool arePasswords) =>
             string.Join(' ', line.Split(' ').Where(word => (word is ['#', ..] or "nopass") == arePasswords));
     }
-
-    private static IEnumerable<(string Key, string? Then, string? Later)> Differing(
-        IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> newest) =>
-        from key in restored.Keys.Union(newest.Keys).Order(StringComparer.Ordinal)
-        let pair = (Key: key, Then: restored.GetValueOrDefault(key), Later: newest.GetValueOrDefault(key))
-        where pair.Then != pair.Later
-        select pair;
 
     /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
     private static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)

@@ -58,13 +58,18 @@ internal sealed class SharedDocument
     /// <summary>Names the users and settings in which two founders differ. It shows no value, because some are secret.</summary>
     public IEnumerable<string> DifferencesTo(SharedDocument other)
     {
-        var users = KeysThatDiffer(Users, other.Users).Select(name => $"the user {name}");
-        var settings = KeysThatDiffer((Config ?? StoredSettings.None).Values, (other.Config ?? StoredSettings.None).Values);
-        return users.Concat(settings);
+        var users = Differing(Users, other.Users).Select(user => $"the user {user.Key}");
+        var settings = Differing((Config ?? StoredSettings.None).Values, (other.Config ?? StoredSettings.None).Values);
+        return users.Concat(settings.Select(setting => setting.Key));
     }
 
-    private static IEnumerable<string> KeysThatDiffer(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
-        one.Keys.Union(other.Keys).Where(key => one.GetValueOrDefault(key) != other.GetValueOrDefault(key)).Order(StringComparer.Ordinal);
+    /// <summary>Ordered by key. A value is null on the side that lacks the key.</summary>
+    public static IEnumerable<(string Key, string? One, string? Other)> Differing(
+        IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
+        from key in one.Keys.Union(other.Keys).Order(StringComparer.Ordinal)
+        let pair = (Key: key, One: one.GetValueOrDefault(key), Other: other.GetValueOrDefault(key))
+        where pair.One != pair.Other
+        select pair;
 
     private static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
         users.OrderBy(user => user.Name, StringComparer.Ordinal).ToDictionary(user => user.Name, user => user.ToString());

@@ -199,10 +199,7 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         foreach (var (greets, isGreeted) in new[] { (false, true), (false, false), (true, true) })
         {
             var dialling = _transport.Associate(address);
-            await using var peer = new NetworkStream(await listener.AcceptSocketAsync(Patience), ownsSocket: true);
-            if (greets) await peer.WriteAsync(Greeting.Welcome(address), Patience);
-            else peer.Socket.Shutdown(SocketShutdown.Send);
-            Assert.Equal(isGreeted, await Greeting.ReadAsync(peer, Patience) is not null);
+            Assert.Equal(isGreeted, await AnswerAsync(listener, dialling, greets ? Greeting.Welcome(address) : default));
             Assert.Equal(greets, await Record.ExceptionAsync(() => dialling) is null);
         }
     }
@@ -223,9 +220,7 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         async Task RefuseGreetingAsync(TcpListener listener)
         {
             var dialling = _transport.Associate(address);
-            await using var peer = new NetworkStream(await listener.AcceptSocketAsync(Patience), ownsSocket: true);
-            peer.Socket.Shutdown(SocketShutdown.Send);
-            Assert.NotNull(await Greeting.ReadAsync(peer, Patience));
+            Assert.True(await AnswerAsync(listener, dialling, welcome: default));
             await Assert.ThrowsAsync<InvalidAssociationException>(() => dialling);
             listener.Stop();
         }
@@ -281,6 +276,42 @@ public sealed class SocketTransportTests : IAsyncLifetime, IAssociationEventList
         await stream.WriteAsync(greeting, Patience);
         Assert.NotNull(await Greeting.ReadAsync(stream, Patience));
         return stream;
+    }
+
+    /// <summary>
+    /// Plays the other node until the dial ends, and returns whether it was greeted. It answers every connection, because a slow dial
+    /// opens several and keeps any one of them.
+    /// </summary>
+    /// <param name="welcome">If empty, the node ends its output without a greeting.</param>
+    private async Task<bool> AnswerAsync(TcpListener listener, Task dialling, ReadOnlyMemory<byte> welcome)
+    {
+        using var accepting = CancellationTokenSource.CreateLinkedTokenSource(Patience);
+        var answers = new List<Task<bool>>();
+        var accepted = listener.AcceptSocketAsync(accepting.Token).AsTask();
+        while (await Task.WhenAny(accepted, dialling) == accepted)
+        {
+            answers.Add(AnswerAsync(await accepted, welcome));
+            accepted = listener.AcceptSocketAsync(accepting.Token).AsTask();
+        }
+
+        await accepting.CancelAsync();
+        if (await Record.ExceptionAsync(() => accepted) is null) answers.Add(AnswerAsync(await accepted, welcome));
+        return (await Task.WhenAll(answers)).Contains(true);
+    }
+
+    private async Task<bool> AnswerAsync(Socket socket, ReadOnlyMemory<byte> welcome)
+    {
+        await using var peer = new NetworkStream(socket, ownsSocket: true);
+        try
+        {
+            if (welcome.IsEmpty) socket.Shutdown(SocketShutdown.Send);
+            else await peer.WriteAsync(welcome, Patience);
+            return await Greeting.ReadAsync(peer, Patience) is not null;
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return false; // The dial has closed this spare connection.
+        }
     }
 
     private async Task EndsAsync(Stream stream) =>

@@ -2,6 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Topology;
+using Cluster.Node.Verbs.Buckets;
+using Cluster.Node.Verbs.Journals;
+using Cluster.Node.Verbs.Recovery;
+using Cluster.Node.Verbs.Sqlite;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
@@ -42,38 +46,32 @@ internal static class ArchiveRestoreVerb
         var onlyShard = new Option<bool>("--only-shard") { Description = "With --lsn: the other shards stay empty." };
         var keepExpired = new Option<bool>("--keep-expired")
         {
-            Description =
-                "Removes the expiry from keys that were live at the restore point. Otherwise keys that have expired since are deleted, "
-                + "but with --into they return with the time to live that they had.",
+            Description = "Removes the expiry from keys that were live at the restore point. Otherwise what has expired since stays deleted.",
         };
         var acceptGap = new Option<bool>("--accept-gap")
         {
             Description = "With --latest: continues even if the newest archived records are lost, and lists them.",
         };
-        var ifUncertain = new Option<string?>("--if-uncertain")
-        {
-            Description = "If writes near the restore point have wrong timestamps: exclude them, include them, or trust the timestamps.",
-            HelpName = "earlier|later|stamped",
-        };
+        var ifUncertain = IfUncertainOption();
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be restored and changes nothing; --to is optional." };
-        var keys = new Option<string?>("--keys")
-        {
-            Description = "With --into: the keys to restore, as a SCAN MATCH pattern.",
-            HelpName = "PATTERN",
-        };
         var into = new Option<string?>("--into")
         {
-            Description = $"Writes keys, a bucket or a journal to a running cluster, using the password in {AdminClient.PasswordVariable}. "
-                + "--to is then a temporary folder.",
+            Description = $"Writes the named data to a running cluster, using the password in {AdminClient.PasswordVariable}. "
+                + "If any of it differs there, nothing is changed. --to is then a temporary folder.",
             HelpName = "HOST:PORT",
         };
-        var missing = new Option<bool>("--only-missing") { Description = "With --into: does not overwrite existing keys or documents." };
-        var database = SharedOptions.Database("With --into: the database of the keys. Default: all.");
+        var missing = new Option<bool>("--only-missing") { Description = "With --into: keeps what differs, and lists it." };
+        var replace = new Option<bool>("--replace") { Description = "With --into: overwrites what differs." };
+        var newName = new Option<string?>("--as")
+        {
+            Description = "With --into: another name for the bucket, database or journal, or a prefix for the names of keys.",
+            HelpName = "NAME",
+        };
         var json = SharedOptions.Json();
-        var command = new Command("restore", "Restores an archive into a data folder for the first node of a new cluster.")
-            { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, keys, into, missing, database, json };
-        var objects = new ObjectRestoreOptions();
-        objects.AddTo(command);
+        var command = new Command("restore", "Restores an archive into a data folder for a new cluster, or some data into a running one.")
+            { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, into, missing, replace, newName, json };
+        var data = new DataOptions();
+        data.AddTo(command);
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
@@ -82,6 +80,26 @@ internal static class ArchiveRestoreVerb
             request = request with { IfUncertain = RestoreRequestText.ParseChoice(parsed.GetValue(ifUncertain)) };
             string? folder = parsed.GetValue(to);
             var output = parsed.InvocationConfiguration.Output;
+            var errors = parsed.InvocationConfiguration.Error;
+            var named = data.Read(parsed);
+            if (parsed.GetValue(keepExpired) && named is not (null or NamedData.Keys))
+                throw new NodeRefusedException("--keep-expired is only for Redis keys");
+            if (parsed.GetValue(into) is { } address)
+            {
+                if (named is null) throw new NodeRefusedException($"--into requires {DataOptions.Kinds}");
+                var choice = ChoiceOf(parsed.GetValue(missing), parsed.GetValue(replace));
+                var review = new RestoreReview(choice, parsed.GetValue(dryRun), new(output, parsed.GetValue(json)));
+                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, (archive, token) =>
+                {
+                    var moment = new ArchivedMoment(archive, request, errors) { AcceptGap = parsed.GetValue(acceptGap), Scratch = folder };
+                    return IntoAsync(new(moment, address, parsed.GetValue(newName), review), named, parsed.GetValue(keepExpired), token);
+                });
+            }
+
+            if (parsed.GetValue(missing) || parsed.GetValue(replace) || parsed.GetValue(newName) is not null)
+                throw new NodeRefusedException("--only-missing, --replace and --as require --into HOST:PORT");
+            if (named is not (null or NamedData.Documents { Collection: null }))
+                throw new NodeRefusedException("--keys, --collection, --sqlite and --journal require --into HOST:PORT");
             if (parsed.GetValue(dryRun))
             {
                 return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, async (archive, token) =>
@@ -96,26 +114,16 @@ internal static class ArchiveRestoreVerb
                 });
             }
 
-            bool hasKeyOptions = parsed.GetValue(keys) is not null || parsed.GetValue(database) is not null || parsed.GetValue(keepExpired);
-            if (objects.Choose(parsed, parsed.GetValue(into), folder, parsed.GetValue(missing), hasKeyOptions) is { } restore)
+            if (named is NamedData.Documents { Bucket: var bucket })
             {
-                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, (archive, token) =>
-                    restore(new(archive, request, parsed.InvocationConfiguration.Error) { AcceptGap = parsed.GetValue(acceptGap) }, token));
+                if (folder is null) throw new NodeRefusedException("--bucket requires --into HOST:PORT, or --to FILE");
+                return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, (archive, token) =>
+                {
+                    var moment = new ArchivedMoment(archive, request, errors) { AcceptGap = parsed.GetValue(acceptGap) };
+                    return BucketRestore.ToFileAsync(moment, bucket, folder, output, token);
+                });
             }
 
-            if (parsed.GetValue(into) is { } address)
-            {
-                string pattern = parsed.GetValue(keys) ?? throw new NodeRefusedException(
-                    "--into requires --keys PATTERN, --bucket NAME or --journal NAME; '*' matches all keys");
-                return source.RestoreAsync(
-                    parsed, request, "the keys written so far remain", cancellation, async (archive, token) => await KeyRestore.RunAsync(
-                    archive, request, pattern, await AdminClient.FindClientPortAsync(address, "--into", token).ConfigureAwait(false),
-                    parsed.GetValue(missing), folder, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), output,
-                    parsed.InvocationConfiguration.Error, token, parsed.GetValue(database)).ConfigureAwait(false));
-            }
-
-            if (parsed.GetValue(keys) is not null) throw new NodeRefusedException("--keys requires --into HOST:PORT");
-            if (parsed.GetValue(database) is not null) throw new NodeRefusedException("--db requires --into: a folder gets all databases");
             if (folder is null) throw new NodeRefusedException("--to is missing: name a new folder, or add --dry-run");
             return source.RestoreAsync(parsed, request, "run the same command again to resume", cancellation, async (archive, token) =>
             {
@@ -137,6 +145,28 @@ internal static class ArchiveRestoreVerb
         });
         return command;
     }
+
+    internal static Option<string?> IfUncertainOption() => new("--if-uncertain")
+    {
+        Description = "If writes near the restore point have wrong timestamps: exclude them, include them, or trust the timestamps.",
+        HelpName = "earlier|later|stamped",
+    };
+
+    private static IfDifferent ChoiceOf(bool keeps, bool replaces) => (keeps, replaces) switch
+    {
+        (true, true) => throw new NodeRefusedException("specify either --only-missing or --replace"),
+        (true, false) => IfDifferent.Keep,
+        (false, true) => IfDifferent.Replace,
+        _ => IfDifferent.Refuse,
+    };
+
+    private static Task<int> IntoAsync(RestoreJob job, NamedData named, bool keepsExpired, CancellationToken cancellation) => named switch
+    {
+        NamedData.Keys keys => KeyRestore.RunAsync(job, keys, keepsExpired, cancellation),
+        NamedData.Documents documents => BucketRestore.RunAsync(job, documents, cancellation),
+        NamedData.Rows rows => RowRestore.RunAsync(job, rows, cancellation),
+        _ => JournalRestore.RunAsync(job, (NamedData.Events)named, cancellation),
+    };
 
     internal static RestoreOptions OptionsOf(OpenArchive archive, string folder, WriterPool writers, bool keepExpired, bool acceptGap,
         ProgressLine progress) => new()

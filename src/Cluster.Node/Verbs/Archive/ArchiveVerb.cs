@@ -1,8 +1,9 @@
 using System.CommandLine;
+using Cluster.Node.Verbs.Recovery;
 
 namespace Cluster.Node.Verbs.Archive;
 
-/// <summary>`archive …`: the archive verbs. Only `status` and `snapshot` need a running node.</summary>
+/// <summary>`archive …`: the archive verbs. `status`, `snapshot` and those with `--into` need a running node.</summary>
 internal static class ArchiveVerb
 {
     public static Command Create() => new("archive", "Inspects, verifies and restores archives.")
@@ -11,6 +12,7 @@ internal static class ArchiveVerb
         ArchiveVerifyVerb.Create(),
         ArchiveFindVerb.Create(),
         ArchiveRestoreVerb.Create(),
+        ArchiveUndoVerb.Create(),
         ArchiveFollowVerb.Create(),
         ArchiveFollowVerb.CreateOpen(),
         ArchiveStatusVerb.Create(),

@@ -14,7 +14,10 @@ namespace Cluster.Node.Verbs.Archive;
 /// </summary>
 internal static class KeyRestore
 {
-    /// <param name="database">Null for all databases.</param>
+    public static Task<int> RunAsync(Recovery.RestoreJob job, Recovery.NamedData.Keys named, bool keepsExpired, CancellationToken cancellation) =>
+        RunAsync(job.Moment.Archive, job.Moment.Request, named.Pattern, job.Address, !job.Review.Replaces, job.Moment.Scratch, keepsExpired,
+            job.Moment.AcceptGap, Console.Out, job.Moment.Errors, cancellation, named.Database);
+
     public static async Task<int> RunAsync(
         OpenArchive archive, RestoreRequest request, string pattern, string address, bool onlyMissing, string? scratch, bool keepExpired,
         bool acceptGap, TextWriter output, TextWriter errors, CancellationToken cancellation, int? database = null)

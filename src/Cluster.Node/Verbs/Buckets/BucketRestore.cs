@@ -10,6 +10,14 @@ namespace Cluster.Node.Verbs.Buckets;
 /// <summary>`archive restore --bucket NAME`: brings the documents of a past moment into a running cluster, or into a file.</summary>
 internal sealed class BucketRestore(ArchivedMoment moment, string name, TextWriter output, CancellationToken cancellation)
 {
+    public static Task<int> RunAsync(Recovery.RestoreJob job, Recovery.NamedData.Documents named, CancellationToken cancellation) =>
+        new BucketRestore(job.Moment, named.Bucket, Console.Out, cancellation)
+            .IntoClusterAsync(job.Address, job.NewName ?? named.Bucket, named.Collection, !job.Review.Replaces);
+
+    public static Task<int> ToFileAsync(
+        ArchivedMoment moment, string name, string path, TextWriter output, CancellationToken cancellation) =>
+        new BucketRestore(moment, name, output, cancellation).ToFileAsync(path);
+
     public async Task<int> ToFileAsync(string path)
     {
         if (Path.Exists(path)) throw new NodeRefusedException($"--to: {path} exists; name a new file");

@@ -11,6 +11,9 @@ namespace Cluster.Node.Verbs.Journals;
 /// </summary>
 internal static class JournalRestore
 {
+    public static Task<int> RunAsync(Recovery.RestoreJob job, Recovery.NamedData.Events named, CancellationToken cancellation) =>
+        RunAsync(job.Moment, named.Journal, job.Address, job.NewName ?? named.Journal, Console.Out, cancellation);
+
     public static async Task<int> RunAsync(
         ArchivedMoment moment, string name, string address, string targetName, TextWriter output, CancellationToken cancellation)
     {

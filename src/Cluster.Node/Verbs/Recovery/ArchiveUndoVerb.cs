@@ -1,0 +1,79 @@
+using System.CommandLine;
+using System.Globalization;
+using Cluster.Node.Verbs.Archive;
+using Cluster.Node.Verbs.Buckets;
+using Cluster.Node.Verbs.Journals;
+using Cluster.Node.Verbs.Sqlite;
+using Cluster.Server.Api.Archive;
+using Cluster.Storage.Archive.Restore;
+
+namespace Cluster.Node.Verbs.Recovery;
+
+/// <summary>`archive undo --since T --until T`: takes back what happened in that span to some data, and keeps later writes.</summary>
+internal static class ArchiveUndoVerb
+{
+    public static Command Create()
+    {
+        var source = new ArchiveArguments();
+        var data = new DataOptions();
+        var since = Time("--since", "The first microsecond of the mistake, such as 2026-01-31T09:15:00.123456Z. `archive find` prints it.");
+        var until = Time("--until", "The last microsecond of the mistake.");
+        var into = new Option<string>("--into")
+        {
+            Description = $"Any node of the running cluster. The password is read from {AdminClient.PasswordVariable}.",
+            HelpName = "HOST:PORT",
+            Required = true,
+        };
+        var scratch = new Option<string?>("--to") { Description = "The place for temporary files.", HelpName = "DIR" };
+        var ifUncertain = ArchiveRestoreVerb.IfUncertainOption();
+        var dryRun = new Option<bool>("--dry-run") { Description = "Lists the whole effect, and changes nothing." };
+        var json = SharedOptions.Json();
+        var command = new Command("undo", "Takes back what happened to some data between two times, and keeps what was written later. "
+            + "Exits with 1 if there are conflicts.") { since, until, into, scratch, ifUncertain, dryRun, json };
+        data.AddTo(command);
+        source.AddTo(command);
+        command.SetAction((parsed, cancellation) =>
+        {
+            var named = data.Read(parsed) ?? throw new NodeRefusedException($"name the data with {DataOptions.Kinds}");
+            long first = RestoreTime.Parse(parsed.GetValue(since)!, since.Name);
+            long last = RestoreTime.Parse(parsed.GetValue(until)!, until.Name);
+            if (last < first) throw new NodeRefusedException("--until is before --since");
+            var choice = RestoreRequestText.ParseChoice(parsed.GetValue(ifUncertain));
+            string address = parsed.GetValue(into)!;
+            return source.RunAsync(parsed, "the same command goes on from here", cancellation, async (archive, token) =>
+            {
+                long now = await TimeAtAsync(address, token).ConfigureAwait(false);
+                if (last > now) throw new NodeRefusedException($"--until is in the future: the cluster has {RestorePlanner.Moment(now)}");
+                var listing = new Listing<UndoEffect>(parsed.InvocationConfiguration.Output, parsed.GetValue(json));
+                var job = new UndoJob(At(first - 1), At(last), At(now), address, parsed.GetValue(dryRun), listing);
+                return await RunAsync(job, named, token).ConfigureAwait(false);
+
+                ArchivedMoment At(long time) =>
+                    new(archive, RestoreRequest.AtTime(time) with { IfUncertain = choice }, parsed.InvocationConfiguration.Error)
+                        { Scratch = parsed.GetValue(scratch) };
+            });
+        });
+        return command;
+    }
+
+    private static Task<int> RunAsync(UndoJob job, NamedData named, CancellationToken cancellation) => named switch
+    {
+        NamedData.Keys keys => KeyUndo.RunAsync(job, keys, cancellation),
+        NamedData.Documents documents => BucketUndo.RunAsync(job, documents, cancellation),
+        NamedData.Rows rows => RowUndo.RunAsync(job, rows, cancellation),
+        _ => EventUndo.RunAsync(job, (NamedData.Events)named, cancellation),
+    };
+
+    /// <summary>The cluster's clock in µs since 1970. Asking for it also checks the address and the credentials.</summary>
+    internal static async Task<long> TimeAtAsync(string address, CancellationToken cancellation)
+    {
+        string port = await AdminClient.FindClientPortAsync(address, "--into", cancellation).ConfigureAwait(false);
+        using var channel = await AdminClient.OpenRespAsync(port, "--into", cancellation).ConfigureAwait(false);
+        var reply = channel.Ask("TIME");
+        if (reply.IsError) throw new NodeRefusedException($"--into: the cluster does not tell its time: {reply.Text}");
+        long[] parts = [.. reply.Items!.Select(part => long.Parse(part.Text, CultureInfo.InvariantCulture))];
+        return parts[0] * TimeSpan.MicrosecondsPerSecond + parts[1];
+    }
+
+    private static Option<string> Time(string name, string text) => new(name) { Description = text, HelpName = "T", Required = true };
+}

@@ -1,0 +1,44 @@
+using System.Text.Json.Nodes;
+
+namespace Cluster.Node.Verbs.Recovery;
+
+/// <summary>The output of a restore into a cluster, or of an undo: a line for each item, and the totals. It keeps only the totals.</summary>
+/// <typeparam name="TState">What is said of an item. Its names are the words of the output.</typeparam>
+internal sealed class Listing<TState>(TextWriter output, bool isJson)
+    where TState : struct, Enum
+{
+    private readonly Dictionary<TState, long> _totals = [];
+
+    public long this[TState state] => _totals.GetValueOrDefault(state);
+
+    public void Count(TState state, long items = 1) => _totals[state] = this[state] + items;
+
+    public void Show(TState state, string item, string? reason)
+    {
+        if (isJson) output.WriteLine(new JsonObject { ["state"] = WordOf(state), ["item"] = item, ["reason"] = reason }.ToJsonString());
+        else output.WriteLine($"{WordOf(state),-10} {item}{(reason is null ? "" : $": {reason}")}");
+    }
+
+    /// <summary>For example "3 missing, 1 different".</summary>
+    public string Totals()
+    {
+        string[] parts = [.. Enum.GetValues<TState>().Where(state => this[state] > 0).Select(state => $"{this[state]} {WordOf(state)}")];
+        return parts.Length == 0 ? "nothing found" : string.Join(", ", parts);
+    }
+
+    /// <summary>A line about the whole job. In JSON it has the totals so far.</summary>
+    public void Say(string text)
+    {
+        if (!isJson)
+        {
+            output.WriteLine(text);
+            return;
+        }
+
+        var totals = new JsonObject();
+        foreach (var state in Enum.GetValues<TState>()) totals[WordOf(state)] = this[state];
+        output.WriteLine(new JsonObject { ["text"] = text, ["totals"] = totals }.ToJsonString());
+    }
+
+    private static string WordOf(TState state) => state.ToString().ToLowerInvariant();
+}

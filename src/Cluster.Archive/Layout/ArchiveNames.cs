@@ -78,6 +78,16 @@ public static class ArchiveNames
     internal static string InBranch(string name, int branch) =>
         branch == 0 ? name : name.Insert(name.IndexOf('/'), Invariant($"/branch-{branch}"));
 
+    /// <summary>The shard in whose folder the name lies; null for other names.</summary>
+    internal static int? ShardOf(string name) => name.Split('/')[0] switch
+    {
+        "shard-meta" => -1,
+        var folder => NumberAfter("shard-", folder),
+    };
+
+    /// <summary>Of a segment or gap.</summary>
+    internal static int BranchOf(string name) => NumberAfter("branch-", name.Split('/').ElementAtOrDefault(1) ?? "") ?? 0;
+
     public static string Lease(Guid node) => Invariant($"leases/{node:N}{LeaseSuffix}");
 
     public static string Info(long sequence) => Invariant($"cluster-{sequence:x16}{InfoSuffix}");
@@ -106,6 +116,9 @@ public static class ArchiveNames
     internal static bool IsOwnFolder(string part) => part is "tails" or "leases" or "snapshots" or "gaps"
         || part.StartsWith("shard-", StringComparison.Ordinal) || part.StartsWith("branch-", StringComparison.Ordinal)
         || (part.Length >= 16 && part.All(static letter => letter == '-' || char.IsAsciiHexDigitLower(letter)));
+
+    private static int? NumberAfter(string prefix, string folder) => folder.StartsWith(prefix, StringComparison.Ordinal)
+        && int.TryParse(folder.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static string Suffix(ArchiveEncoding encoding) =>
         (encoding.HasFlag(ArchiveEncoding.Lz4) ? Lz4Suffix : "") + (encoding.HasFlag(ArchiveEncoding.Age) ? AgeSuffix : "");

@@ -16,7 +16,7 @@ public sealed class RestorePlanSession(
 {
     private const int ListingsMax = 4;
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly SemaphoreSlim _refreshing = new(1);
     private ArchiveCatalog _catalog = catalog;
@@ -41,7 +41,7 @@ public sealed class RestorePlanSession(
         PlanAsync(request, exact: true, cancellation);
 
     /// <summary>
-    /// Also waits for a very recent target time, which a running cluster archives within twenty seconds. Waits until at most
+    /// Also waits for a very recent target time, which a running cluster archives within seconds. Waits until at most
     /// <paramref name="patience"/> after the target, by the local clock. Calls <paramref name="waiting"/> once if it waits.
     /// </summary>
     public async Task<RestorePlan> PlanSoonAsync(RestoreRequest request, TimeSpan patience, Action<string>? waiting,
@@ -60,7 +60,7 @@ public sealed class RestorePlanSession(
             if (!reported)
                 waiting?.Invoke(
                     $"{RestorePlanner.Moment(time)} is not archived by all shards yet, "
-                    + "which takes a running cluster up to twenty seconds: "
+                    + "which takes a busy cluster about two seconds and an idle one up to twenty: "
                     + $"waiting for up to {Math.Ceiling((patience - age).TotalSeconds)} s");
             reported = true;
             await Task.Delay(LookInterval, retries.Time, cancellation).ConfigureAwait(false);
@@ -86,7 +86,7 @@ public sealed class RestorePlanSession(
                 return plan;
             List<ArchiveFinding> lacking;
             lock (_gate)
-                lacking = RestoreShortfall.Find(plan, ends, _catalog.Findings);
+                lacking = RestoreShortfall.Find(plan, ends, _catalog);
             lacking.AddRange(LackingAfter(plan.Move, ends));
             if (lacking.Count == 0 || listing == ListingsMax)
                 return plan with { Lacking = [.. plan.Lacking, .. lacking] };

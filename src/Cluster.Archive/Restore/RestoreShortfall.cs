@@ -1,3 +1,5 @@
+using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;
@@ -15,8 +17,7 @@ internal static class RestoreShortfall
 
     /// <param name="plan">A plan for the latest state.</param>
     /// <param name="ends">Last records that were archived before the catalog of the plan was read.</param>
-    /// <param name="findings">That catalog's findings.</param>
-    public static List<ArchiveFinding> Find(RestorePlan plan, IReadOnlyDictionary<int, Lsn> ends, IReadOnlyList<ArchiveFinding> findings)
+    public static List<ArchiveFinding> Find(RestorePlan plan, IReadOnlyDictionary<int, Lsn> ends, ArchiveCatalog catalog)
     {
         var lacking = new List<ArchiveFinding>();
         foreach (var shard in plan.Shards)
@@ -30,14 +31,34 @@ internal static class RestoreShortfall
             }
         }
 
-        // Any damage may be the cause. An unreadable object has an unknown range and may have been the newest.
+        // Any damage may be the cause. An unreadable object may have been the newest, unless its name shows otherwise.
         var isShort = lacking.Count > 0;
-        foreach (var finding in findings)
+        foreach (var finding in catalog.Findings)
         {
-            if (finding.Kind == ArchiveFindingKind.Unreadable || (isShort && !finding.IsNotice))
+            if ((isShort && !finding.IsNotice) || (finding.Kind == ArchiveFindingKind.Unreadable && !IsPassed(finding, plan, catalog)))
                 lacking.Add(finding);
         }
 
         return lacking;
+    }
+
+    /// <summary>Whether the name of an unreadable side object proves that the plan reaches all that it had.</summary>
+    private static bool IsPassed(ArchiveFinding unreadable, RestorePlan plan, ArchiveCatalog catalog)
+    {
+        var name = unreadable.Name;
+        if (unreadable.Text == SealedJson.OtherVersion || ArchiveNames.KindOf(name) != ArchiveNameKind.Side)
+            return false;
+        if (DamagedTails.IsTail(name))
+            return DamagedTails.Precedes(name, plan.Possible?.Through);
+        if (ArchiveNames.ShardOf(name) is not { } shard || SideReader.LastOf(name) is not { } last)
+            return false;
+        if (plan.Shards.FirstOrDefault(item => item.Shard == shard) is not { } restored)
+            return catalog.History is { } history && history.Has(shard) && history[shard].LeftIn is > 0 and var move && move <= plan.Move;
+
+        // A snapshot's name has no branch. One of a newer branch follows other objects or a lease's head of that branch.
+        var branch = restored.Start.Branch;
+        var isSnapshot = ArchiveNames.SnapshotsOf(name) is not null;
+        var own = isSnapshot ? branch : ArchiveNames.BranchOf(name);
+        return own < branch || (own == branch && last <= restored.Through);
     }
 }

@@ -17,15 +17,20 @@ internal static class DamagedTails
     public static List<string> In(ArchiveCatalog catalog) =>
     [
         .. catalog.Findings.Where(static finding => finding.Kind is ArchiveFindingKind.Changed or ArchiveFindingKind.Unreadable)
-            .Where(static finding => finding.Name.StartsWith("tails/", StringComparison.Ordinal) && finding.Text != SealedJson.OtherVersion)
+            .Where(static finding => IsTail(finding.Name) && finding.Text != SealedJson.OtherVersion)
             .Select(static finding => finding.Name).Distinct(),
     ];
+
+    public static bool IsTail(string name) => name.StartsWith("tails/", StringComparison.Ordinal);
+
+    /// <summary>Whether all records of a tail were written before that moment, µs since 1970.</summary>
+    public static bool Precedes(string name, long? moment) => TailSkip.Of(name)?.Last + MarginMicros < moment;
 
     /// <summary>The objects to delete, each side object before its content.</summary>
     /// <param name="through">The latest moment to which all shards can be restored, µs since 1970.</param>
     public static List<string> Superseded(ArchiveCatalog catalog, long? through)
     {
-        var passed = In(catalog).FindAll(name => TailSkip.Of(name)?.Last + MarginMicros < through);
+        var passed = In(catalog).FindAll(name => Precedes(name, through));
         if (passed.Count == 0 || catalog.IsNewestOnly || catalog.ChainFindings().Exists(IsLoss))
             return [];
         return

@@ -188,8 +188,10 @@ internal sealed class RealArchive : IDisposable
                     [range]);
         }
 
+        // A tail's sequence is the time of its upload, unless that would not rise.
+        _sequence = Math.Max(_sequence + 1, _time);
         if (asTail && parts.Count > 0)
-            Put(ArchiveObjectKind.Tail, ArchiveNames.Tail(Node, ++_sequence, Encoding),
+            Put(ArchiveObjectKind.Tail, ArchiveNames.Tail(Node, _sequence, Encoding),
                 [parts.SelectMany(static part => part.File).ToArray()], [.. parts.Select(static part => part.Range)]);
     }
 

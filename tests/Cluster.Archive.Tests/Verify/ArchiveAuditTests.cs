@@ -62,7 +62,7 @@ public sealed class ArchiveAuditTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task A_damaged_side_object_before_the_newest_snapshot_is_a_problem_whenever_it_was_damaged(bool wasWatched)
+    public async Task An_unreadable_side_object_before_the_newest_snapshot_holds_up_no_restore_of_the_latest_state(bool wasWatched)
     {
         var (random, store) = (new Random(1), new FreezingStore());
         using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);
@@ -85,7 +85,33 @@ public sealed class ArchiveAuditTests
             .MinAsync();
         store.Apply(Change.Truncated, random, name => name == oldest);
 
-        Assert.NotNull((await audit.CheckAsync(0, default)).Problem);
+        Assert.Null((await audit.CheckAsync(0, default)).Problem);
+        Assert.Equal(archive.Model(), await RestoreAsync(archive, RestoreRequest.Latest, "latest"));
+    }
+
+    /// <summary>No lease names the end, so only the object's name tells whether it had the newest records.</summary>
+    [Theory]
+    [InlineData("shard-0/snapshots/", false, true), InlineData("tails/", false, true)]
+    [InlineData("shard-0/0", true, false), InlineData("tails/", true, false)]
+    public async Task An_unreadable_side_object_is_a_problem_only_if_it_may_have_the_newest_records(string folder, bool isLast, bool isWell)
+    {
+        var (random, store) = (new Random(1), new FreezingStore());
+        using var archive = new RealArchive(store, ArchiveEncoding.Lz4, -1, 0);
+        archive.Random(random, 20);
+        archive.Upload(asTail: true);
+        archive.Idle(30);
+        archive.Upload(asTail: false);
+        await archive.LayerAsync(0);
+        archive.Finish();
+        archive.Random(random, 20);
+        archive.Tick();
+        archive.Upload(asTail: folder == "tails/");
+        var sides = await store.ListAsync(RealArchive.Root.Path + folder, default).Select(static item => item.Name)
+            .Where(static name => ArchiveNames.KindOf(name) == ArchiveNameKind.Side).ToListAsync();
+        store.Apply(Change.Truncated, random, name => name == sides[isLast ? ^1 : 0]);
+
+        var found = await new ArchiveAudit(store, RealArchive.Root, ArchiveBench.Retries, new(TimeProvider.System)).CheckAsync(0, default);
+        Assert.True(isWell == found.Problem is null, found.Problem);
     }
 
     [Theory, InlineData(0), InlineData(1), InlineData(2)]

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Upload;
@@ -56,6 +57,12 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
     /// <summary>Requests a snapshot of every shard that this node leads. Thread-safe.</summary>
     public void WantSnapshots() => Interlocked.Increment(ref _snapshotsWanted);
 
+    /// <summary>The archiver of the current ActorSystem; null before it starts.</summary>
+    internal IActorRef? Scheduler { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <inheritdoc cref="AdvanceArchive"/>
+    internal void Advance() => Scheduler?.Tell(new AdvanceArchive(), ActorRefs.NoSender);
+
     /// <summary>Why the monitor got no ping, or null. That is no failure of archiving.</summary>
     internal string? HeartbeatFailure { get; set; }
 
@@ -85,6 +92,7 @@ public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settin
     public async Task FinishAsync()
     {
         using var soon = new CancellationTokenSource(LastRoundTimeout);
+        archiver.IsTimeWanted = true;
         try
         {
             while (await archiver.UploadTailsAsync(soon.Token).ConfigureAwait(false))

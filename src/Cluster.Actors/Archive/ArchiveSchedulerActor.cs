@@ -2,10 +2,13 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
+using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Upkeep.Time;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Actors.Archive;
 
@@ -35,6 +38,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 
     /// <summary>Between looks at whether the cluster has confirmed this node's settings.</summary>
     private const long UnconfirmedMicros = 50_000;
+
+    /// <summary>Between looks at the rests that a <see cref="WantedTime"/> waits for.</summary>
+    private const long RestLookMicros = 125_000;
 
     /// <summary>In status checks, which run once per second.</summary>
     private const int ProblemLooks = 300;
@@ -70,7 +76,11 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private readonly Leaderships _led;
     private readonly SnapshotQueue _snapshots;
     private readonly Dictionary<int, int> _problemLooks = [];
+    private readonly WantedTime _wantedTime = new();
     private ShardMap? _map;
+    private long _changedAt;
+    private long _nextEarlyRenewalAt;
+    private long _nextRetryAt;
     private int _snapshotsWanted;
     private long? _orderedAt;
     private long _wakeAt = long.MaxValue;
@@ -136,12 +146,15 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             case Described described: OnDescribed(described); break;
             case SnapshotEnded snapshotEnded: OnSnapshotEnded(snapshotEnded); break;
             case SlotAnswer answer: OnSlotAnswer(answer); break;
+            case ArchiveTimeWanted wanted: WantTime(wanted.Through); break;
+            case AdvanceArchive: OnAdvance(); break;
             default: Unhandled(message); break;
         }
     }
 
     protected override void PreStart()
     {
+        _archive.Scheduler = Self;
         Wake(_clock.Now);
         Describe();
     }
@@ -220,10 +233,54 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             _check.Hurry(_clock.Now + CheckDelayMicros);
         }
 
+        if (_archiver.MayUpload) AdvanceTime();
         foreach (var round in _rounds)
             if (!round.IsRunning && round.DueAt <= _clock.Now && round.IsWanted) Begin(round);
         if (_archiver.MayUpload && _snapshots.Begin(_clock.Now, _slots.IsReady) is { } shard) BeginSnapshot(shard);
         WakeForRounds();
+    }
+
+    private void OnAdvance()
+    {
+        WantTimeOfAllNodes(_archiver.Now);
+        if (_newest.Failure is null) _newest.Hurry(_clock.Now);
+    }
+
+    private void WantTimeOfAllNodes(long through)
+    {
+        WantTime(through);
+        if (_node.Topology is not { } topology || !topology.Content.Features.Allows(Feature.ArchiveTimeRequests)) return;
+        foreach (var other in topology.Content.Nodes)
+        {
+            if (other.Id == _node.Contact.Self.Id || !topology.Hears(other.Id) || topology.Content.IsReader(other.Id)) continue;
+            var receiver = Context.ActorSelection($"{_node.AddressOf(other)}/user/{NodeGuardian.Name}/{TopologyActor.Name}");
+            receiver.Tell(new ArchiveTimeWanted(through), Self);
+        }
+    }
+
+    private void WantTime(long through)
+    {
+        _wantedTime.Want(through);
+        Wake(_clock.Now);
+    }
+
+    private void AdvanceTime()
+    {
+        var step = _wantedTime.IsPending ? _wantedTime.Next(_archiver.Times, _archiver.Now) : WantedTime.Step.None;
+        _archiver.IsTimeWanted = _wantedTime.IsPending;
+        if (_wantedTime.IsPending) Wake(_clock.Now + RestLookMicros);
+        foreach (int shard in step.Hurried) _node.ShardActor(shard)?.Tell(new TimeProofWanted(step.Goal), Self);
+        if (!step.RenewsLease || _lease.IsRunning || _lease.Failure is not null || _clock.Now < _nextEarlyRenewalAt) return;
+        _nextEarlyRenewalAt = _clock.Now + WantedTime.PaceMicros;
+        _lease.Hurry(_clock.Now);
+    }
+
+    /// <summary>The changes in a tail can be restored by time once all other shards are archived as far.</summary>
+    private void OnTailsUploaded()
+    {
+        if (_archiver.ChangedAt == _changedAt) return;
+        _changedAt = _archiver.ChangedAt;
+        WantTimeOfAllNodes(Math.Max(_changedAt, _archiver.Now));
     }
 
     /// <summary>Starts each task when it is due. Waiting for the next tick could cost a quarter of the recovery point objective.</summary>
@@ -255,6 +312,7 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         {
             if (ended.Round == _check) OnChecked();
             if (ended.Round == _contents) OnVerified();
+            if (ended.Round == _newest) OnTailsUploaded();
             ended.Round.Succeeded(ended.More, _clock.Now);
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
@@ -311,6 +369,9 @@ public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         long now = _clock.Now;
         if (_archiver.MayUpload)
         {
+            // Early renewals must not cut the pauses of failing tasks short.
+            if (now < _nextRetryAt && _excludedAt is null) return;
+            _nextRetryAt = now + (long)(LeaseInterval / 2).TotalMicroseconds;
             _excludedAt = null;
             TryAgainNow();
             return;

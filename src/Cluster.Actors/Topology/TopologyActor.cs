@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
@@ -133,6 +134,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
             case AdminRequest request: OnAdminRequest(request); break;
             case AdminReply reply: _requests.OnReply(reply); break;
             case ClusterEvent.IClusterDomainEvent happened: OnMemberEvent(happened); break;
+            case ArchiveTimeWanted: _node.Shards?.Archive?.Scheduler?.Forward(message); break;
             default: Unhandled(message); break;
         }
     }

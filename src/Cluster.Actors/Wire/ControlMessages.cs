@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
@@ -39,6 +40,7 @@ public static class ControlMessages
         ("secret-refused", typeof(SecretRefused)),
         ("nodes-moved", typeof(NodesMoved)),
         ("slot-events", typeof(RecordSlotEvents)),
+        ("archive-time-wanted", typeof(ArchiveTimeWanted)),
     ];
 
     private static readonly FrozenDictionary<string, RecordShape> ByName =

@@ -176,7 +176,7 @@ public static class RestorePlanner
                 ? $"all shards can be restored to {Moment(all.From)} through {Moment(all.Through)}"
                 : "there is no point in time to which all shards can be restored";
             var advice = obstacle == RestoreObstacle.TooLate
-                ? " Idle shards are archived up to twenty seconds later. --latest restores everything that is archived."
+                ? " An idle cluster is archived up to twenty seconds later. --latest restores everything that is archived."
                 : "";
             if (times.Uncertain().Any())
                 advice += " The cluster's clock was set back; if it was right before that, add --if-uncertain stamped.";

@@ -80,6 +80,15 @@ public sealed class NodeArchiver : IAsyncDisposable
     /// <summary>The newest move that the archive was seen to describe. Any thread.</summary>
     internal int DescribedMove { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
+    /// <summary>While it is set, records that only mark time are uploaded like changes. Any thread.</summary>
+    internal bool IsTimeWanted { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <inheritdoc cref="TailUploader.ChangedAt"/>
+    internal long ChangedAt => _tails?.ChangedAt ?? 0;
+
+    /// <summary>Of the shards that are being archived. Any thread; does not block.</summary>
+    internal List<ArchivedTime> Times => Archiving().ConvertAll(static shard => shard.Time);
+
     /// <summary>The clock that dates its objects, µs since 1970.</summary>
     public long Now => (_options.Retries.Time.GetUtcNow().UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
 
@@ -186,7 +195,7 @@ public sealed class NodeArchiver : IAsyncDisposable
         await _tailRound.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            return await _tails!.RunAsync(shards, cancellation).ConfigureAwait(false);
+            return await _tails!.RunAsync(shards, IsTimeWanted, cancellation).ConfigureAwait(false);
         }
         finally
         {

@@ -69,6 +69,15 @@ internal sealed class ShardProgress
     public ArchiveRest? Rest =>
         Source.Rest() is { } rest && rest.Term == Source.Term && rest.Last == Head.Lsn ? rest with { Branch = Source.Branch } : null;
 
+    public ArchivedTime Time
+    {
+        get
+        {
+            lock (_lock)
+                return new(Source.Shard, Head.Lsn, HeadTime, Math.Max(HeadTime, Rest?.Through ?? 0));
+        }
+    }
+
     public void RestStored(ArchiveRest rest)
     {
         lock (_lock)

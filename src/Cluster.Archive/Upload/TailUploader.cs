@@ -25,10 +25,14 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
     private long _lastRound;
     private int _turn;
 
+    /// <summary>The last timestamp in the newest tail that does more than mark time, in µs since 1970; or 0. Any thread.</summary>
+    public long ChangedAt { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
     /// <summary>Returns true if another round should start immediately. May block on the disk, so never call it on a dispatcher.</summary>
-    public async Task<bool> RunAsync(IReadOnlyList<ShardProgress> shards, CancellationToken cancellation)
+    /// <param name="isTimeWanted">Records that only mark time do not wait for others.</param>
+    public async Task<bool> RunAsync(IReadOnlyList<ShardProgress> shards, bool isTimeWanted, CancellationToken cancellation)
     {
-        if (!IsDue(shards, out var oldest))
+        if (!IsDue(shards, isTimeWanted, out var oldest))
             return false;
         context.CheckLease();
         using var scratch = MemoryBudget.OfProcess.Plan.WorkBytesMin < WorkBytesMin ? context.UploadSpool.Scratch() : null;
@@ -49,8 +53,10 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
             shard.TailStored(from, end, range);
         keeper.Add(value, parts.ConvertAll(static part => part.Shard));
         context.Counters.Stored(ArchiveObjectKind.Tail, file.Bytes);
-        if (oldest is { } written)
-            context.Counters.Lag(context.Now - written);
+        if (oldest is not { } written)
+            return more;
+        context.Counters.Lag(context.Now - written);
+        ChangedAt = parts.Max(static part => part.Range.LastTime);
         return more;
     }
 
@@ -65,7 +71,7 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
     }
 
     /// <param name="oldest">The timestamp of the oldest unarchived record that does more than mark time, in µs since 1970; or null.</param>
-    private bool IsDue(IReadOnlyList<ShardProgress> shards, out long? oldest)
+    private bool IsDue(IReadOnlyList<ShardProgress> shards, bool isTimeWanted, out long? oldest)
     {
         var (waits, owes) = (false, false);
         oldest = null;
@@ -79,7 +85,8 @@ internal sealed class TailUploader(UploadContext context, TailKeeper keeper)
                 oldest = Math.Min(oldest ?? news, news);
         }
 
-        return owes || oldest is not null || (waits && (_lastRound == 0 || context.Time.GetElapsedTime(_lastRound) >= QuietInterval));
+        var hasWaited = _lastRound == 0 || context.Time.GetElapsedTime(_lastRound) >= QuietInterval;
+        return owes || oldest is not null || (waits && (isTimeWanted || hasWaited));
     }
 
     private long? NewsOf(ShardProgress shard)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Cluster.Actors;
+using Cluster.Actors.Archive;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Remoting;
@@ -487,7 +488,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     /// <summary>
     /// Shuts down in order: stop accepting clients, transfer leaderships while serving existing clients, close connections between replies,
-    /// leave the cluster, close the shards, unlock the folder.
+    /// archive the present time, leave the cluster, close the shards, unlock the folder.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -509,6 +510,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_bucketExpiry is not null) await _bucketExpiry.DisposeAsync().ConfigureAwait(false);
         if (_buckets is { IsValueCreated: true } buckets) await buckets.Value.DisposeAsync().ConfigureAwait(false);
         _pageLogs?.Dispose();
+        if (_node is not null) await LastRecords.ArchiveAsync(_node).ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync(LeaveTimeout).ConfigureAwait(false);
         await _becomingReady.ConfigureAwait(false);
         if (_sharedConfig is not null) await _sharedConfig.DisposeAsync().ConfigureAwait(false);

@@ -383,6 +383,13 @@ internal sealed class ShardReplica
                 wanted.Answer(_context.Store.BeginSnapshot(new SnapshotOptions { PinBytesMax = _local.Options.WalKeepBytes }));
                 _parts.TimeRecords.SnapshotBegun();
                 break;
+            case TimeProofWanted proof:
+                _parts.TimeRecords.Hurry(proof.Through, now);
+                break;
+            case LastRecordWanted:
+                if (_leadership.IsLeading) _parts.TimeRecords.IsWanted = true;
+                else if (Core.Leader is { } leader && leader != _context.Self) _context.Send(leader, new RecordWanted());
+                break;
             case NodeLeaves:
                 _parts.Placement.NodeLeaves(now);
                 _parts.Status.NodeLeaves(now);

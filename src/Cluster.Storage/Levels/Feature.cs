@@ -12,4 +12,7 @@ internal enum Feature
 
     /// <summary>A database that cluster.sqlite.databases lists stays deleted. An older node would create it again.</summary>
     ListedDatabaseDeletion = 1120,
+
+    /// <summary>An archiver asks those of the other nodes to archive the time of their idle shards.</summary>
+    ArchiveTimeRequests = 1140,
 }

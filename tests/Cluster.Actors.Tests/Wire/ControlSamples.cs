@@ -1,3 +1,4 @@
+using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
@@ -47,6 +48,7 @@ internal static class ControlSamples
         new AdminRequest(1, AdminOperation.Drain, Node.Id, 2, new SetSlotLimits(3, 4, 5), new SharedConfig("{}"),
             new MoveWish(MoveGoal.Split, 6, IsForced: true, 7), "a reason"),
         new RecordSlotEvents([new SlotEvent(1, 2, "feed", SlotEventKind.Lost, 3, 4, "idle-timeout")]),
+        new ArchiveTimeWanted(1),
         new AdminReply(1, "ERR no"),
         new HelloChallenge(1, 2, Guid.NewGuid()),
         new HelloProof(1, "00FF"),

@@ -3,11 +3,18 @@ using Cluster.Server.Http.Documents;
 
 namespace Cluster.Server.Redis.Commands;
 
-/// <summary>CLUSTER ARCHIVE STATUS, for the shards that this node leads, and CLUSTER ARCHIVE SNAPSHOT, for all.</summary>
+/// <summary>
+/// CLUSTER ARCHIVE STATUS describes the shards that this node leads. SNAPSHOT orders a snapshot of all shards. ADVANCE asks all nodes to
+/// archive up to the present soon, so that a restore to this moment need not wait long for idle shards.
+/// </summary>
 internal static class ArchiveCommands
 {
     /// <summary>Well below the time after which clients give up.</summary>
     private static readonly TimeSpan OrderPatience = TimeSpan.FromSeconds(2);
+
+    private static ReadOnlySpan<byte> Unconfirmed =>
+        "-UNKNOWN the meta shard has not confirmed the order, so only the shards that this node leads are sure to get a snapshot. "u8
+        + "`cluster archive snapshot` reaches every node\r\n"u8;
 
     public static void Archive(CommandRouter router, CommandArguments arguments)
     {
@@ -23,27 +30,27 @@ internal static class ArchiveCommands
             output.Flush();
             router.Round.Plan.EndLocal(from);
         }
-        else if (arguments.Count != 3 || !arguments.Is(2, "SNAPSHOT"u8))
+        else if (arguments.Count != 3 || !(arguments.Is(2, "SNAPSHOT"u8) || arguments.Is(2, "ADVANCE"u8)))
         {
-            router.Fail("ERR expected CLUSTER ARCHIVE STATUS or CLUSTER ARCHIVE SNAPSHOT");
+            router.Fail("ERR expected CLUSTER ARCHIVE STATUS, CLUSTER ARCHIVE SNAPSHOT or CLUSTER ARCHIVE ADVANCE");
         }
         else if (backend.Archive is not { } archive)
         {
             router.Fail("ERR archiving is off: set cluster.archive.url on all nodes");
         }
-        else if (router.IsCollecting)
+        else if (arguments.Is(2, "ADVANCE"u8))
         {
-            archive.WantSnapshots();
+            archive.Advance();
             router.Ok();
         }
         else
         {
-            // This node's shards need no meta shard, so the reply is OK. A snapshot from before the order would be taken twice.
+            // This node's shards need no meta shard. A snapshot from before the order would be taken twice.
             router.Round.EndWithReplyOf(async () =>
             {
-                await TryStoreOrderAsync(backend, OrderPatience).ConfigureAwait(false);
+                bool isStored = await TryStoreOrderAsync(backend, OrderPatience).ConfigureAwait(false);
                 archive.WantSnapshots();
-                return "+OK\r\n"u8.ToArray();
+                return (isStored ? "+OK\r\n"u8 : Unconfirmed).ToArray();
             });
         }
     }

@@ -8,6 +8,7 @@ namespace Cluster.Shards.Upkeep.Time;
 /// <summary>
 /// Proves to an archive, at intervals, that no older record will follow the last one of an idle shard. It publishes a
 /// <see cref="ShardRest"/> if the archive can store one, which wakes no replica. Otherwise it appends a time record.
+/// The archiver asks for an earlier proof when other shards are ahead.
 /// It also ends a segment by age, because only whole segments are archived permanently, and for a merge on a full disk or at rest.
 /// </summary>
 /// <remarks>
@@ -22,6 +23,12 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>Bounds the number of small segments on a full disk.</summary>
     private const long SpaceCheckMicros = 1_000_000;
 
+    /// <summary>Between looks for the proof of a rest that the archiver waits for.</summary>
+    private const long HurriedStepMicros = 125_000;
+
+    /// <summary>After this time without that proof, the steps have their usual length again.</summary>
+    private const long HurryMicrosMax = 3_000_000;
+
     private readonly ShardStore _store = context.Store;
     private readonly long _intervalMicros = (long)context.Settings.TimeRecordInterval.TotalMicroseconds;
     private Lsn _newest;
@@ -32,6 +39,9 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>It waits for a majority to echo a message that is sent after that monotonic time.</summary>
     private (ShardRest Claim, long At)? _unproven;
 
+    /// <summary>The time of day that the archiver waits for, and the monotonic time from which a rest can reach it.</summary>
+    private (long Through, long From)? _hurry;
+
     /// <summary>A replica needs a record now, whatever the interval.</summary>
     public bool IsWanted { get; set; }
 
@@ -40,7 +50,12 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
     /// <summary>Also for a follower.</summary>
     private long SpaceDueAt => _store.Appender.IsShortOfSpace ? _checksSpaceAt : long.MaxValue;
 
-    private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? _newestSeenAt + StepMicros : long.MaxValue;
+    private long RecordDueAt => IsWanted ? 0 : _intervalMicros > 0 ? Math.Min(_newestSeenAt + StepMicros, HurriedAt) : long.MaxValue;
+
+    private long HurriedAt => _hurry is { } hurry && MayRest ? Math.Max(hurry.From, _newestSeenAt + HurriedStepMicros) : long.MaxValue;
+
+    /// <summary>The end of a rest that is claimed now. This clock and the next leader's may each be off by the skew.</summary>
+    private long RestEnd => clock.Now - _store.ExpiryOffset - 2 * clock.SkewMax;
 
     private bool MayRest => context.Cell.ArchivesRests && clock.SkewMax <= SkewMicrosMax;
 
@@ -49,6 +64,14 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
 
     /// <summary>Retention tells snapshots apart by their last records, so the next one must end with another.</summary>
     public void SnapshotBegun() => IsWanted |= context.Cell.Rest?.Last == _store.LastLsn;
+
+    /// <summary>Only brings the next steps forward. What they prove, and how, stays the same.</summary>
+    public void Hurry(long through, long now)
+    {
+        if (!context.Leadership.CanAppend || IsProven(through)) return;
+        if (MayRest) _hurry = (through, now + Math.Clamp(through - RestEnd, 0, 4 * clock.SkewMax));
+        else IsWanted = true;
+    }
 
     public override void Tick(long now) => Tick(context.Leadership.Term, now, context.Leadership.CanAppend);
 
@@ -63,6 +86,7 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
             context.Send(leader, new ReleaseWanted(_store.LastLsn));
         if (!mayAppend) return;
         if (_store.LastLsn != _newest) (_newest, _newestSeenAt) = (_store.LastLsn, now);
+        if (_hurry is { } hurry && (IsProven(hurry.Through) || now - hurry.From > HurryMicrosMax)) _hurry = null;
         (long dueAt, bool isWanted, IsWanted) = (RecordDueAt, IsWanted, false);
         if (now < dueAt && !freesSpace) return;
 
@@ -90,10 +114,13 @@ internal sealed class TimeRecords(ReplicaContext context, HybridClock clock, Rep
             if (rest.Through > _store.Log.LastTimestamp) context.Cell.Rest = rest;
         }
 
-        // This clock and the next leader's may each be off by the skew. The monotonic clock is read last, in case of a pause.
-        long through = clock.Now - _store.ExpiryOffset - 2 * clock.SkewMax;
+        // The monotonic clock is read last, in case of a pause.
+        long through = RestEnd;
         _unproven = (new ShardRest(term, _store.LastLsn, through), context.Clock.Now);
     }
+
+    private bool IsProven(long through) =>
+        _store.Log.LastTimestamp >= through || (context.Cell.Rest is { } rest && rest.Last == _store.LastLsn && rest.Through >= through);
 
     /// <summary>A retired shard stays until its seal is archived in a whole segment.</summary>
     private bool HasSealInLastSegment() => context.Cell.SealedAt is > 0 and var seal && _store.Log.Segments[^1].First.Value <= seal;

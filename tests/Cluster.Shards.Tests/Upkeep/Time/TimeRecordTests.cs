@@ -1,4 +1,6 @@
+using Akka.Actor;
 using Cluster.Shards.Tests.Support;
+using Cluster.Shards.Upkeep.Time;
 using Cluster.Storage;
 using Xunit;
 
@@ -27,6 +29,30 @@ public sealed class TimeRecordTests : ShardTestKit
 
         Assert.All(shards.Nodes, node => Assert.Equal((true, first.Last), (node.Cell.Parked, node.Store.LastLsn)));
         Assert.Equal((parkings, sent), (leader.Cell.Counters.Parkings, shards.Network.Sent));
+    }
+
+    [Fact]
+    public async Task A_parked_shard_proves_a_wanted_time_long_before_its_next_step_and_stays_parked()
+    {
+        using var shards = new TestShards(Sys, 3, static settings => settings with
+        {
+            TimeRecordInterval = TimeSpan.FromHours(1), ParkAfter = TimeSpan.FromMilliseconds(50),
+            ElectionTimeout = TimeSpan.FromSeconds(3),
+        }, parking: true);
+        shards.StartAll();
+        foreach (var node in shards.Nodes) node.Cell.ArchivesRests = true;
+        await shards.Nodes[0].Client().SetUntilAcknowledged(0, "a", "1");
+        await Until(() => shards.Nodes.All(node => node.Cell.Parked) && shards.Leader is not null);
+        var leader = shards.Leader!;
+        var (last, parkings, wanted) = (leader.Store.LastLsn, leader.Cell.Counters.Parkings, leader.Store.Log.LastTimestamp + 1);
+
+        await Until(() =>
+        {
+            leader.Actor!.Tell(new TimeProofWanted(wanted), ActorRefs.NoSender);
+            return leader.Cell.Rest?.Through >= wanted;
+        });
+
+        Assert.Equal((true, parkings, last), (leader.Cell.Parked, leader.Cell.Counters.Parkings, leader.Store.LastLsn));
     }
 
     [Fact]

@@ -96,7 +96,8 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
         await ArchiveCommand.HasCaughtUpAsync(node);
         var changes = JsonElement.Parse(await SaysAsync("find", "--key", "text", "--db", "2", "--json")).GetProperty("changes");
         Assert.Equal(["swapdb", "set", "flushdb"], changes.EnumerateArray().Select(change => change.GetProperty("change").GetString()));
-        string[] suggested = (await SaysAsync("find", "--command", "flushdb", "--db", "2")).Split("cluster archive ")[^1].Split(' ')[..3];
+        string flushes = await SaysAsync("find", "--command", "flushdb", "--db", "2");
+        string[] suggested = flushes[flushes.IndexOf("restore --time", StringComparison.Ordinal)..].Split(' ')[..3];
         await SaysAsync([.. suggested, "--db", "2", "--keys", "?*", "--into", $"127.0.0.1:{node.RespPort}"]);
         Assert.Equal(expected, await ContentAsync(node, database: 2));
         Assert.Equal(("one!", "zero", "1"), (await RunAsync("SELECT 2", "GET text"), await RunAsync("GET text"), await RunAsync("DBSIZE")));

@@ -49,6 +49,35 @@ public sealed class IdleArchiveScenarios(ITestOutputHelper output) : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_flush_just_before_all_nodes_stop_can_be_undone()
+    {
+        using var cluster = ThreeNodes.Patient($"cluster.archive.url={Url}", $"cluster.shards={Shards}", "cluster.identity=standalone");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        await ArchiveCommand.HasCaughtUpAsync(cluster.All[0]);
+        using (var client = cluster.All[0].Connect()) Assert.True((await client.AnswerAsync("FLUSHALL")).IsOk);
+        foreach (var node in cluster.All) node.Process!.Send(Signal.Terminate);
+        await Task.WhenAll(cluster.All.Select(node => node.Process!.ExitCodeAsync()));
+
+        var (code, text) = await ArchiveCommand.RunAsync(cluster.All[0].Log, "find", "--from", Url, "--command", "FLUSHALL");
+        Assert.True(code == 0 && text.Contains("cluster archive undo --since", StringComparison.Ordinal), $"{text}\n{cluster.Logs()}");
+    }
+
+    [Fact]
+    public async Task An_order_for_snapshots_that_the_meta_shard_cannot_store_is_not_confirmed()
+    {
+        using var cluster = new ThreeNodes($"cluster.archive.url={Url}");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        using var client = cluster.All[0].Connect();
+        Assert.True((await client.AnswerAsync("SET", "key", "value")).IsOk);
+        await Task.WhenAll(cluster.All[1..].Select(node => node.KillAsync()));
+
+        var reply = await client.CallAsync("CLUSTER", "ARCHIVE", "SNAPSHOT");
+        Assert.StartsWith("UNKNOWN the meta shard has not confirmed", reply.Text, StringComparison.Ordinal);
+    }
+
     public void Dispose() => _store.Dispose();
 
     /// <summary>Waits until all replicas of the data shards are parked. Returns their commit LSNs and counts of parkings.</summary>

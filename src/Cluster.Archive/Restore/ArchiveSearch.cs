@@ -23,7 +23,14 @@ public enum ArchivedChangeKind
 
     /// <summary>The database got the keys of another.</summary>
     Swap,
+
+    /// <summary>The record changed keys that <see cref="ArchiveSearch.Keys"/> accepts.</summary>
+    Operations,
 }
+
+/// <summary>A write or deletion of one key.</summary>
+/// <param name="Value">Only of a system key that was written.</param>
+internal readonly record struct ArchivedOperation(byte[] Key, bool IsDeletion, byte[]? Value);
 
 /// <summary>What one archived record did to a key.</summary>
 /// <param name="Lsn">Restore to the preceding record to undo the change.</param>
@@ -41,6 +48,12 @@ public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Arch
 
     /// <summary>Only for <see cref="ArchiveSearch.Deletions"/>.</summary>
     public byte[]? Key { get; init; }
+
+    /// <summary>Only for <see cref="ArchivedChangeKind.Operations"/>, in their order.</summary>
+    internal IReadOnlyList<ArchivedOperation>? Operations { get; init; }
+
+    /// <summary>Of a flush of one database, or of a swap.</summary>
+    internal int Database { get; init; }
 }
 
 /// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
@@ -60,8 +73,11 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
 
     public long Through { get; init; } = long.MaxValue;
 
-    /// <summary>The database of the key, and of the flushes and swaps that are reported.</summary>
-    public int Database { get; init; }
+    /// <summary>The database of the key, and of the flushes and swaps that are reported. Null for all.</summary>
+    public int? Database { get; init; } = 0;
+
+    /// <summary>If given, each record that changes names which it accepts is reported once. It gets system keys too.</summary>
+    internal Func<ReadOnlySpan<byte>, bool>? Keys { get; init; }
 
     /// <summary>If given, the deletions of all keys whose names it accepts are reported too.</summary>
     public Func<ReadOnlySpan<byte>, bool>? Deletions { get; init; }
@@ -78,15 +94,21 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
         int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, CancellationToken cancellation = default)
     {
         var position = new Position();
-        await ContinueAsync(shard, key, found, position, cancellation).ConfigureAwait(false);
+        await ContinueAsync(shard, key, Awaitable(found), position, cancellation).ConfigureAwait(false);
         return position.Unsearched;
     }
+
+    internal static Func<ArchivedChange, Task> Awaitable(Action<ArchivedChange> found) => change =>
+    {
+        found(change);
+        return Task.CompletedTask;
+    };
 
     /// <summary>A live archive merges and deletes objects meanwhile. The search then goes on where it was, with a new listing.</summary>
     /// <param name="create">Gets the newest listing.</param>
     internal static async Task<List<UnsearchedRecords>> RunAsync(
         RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, int shard, ReadOnlyMemory<byte>? key,
-        Action<ArchivedChange> found, CancellationToken cancellation)
+        Func<ArchivedChange, Task> found, CancellationToken cancellation)
     {
         for (var position = new Position(); ;)
         {
@@ -104,7 +126,7 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
     }
 
     private async Task ContinueAsync(
-        int shard, ReadOnlyMemory<byte>? key, Action<ArchivedChange> found, Position position, CancellationToken cancellation)
+        int shard, ReadOnlyMemory<byte>? key, Func<ArchivedChange, Task> found, Position position, CancellationToken cancellation)
     {
         var unsearched = position.Unsearched;
         var chains = catalog.Chains(shard);
@@ -137,7 +159,11 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             {
                 position.Last = last;
                 if (step.Through > after && last < through)
-                    (await ReadAsync(step, last, key, cancellation).ConfigureAwait(false)).ForEach(Report);
+                {
+                    foreach (var change in await ReadAsync(step, last, key, cancellation).ConfigureAwait(false))
+                        await ReportAsync(change).ConfigureAwait(false);
+                }
+
                 last = step.Through;
             }
         }
@@ -151,13 +177,14 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             last = Lsn.Max(last, lsn);
         }
 
-        void Report(ArchivedChange change)
+        Task ReportAsync(ArchivedChange change)
         {
             var (earliest, latest) = times.Of(change.Lsn, change.Time);
             var timeToLive = change.ExpiresAt - change.Time - offsets.FindLast(offset => offset.Lsn <= change.Lsn).Offset;
             var expiresAt = change.ExpiresAt == 0 ? 0 : latest + timeToLive;
-            if (change.Lsn > copied && latest >= From && earliest <= Through)
-                found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt });
+            return change.Lsn > copied && latest >= From && earliest <= Through
+                ? found(change with { Time = latest, Earliest = earliest < latest ? earliest : null, ExpiresAt = expiresAt })
+                : Task.CompletedTask;
         }
     }
 
@@ -193,17 +220,23 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
         if (record.Kind != RecordKind.Keys)
             return;
         var first = changes.Count;
+        List<ArchivedOperation>? accepted = null;
         for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
-            if (Deletions is { } accepts && operation.Kind != KeyOperationKind.Put && operation.Database == Database
+            if (Accepted(operation) is { } wantedOperation)
+                (accepted ??= []).Add(wantedOperation);
+            if (Deletions is { } accepts && operation.Kind != KeyOperationKind.Put && Covers(operation.Database)
                 && !SpaceKeys.IsHidden(operation.Key) && SpaceKeys.NameOf(operation.Key) is var name && accepts(name))
                 changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Delete, 0, 0) { Key = name.ToArray() });
 
             // An operation names the database that has its key after the record's swaps, so those come first.
-            if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && entry.Database == Database && entry.Source != Database)
+            if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && Covers(entry.Database) && entry.Source != entry.Database)
                 changes.Insert(first, new(shard, record.Lsn, record.Timestamp,
-                    entry.Source == DatabaseTable.None ? ArchivedChangeKind.FlushDatabase : ArchivedChangeKind.Swap, 0, 0));
-            if (key is { } wanted && operation.Database == Database && SpaceKeys.NameOf(operation.Key).SequenceEqual(wanted.Span))
+                    entry.Source == DatabaseTable.None ? ArchivedChangeKind.FlushDatabase : ArchivedChangeKind.Swap, 0, 0)
+                {
+                    Database = entry.Database,
+                });
+            if (key is { } wanted && Covers(operation.Database) && SpaceKeys.NameOf(operation.Key).SequenceEqual(wanted.Span))
                 changes.Add(new(shard, record.Lsn, record.Timestamp,
                     operation.Kind == KeyOperationKind.Put ? ArchivedChangeKind.Set : ArchivedChangeKind.Delete,
                     StringHead.LengthOf(operation.Tag, operation.Value), operation.ExpiresAt)
@@ -211,5 +244,22 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
                     Tag = operation.Tag == StringHead.Tag ? default : operation.Tag,
                 });
         }
+
+        if (accepted is not null)
+            changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Operations, 0, 0) { Operations = accepted });
+    }
+
+    private bool Covers(int database) => Database is { } only ? database == only : database != DatabaseTable.None;
+
+    private ArchivedOperation? Accepted(in KeyOperationView operation)
+    {
+        if (Keys is null || !Covers(operation.Database))
+            return null;
+        var isSystem = SystemKeys.Contains(operation.Key);
+        var name = isSystem ? operation.Key : SpaceKeys.NameOf(operation.Key);
+        if ((!isSystem && SpaceKeys.IsHidden(operation.Key)) || !Keys(name))
+            return null;
+        var isDeletion = operation.Kind != KeyOperationKind.Put;
+        return new(name.ToArray(), isDeletion, isSystem && !isDeletion ? operation.Value.ToArray() : null);
     }
 }

@@ -56,6 +56,7 @@ public sealed class BusyArchiveTests
             {
                 lengths.Add(change.ValueBytes);
                 MergeIfDue();
+                return Task.CompletedTask;
             }, default);
 
         Assert.Empty(unsearched);

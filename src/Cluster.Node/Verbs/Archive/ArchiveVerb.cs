@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Node.Verbs.Finding;
 using Cluster.Node.Verbs.Recovery;
 
 namespace Cluster.Node.Verbs.Archive;

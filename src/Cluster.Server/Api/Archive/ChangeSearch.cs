@@ -10,9 +10,14 @@ internal static class ChangeSearch
 {
     /// <summary>Returns a line for each part of the archive that could not be searched.</summary>
     /// <param name="create">Gets the newest listing.</param>
+    public static Task<List<string>> RunAsync(
+        RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, IEnumerable<int> shards, byte[]? key,
+        Action<ArchivedChange> found, CancellationToken cancellation) =>
+        RunAsync(planning, create, shards, key, ArchiveSearch.Awaitable(found), cancellation);
+
     public static async Task<List<string>> RunAsync(
         RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, IEnumerable<int> shards, byte[]? key,
-        Action<ArchivedChange> found, CancellationToken cancellation)
+        Func<ArchivedChange, Task> found, CancellationToken cancellation)
     {
         // Lists again if the leases of a running cluster are ahead of the listing.
         var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);

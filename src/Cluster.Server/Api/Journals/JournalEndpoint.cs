@@ -37,7 +37,7 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
                 port, request, (runsAs ?? request.Caller).User, client => serve(new(request, client)), ReplyReader.Unbounded));
     }
 
-    private static string[] KeysOf(string journal) => [.. HashTags.Select(tag => $"journal:{journal}:{{{tag}}}")];
+    internal static string[] KeysOf(string journal) => [.. HashTags.Select(tag => $"journal:{journal}:{{{tag}}}")];
 
     private static IEnumerable<(long Number, byte[] Value)> EntriesOf(CommandReply page)
     {

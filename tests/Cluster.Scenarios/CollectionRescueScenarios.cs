@@ -57,9 +57,9 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
             Assert.Equal(expected, await ContentAsync(restored));
 
             string[] keys = ["restore", "--time", before, "--keys", "*", "--into", $"127.0.0.1:{node.RespPort}"];
-            Assert.Matches("4 keys were written .*; 2 exist", await SaysAsync([.. keys, "--only-missing"]));
+            Assert.Matches("4 keys were written .*; 2 differ", await SaysAsync([.. keys, "--only-missing"]));
             Assert.Equal("newer", (await client.AnswerAsync("GET", "set")).Text);
-            Assert.Contains("6 keys were written", await SaysAsync(keys), StringComparison.Ordinal);
+            Assert.Matches("2 keys were written .*; 4 were equal", await SaysAsync([.. keys, "--replace"]));
             Assert.Equal(expected, await ContentAsync(node));
             Assert.Equal(Names.Order(), (await client.AnswerAsync("KEYS", "*")).Items!.Select(key => key.Text).Order());
             Assert.Equal("-1", (await client.AnswerAsync("TTL", "list")).Text);
@@ -112,7 +112,7 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
-    public async Task Restored_fields_have_the_time_that_they_had_left_or_none_on_request()
+    public async Task Restored_fields_keep_their_expiry_time_or_have_none_on_request()
     {
         using var node = new Member(
             "node", Path.Combine(_folder.Path, "node"), 0, $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms");
@@ -129,7 +129,7 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
         long before = found.GetProperty("changes").EnumerateArray().Last().GetProperty("time").GetInt64() - 1;
 
         await SaysAsync("restore", "--time", $"{before}", "--db", "1", "--keys", "h", "--into", $"127.0.0.1:{node.RespPort}");
-        Assert.InRange(await FieldTimeAsync(node) - 8_000_000_000_000, 2, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - before / 1000);
+        Assert.Equal(8_000_000_000_000, await FieldTimeAsync(node));
         await SaysAsync("restore", "--time", $"{before}", "--to", restored.Folder, "--keep-expired");
         await restored.StartAsync();
         Assert.Equal(-1, await FieldTimeAsync(restored));
@@ -145,7 +145,7 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
-    public async Task Restored_fields_and_keys_of_an_unfinished_import_get_the_time_that_they_had_left()
+    public async Task Restored_fields_and_keys_of_an_unfinished_import_get_their_true_expiry_times()
     {
         using var node = new Member(
             "node", Path.Combine(_folder.Path, "node"), 0, $"cluster.archive.url={Url}", "cluster.archive.rpo-target=200ms");
@@ -158,10 +158,11 @@ public sealed class CollectionRescueScenarios(ITestOutputHelper output) : IDispo
         long first = await NumberAsync("HPEXPIRETIME hash FIELDS 1 f");
         await ArchiveCommand.HasCaughtUpAsync(node);
         var written = JsonElement.Parse(await SaysAsync("find", "--key", "hash", "--json")).GetProperty("changes")[0].GetProperty("time");
+        await SayAsync("DEL hash held");
 
         await SaysAsync("restore", "--time", written.GetRawText(), "--keys", "*", "--into", $"127.0.0.1:{node.RespPort}");
 
-        Assert.InRange(await NumberAsync("HPEXPIRETIME hash FIELDS 1 f"), first + 2, first + 600_000);
+        Assert.Equal(first, await NumberAsync("HPEXPIRETIME hash FIELDS 1 f"));
         Assert.Equal(-1, await NumberAsync("TTL hash"));
         Assert.InRange(await NumberAsync("TTL held"), 3000, 3600);
         // A time that is still held would be the later one.

@@ -191,9 +191,6 @@ public sealed class ShardStore : IDisposable
     /// <summary>The offset in µs that makes a timestamp at the end of the log comparable with expiry times.</summary>
     public long ExpiryOffset => _state.ExpiryOffset;
 
-    /// <summary>The cluster time to which the store was restored, while its keys are read for a copy. Otherwise 0.</summary>
-    internal long RestoredMoment { get; set; }
-
     /// <summary>The committed and pending slot tables. Owner only, except for the committed table and the floor.</summary>
     public ReplicationSlotHistory ReplicationSlots => _state.Slots;
 

@@ -196,11 +196,11 @@ public sealed class ClockIncidentTests
         {
             var options = archive.Options($"{keepExpired}") with { KeepExpired = keepExpired };
             var report = await ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(start + 5_000_000));
-            var left = new List<long>();
-            var folder = Path.Combine(options.Folder, "shard-0");
-            RestoredKeys.Read(
-                options.Environment, folder, report.Shards[1], report.Cluster.Cluster, _ => true, (_, _, ttl) => left.Add(ttl),
-                (_, _, _) => Assert.Fail("there is no collection"), default);
+            using var keys = new RestoredKeys(options, report.Shards[1], report.Cluster.Cluster, default);
+            var left = keys.Names(database: 0)
+                .Select(name => keys.Read(name)!.ExpiresAt)
+                .Where(expiresAt => expiresAt == 0 || expiresAt > keys.ClusterTime)
+                .Select(expiresAt => expiresAt == 0 ? 0 : expiresAt - keys.ClusterTime);
             Assert.Equal(keepExpired ? 0 : 20_000_000, Assert.Single(left));
         }
 

@@ -36,6 +36,12 @@ public class CommandLineTests
     [InlineData("archive restore --from /nowhere --to /nowhere/x --latest --lsn 3:1", "mutually exclusive")]
     [InlineData("archive restore --from /nowhere", "--to is missing")]
     [InlineData("archive restore --from /nowhere --into 127.0.0.1:1", "--keys PATTERN")]
+    [InlineData("archive restore --from /nowhere --into 127.0.0.1:1 --keys k --replace --only-missing", "either --only-missing")]
+    [InlineData("archive restore --from /nowhere --to /nowhere/x --replace", "require --into")]
+    [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --since 1800000000000000 --until 1800000000000000", "--sqlite NAME")]
+    [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --since 1800000000000001 --until 1800000000000000", "before")]
+    [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --since 09:15 --until 1800000000000000", "--since: expected")]
+    [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --bucket b --since 1 --until 1", "only one of")]
     [InlineData("archive find --from /nowhere", "--key K")]
     [InlineData("archive find --from /nowhere --command SET", "FLUSHALL")]
     public async Task A_wrong_call_is_one_line_on_stderr_and_code_2(string arguments, string named)

@@ -179,4 +179,12 @@ internal sealed record OpenArchive(
 {
     /// <summary>Earlier generations of the same cluster, ascending. Empty if a generation was specified.</summary>
     public IReadOnlyList<ArchiveRoot> OlderGenerations { get; init; } = [];
+
+    /// <summary>Lists the archive.</summary>
+    /// <param name="known">An earlier listing, whose side objects need not be read again.</param>
+    public async Task<RestorePlanSession> PlanningAsync(CancellationToken cancellation, ArchiveCatalog? known = null)
+    {
+        var catalog = await ArchiveCatalog.ReadAsync(Store, Root, Retries, known, cancellation).ConfigureAwait(false);
+        return new RestorePlanSession(Store, catalog, Identities, Retries);
+    }
 }

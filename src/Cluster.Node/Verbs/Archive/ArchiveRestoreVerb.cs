@@ -5,6 +5,7 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.Recovery;
+using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Redis.Shared;
@@ -46,7 +47,7 @@ internal static class ArchiveRestoreVerb
         var onlyShard = new Option<bool>("--only-shard") { Description = "With --lsn: the other shards stay empty." };
         var keepExpired = new Option<bool>("--keep-expired")
         {
-            Description = "Removes the expiry from keys that were live at the restore point. Otherwise what has expired since stays deleted.",
+            Description = "Removes the expiry from keys that were live at the restore point. Otherwise what has expired stays deleted.",
         };
         var acceptGap = new Option<bool>("--accept-gap")
         {
@@ -104,8 +105,7 @@ internal static class ArchiveRestoreVerb
             {
                 return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, async (archive, token) =>
                 {
-                    var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, token).ConfigureAwait(false);
-                    var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
+                    var planning = await archive.PlanningAsync(token).ConfigureAwait(false);
                     var plan = await planning.PlanAsync(request, token).ConfigureAwait(false);
                     output.WriteLine(parsed.GetValue(json)
                         ? ApiJson.Indented(PlanDocument.Of(request, plan, planning.Damage))

@@ -134,4 +134,11 @@ internal sealed record ArchivedMoment(OpenArchive Archive, RestoreRequest Reques
     public string? Scratch { get; init; }
 
     public bool AcceptGap { get; init; }
+
+    /// <exception cref="RestoreRefusedException">The moment cannot be restored.</exception>
+    public async Task<RestorePlan> PlanAsync(RestorePlanSession planning, CancellationToken cancellation)
+    {
+        var plan = await planning.PlanAsync(Request, cancellation).ConfigureAwait(false);
+        return plan.IsPossible ? plan : throw new RestoreRefusedException(plan.Problems, planning.Damage);
+    }
 }

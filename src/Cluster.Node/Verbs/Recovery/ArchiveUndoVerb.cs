@@ -1,17 +1,23 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Globalization;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
+using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite;
 using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Recovery;
 
 /// <summary>`archive undo --since T --until T`: takes back what happened in that span to some data, and keeps later writes.</summary>
 internal static class ArchiveUndoVerb
 {
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(45);
+
     public static Command Create()
     {
         var source = new ArchiveArguments();
@@ -46,6 +52,7 @@ internal static class ArchiveUndoVerb
                 if (last > now) throw new NodeRefusedException($"--until is in the future: the cluster has {RestorePlanner.Moment(now)}");
                 var listing = new Listing<UndoEffect>(parsed.InvocationConfiguration.Output, parsed.GetValue(json));
                 var job = new UndoJob(At(first - 1), At(last), At(now), address, parsed.GetValue(dryRun), listing);
+                await WaitUntilArchivedAsync(job.Present, token).ConfigureAwait(false);
                 return await RunAsync(job, named, token).ConfigureAwait(false);
 
                 ArchivedMoment At(long time) =>
@@ -63,6 +70,25 @@ internal static class ArchiveUndoVerb
         NamedData.Rows rows => RowUndo.RunAsync(job, rows, cancellation),
         _ => EventUndo.RunAsync(job, (NamedData.Events)named, cancellation),
     };
+
+    /// <summary>The undo must know every write so far. It goes by no wall clock here, because this machine's may be wrong.</summary>
+    private static async Task WaitUntilArchivedAsync(ArchivedMoment present, CancellationToken cancellation)
+    {
+        var waiting = Stopwatch.StartNew();
+        for (ArchiveCatalog? known = null; ; await Task.Delay(LookInterval, cancellation).ConfigureAwait(false))
+        {
+            var planning = await present.Archive.PlanningAsync(cancellation, known).ConfigureAwait(false);
+            var plan = await planning.PlanAsync(present.Request, exact: false, cancellation).ConfigureAwait(false);
+            if (plan.IsPossible) return;
+            known = planning.Catalog;
+            if (plan.Problems.Any(problem => problem.Kind != RestoreObstacle.TooLate))
+                throw new RestoreRefusedException(plan.Problems, planning.Damage);
+            if (waiting.Elapsed > ArchiveTimeout)
+                throw new RestoreRefusedException([], [], $"The archive has not reached {present.Request} within "
+                    + $"{ArchiveTimeout.TotalSeconds} s, so the undo cannot know all later writes. Nothing was changed. "
+                    + "Check that --from is the archive of the cluster at --into, and see `cluster archive status`.");
+        }
+    }
 
     /// <summary>The cluster's clock in µs since 1970. Asking for it also checks the address and the credentials.</summary>
     internal static async Task<long> TimeAtAsync(string address, CancellationToken cancellation)

@@ -6,7 +6,10 @@ namespace Cluster.Node.Verbs.Recovery;
 internal abstract record NamedData
 {
     /// <param name="Database">Null for all.</param>
-    public sealed record Keys(string Pattern, int? Database) : NamedData;
+    public sealed record Keys(string Pattern, int? Database) : NamedData
+    {
+        public IReadOnlyList<int> InDatabases => Database is { } only ? [only] : [.. Enumerable.Range(0, Databases.Count)];
+    }
 
     /// <param name="Collection">Null for all.</param>
     public sealed record Documents(string Bucket, string? Collection) : NamedData;

@@ -44,8 +44,7 @@ internal sealed class ConsoleRequest(HttpContext context)
     public static RequestRefusedException Invalid(string cause) => new(Status400BadRequest, cause);
 
     /// <summary>A command from bytes, text and numbers.</summary>
-    public static byte[][] Words(params object[] words) =>
-        [.. words.Select(word => word as byte[] ?? Encoding.UTF8.GetBytes(FormattableString.Invariant($"{word}")))];
+    public static byte[][] Words(params object[] words) => Recovery.KeyCommand.WordsOf(words);
 
     public static RequestDelegate Replying<T>(Func<ConsoleRequest, Task<T>> handle)
         where T : class => async context =>

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.Recovery;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
@@ -31,7 +31,7 @@ internal sealed record KeyChangesDocument(KeyChangesDocument.ChangeRow[] Changes
 internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive archive)
 {
     /// <summary>Of a string on its way to the shard.</summary>
-    private const long Copies = 4;
+    private const long Copies = 6;
 
     public Task<KeyChangesDocument> ChangesAsync(ConsoleRequest request)
     {
@@ -44,28 +44,14 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
     }
 
     /// <summary>The caller needs the commands that would show a live value.</summary>
-    public async Task<ValueDocument> ValueAsync(ConsoleRequest request)
+    public Task<ValueDocument> ValueAsync(ConsoleRequest request)
     {
-        var (key, found) = (request.Key, ValueDocument.None);
+        byte[] key = request.Key;
         request.Require("TYPE", key);
-        await archive.VisitAsync(request.Database, key, ShardOf(request), RecordOf(request), ReadString, ReadCollection, request.Aborted)
-            .ConfigureAwait(false);
-        return found;
+        return archive.VisitAsync(request.Database, key, ShardOf(request), RecordOf(request), Read, request.Aborted);
 
-        void ReadString(ReadOnlySpan<byte> _, ReadOnlySpan<byte> value, long timeToLive)
-        {
-            int shown = Math.Min(value.Length, ReplyReader.StringBytesMax);
-            request.Require("GETRANGE", key, 0, shown);
-            string? next = shown < value.Length ? $"{shown}" : null;
-            found = new("string", MillisOf(timeToLive), value.Length, [[ByteText.Of(value[..shown])]], next);
-        }
-
-        void ReadCollection(ShardStore store, ReadOnlySpan<byte> _, long timeToLive)
-        {
-            var restored = new OfflineDump(store, request.Database);
-            var reading = ValueDocument.ReadAsync(command => RunAsync(restored, request, command), key, cursor: null);
-            found = reading.GetAwaiter().GetResult() with { TtlMs = MillisOf(restored.ExpiryOf(key).TimeToLive) };
-        }
+        ValueDocument Read(PastKeys past) =>
+            ValueDocument.ReadAsync(command => RunAsync(past, request, command), key, cursor: null).GetAwaiter().GetResult();
     }
 
     /// <summary>The node writes for the caller, because a large collection passes through a temporary key outside its patterns.</summary>
@@ -74,29 +60,30 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
         var (key, record, replaces) = (request.Key, RecordOf(request), request.Context.Query("replace") == "true");
         int? shard = ShardOf(request);
         request.Require("RESTORE", key, 0, "");
-        return LocalClient.RunAsync(port, request, Caller.Node.User, async client =>
+        return LocalClient.RunAsync(port, request, Caller.Node.User, client => archive.VisitAsync(request.Database, key, shard, record,
+            past => Restore(past, new ClusterKeys(nodeName, _ => client.Blocking()), request.Database, key, replaces), request.Aborted));
+    }
+
+    private static CommandReply Restore(PastKeys past, ClusterKeys cluster, int database, byte[] name, bool replaces)
+    {
+        if (past.Run(database, [KeyCommand.Of("STRLEN", name)])[0] is { IsError: false, Number: var length }
+            && !MemoryBudget.OfProcess.HasRoom(Copies * length))
+            throw OwnArchive.Lacks("the memory for that value");
+        var key = DumpedKey.Read(past, database, name);
+        if (!key.Exists) throw new RequestRefusedException(Status409Conflict, "the key did not exist then");
+        if (key.HasExpiredAt(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
+            throw new RequestRefusedException(Status409Conflict, "the key has expired since");
+        try
         {
-            var writer = new KeyWriter(nodeName, onlyMissing: !replaces, request.Database, _ => client.Blocking());
-            try
-            {
-                await archive.VisitAsync(request.Database, key, shard, record, WriteString, writer.SetCollection, request.Aborted)
-                    .ConfigureAwait(false);
-                await Task.Run(writer.Finish, request.Aborted).ConfigureAwait(false);
-            }
-            catch (NodeRefusedException e)
-            {
-                throw new RequestRefusedException(Status503ServiceUnavailable, e.Message);
-            }
-
-            string cause = writer.Kept > 0 ? "the key exists now, and was not replaced" : "the key did not exist then";
-            return writer.Written > 0 ? new CommandReply("status", "OK") : throw new RequestRefusedException(Status409Conflict, cause);
-
-            void WriteString(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long timeToLive)
-            {
-                if (!MemoryBudget.OfProcess.HasRoom(Copies * value.Length)) throw OwnArchive.Lacks("the memory for that value");
-                writer.Set(name, value, timeToLive);
-            }
-        });
+            var write = new KeyWriter(cluster, database).Prepare(name, WholeValue.Of(key), replaces ? [] : [WriteGuard.Missing(name)]);
+            return GuardedWrite.RunAll(cluster, database, [write]) is [true]
+                ? new CommandReply("status", "OK")
+                : throw new RequestRefusedException(Status409Conflict, "the key exists now, and was not replaced");
+        }
+        catch (KeyRecoveryException e)
+        {
+            throw new RequestRefusedException(Status503ServiceUnavailable, e.Message);
+        }
     }
 
     private static int? ShardOf(ConsoleRequest request) =>
@@ -105,12 +92,11 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
     private static Lsn RecordOf(ConsoleRequest request) =>
         request.Number("lsn") is > 0 and var lsn ? new(lsn) : throw ConsoleRequest.Invalid("lsn: expected a record of the key's shard");
 
-    private static long? MillisOf(long timeToLive) => timeToLive == 0 ? null : timeToLive / 1000;
-
-    private static async Task<CommandReply> RunAsync(OfflineDump restored, ConsoleRequest request, object[] command)
+    private static async Task<CommandReply> RunAsync(PastKeys past, ConsoleRequest request, object[] command)
     {
         request.Require(command);
-        var reply = PipeReader.Create(new ReadOnlySequence<byte>(restored.Read(ConsoleRequest.Words(command))));
+        byte[] bytes = past.Run(request.Database, new KeyCommand(request.Key, KeyCommand.WordsOf(command))).ToArray();
+        var reply = PipeReader.Create(new ReadOnlySequence<byte>(bytes));
         return (await new ReplyReader(reply).ReadAsync(request.Aborted).ConfigureAwait(false)).OrThrow();
     }
 }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
-using Cluster.Server.Api.Archive;
+using Cluster.Commands.Dump;
+using Cluster.Server.Api.Recovery;
 using Cluster.Server.Redis;
 using Cluster.Server.Users;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -53,10 +54,8 @@ internal sealed class LocalClient
 
     public KeyConnection Blocking()
     {
-        var (input, output) = (new StreamReader(_replies.Reader.AsStream()), _commands.Writer.AsStream());
-        return new(
-            commands => commands.ToList().ForEach(command => output.Write(command)),
-            () => input.ReadLine() ?? throw new EndOfStreamException("the node closed the connection"));
+        var (input, output) = (new ByteSource(_replies.Reader.AsStream()), _commands.Writer.AsStream());
+        return new(commands => commands.ToList().ForEach(command => output.Write(command)), input.Reply);
     }
 
     /// <exception cref="RequestRefusedException">The reply is an error.</exception>

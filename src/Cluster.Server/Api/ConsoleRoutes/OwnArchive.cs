@@ -1,6 +1,7 @@
 using Cluster.Actors.Membership;
 using Cluster.Node.Configuration;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.Recovery;
 using Cluster.Server.Resources;
 using Cluster.Shards.Resharding;
 using Cluster.Storage;
@@ -55,13 +56,12 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
         }, cancellation);
 
     /// <summary>
-    /// Restores the key's shard up to that record into a scratch folder, and visits the key if it existed. The visitors may block.
+    /// Restores the key's shard up to that record into a scratch folder, and lets the visitor read it. The visitor may block.
     /// Invariant: the copy gives way before the live shards run short of disk or memory.
     /// </summary>
     /// <param name="named">The record's shard, which a move may have replaced since. Null for the one that has the key now.</param>
-    public Task VisitAsync(
-        int database, byte[] key, int? named, Lsn record, RestoredKeyVisitor strings, RestoredCollectionVisitor collections,
-        CancellationToken cancellation) =>
+    public Task<T> VisitAsync<T>(
+        int database, byte[] key, int? named, Lsn record, Func<PastKeys, T> visit, CancellationToken cancellation) =>
         OpenAsync(async (store, planning) =>
         {
             int shard = named ?? ArchivedMap.MapOf(planning.Catalog.History, planning.Catalog.ShardCount).ShardOf(database, key);
@@ -79,13 +79,14 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
                 Identities = target.TestRestoreIdentities, Retries = Retries, Progress = (_, _) => CheckRoom(0, 0),
             };
             var report = await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
-            await Task.Factory.StartNew(
-                () => RestoredKeys.Read(
-                    options.Environment, Path.Combine(options.Folder, ShardFolders.NameOf(shard)),
-                    report.Shards.Single(one => one.Shard == shard),
-                    report.Cluster.Cluster, name => name.Span.SequenceEqual(key), strings, collections, cancellation, database),
-                cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
-            return report;
+            return await Task.Factory.StartNew(Visit, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .ConfigureAwait(false);
+
+            T Visit()
+            {
+                using var past = new PastKeys(options, request, report, cancellation);
+                return visit(past);
+            }
         }, cancellation);
 
     private void CheckRoom(long diskBytes, long keyBytes)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Cluster.Commands.Dump;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -37,13 +38,13 @@ public sealed class ArchiveVerbTests : IDisposable
     [Theory]
     [InlineData($"--time {Before}", "before 1, order NEW")]
     [InlineData($"--time {During} --if-uncertain earlier", "before 1, order NEW")]
-    [InlineData($"--time {During} --if-uncertain later", "ahead 2, before 1, lease 1 PX 3600000, order PAID")]
-    [InlineData($"--time {Paid}", "ahead 2, before 1, lease 1 PX 3600000, order PAID")]
-    [InlineData($"--time {Sent}", "ahead 2, before 1, lease 1 PX 3600000, order SENT")]
-    [InlineData("--latest", "ahead 2, before 1, lease 1 PX 3600000, order SENT")]
-    public async Task Keys_of_a_moment_are_written_through_a_redirect_with_the_time_that_they_had_left(string target, string expected)
+    [InlineData($"--time {During} --if-uncertain later", "ahead 2, before 1, lease 1 PXAT 1798155189378, order PAID")]
+    [InlineData($"--time {Paid}", "ahead 2, before 1, lease 1 PXAT 1798155201959, order PAID")]
+    [InlineData($"--time {Sent}", "ahead 2, before 1, lease 1 PXAT 1798155223994, order SENT")]
+    [InlineData("--latest --keep-expired", "ahead 2, before 1, lease 1, order SENT")]
+    public async Task Keys_of_a_moment_are_written_through_a_redirect_and_expire_in_true_time(string target, string expected)
     {
-        await using var leader = new ScriptedNode("+OK");
+        await using var leader = new ScriptedNode();
         await using var follower = new ScriptedNode($"-MOVED 1 {leader.Address}");
         await RunAsync(0, ["restore", .. target.Split(' '), "--keys", "*", "--into", follower.Address, "--to", To]);
         Assert.Equal(expected, string.Join(", ", leader.Sets.Order(StringComparer.Ordinal)));
@@ -66,7 +67,7 @@ public sealed class ArchiveVerbTests : IDisposable
     public async Task The_moment_that_find_suggests_is_before_the_last_change()
     {
         string[] suggested = (await RunAsync(0, "find", "--key", "order")).Split("cluster archive ")[^1].Split(' ')[..^1];
-        await using var node = new ScriptedNode("+OK");
+        await using var node = new ScriptedNode();
         await RunAsync(0, [.. suggested, "--keys", "order", "--into", node.Address]);
         Assert.Equal(["order PAID"], node.Sets);
     }
@@ -97,17 +98,18 @@ public sealed class ArchiveVerbTests : IDisposable
         return text.ToString();
     }
 
-    /// <summary>Gives every command the same reply, one connection after the other.</summary>
+    /// <summary>A node without keys at the time of the golden archive. It serves one connection after the other.</summary>
     private sealed class ScriptedNode : IAsyncDisposable
     {
         private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
         private readonly CancellationTokenSource _ending = new();
         private readonly Task _serving;
 
-        public ScriptedNode(string reply)
+        /// <param name="redirect">The reply to all commands on keys, if it does not serve them itself.</param>
+        public ScriptedNode(string? redirect = null)
         {
             _listener.Start();
-            _serving = Task.Run(() => ServeAsync(Encoding.ASCII.GetBytes(reply + "\r\n")));
+            _serving = Task.Run(() => ServeAsync(redirect));
         }
 
         public string Address => _listener.LocalEndpoint.ToString()!;
@@ -122,20 +124,28 @@ public sealed class ArchiveVerbTests : IDisposable
             _ending.Dispose();
         }
 
-        private async Task ServeAsync(byte[] reply)
+        private async Task ServeAsync(string? redirect)
         {
             while (true)
             {
                 using var client = await _listener.AcceptTcpClientAsync(_ending.Token);
-                using var reader = new StreamReader(client.GetStream());
-                while (await reader.ReadLineAsync(_ending.Token) is ['*', var count])
+                var input = new ByteSource(client.GetStream());
+                while (!input.Peek(1).IsEmpty)
                 {
-                    var parts = new List<string?>();
-                    while (parts.Count < count - '0' && await reader.ReadLineAsync() is not null) parts.Add(await reader.ReadLineAsync());
-                    if (parts[0] == "SET") Sets.Enqueue(string.Join(' ', parts[1..]));
-                    await client.GetStream().WriteAsync(reply);
+                    string[] words = [.. input.Reply().Items!.Select(word => word.Text)];
+                    await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(ReplyTo(words, redirect) + "\r\n"));
                 }
             }
+        }
+
+        private string ReplyTo(string[] words, string? redirect)
+        {
+            if (words[0] == "TIME") return $"*2\r\n$10\r\n{Sent[..10]}\r\n$1\r\n0";
+            if (words[0] is not ("DUMP.PART" or "EVAL")) return "+OK";
+            if (redirect is not null) return redirect;
+            if (words[0] == "DUMP.PART") return "*-1";
+            Sets.Enqueue(string.Join(' ', words.SkipWhile(word => word != "SET").Skip(1)));
+            return ":1";
         }
     }
 }

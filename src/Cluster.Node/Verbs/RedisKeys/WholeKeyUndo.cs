@@ -1,0 +1,104 @@
+using Cluster.Commands.Collections;
+using Cluster.Node.Verbs.Recovery;
+using Cluster.Server.Api.Recovery;
+
+namespace Cluster.Node.Verbs.RedisKeys;
+
+/// <summary>
+/// Takes back the mistake key by key. A string or list goes back whole or not at all. So does any key that nobody has written since.
+/// Otherwise the elements of a collection go back one by one.
+/// </summary>
+internal sealed class WholeKeyUndo(UndoJob job, LiveCluster cluster, ElementUndo elements)
+{
+    public const string KeepsChanging = "it keeps changing: pause its writers, and repeat the undo";
+
+    /// <summary>A guard also fails if only the key's place on the disk has changed, so a key is compared again.</summary>
+    private const int Attempts = 4;
+
+    /// <param name="batch">Keys of one database.</param>
+    public void Run(List<KeyMistake> batch)
+    {
+        int database = batch[0].Database;
+        for (int attempt = 0; attempt < Attempts && batch.Count > 0; attempt++)
+        {
+            var writes = new WriteQueue(cluster, database);
+            var liveKeys = DumpedKey.ReadAll(cluster, database, batch.ConvertAll(key => key.Name));
+            List<KeyMistake> overtaken = [];
+            foreach (var (key, live) in batch.Zip(liveKeys))
+            {
+                var step = StepFor(key, live);
+                if (step is null) continue;
+                if (job.IsDryRun || !step.Writes) NoteAll(step);
+                else writes.Add(WriteOf(step, live, writes.Writer), isDone => Ended(key, step, isDone, overtaken));
+            }
+
+            writes.Flush();
+            batch = overtaken;
+        }
+
+        foreach (var key in batch) job.Note(UndoEffect.Conflict, key.Item, KeepsChanging);
+    }
+
+    private static GuardedWrite WriteOf(KeyStep step, DumpedKey live, KeyWriter writer) => step.Value is null
+        ? new GuardedWrite(live.Name, [live.Unchanged], [KeyCommand.Of("DEL", live.Name)])
+        : writer.Prepare(live.Name, step.Value, live.Unchanged);
+
+    private void Ended(KeyMistake key, KeyStep step, bool isDone, List<KeyMistake> overtaken)
+    {
+        if (isDone) NoteAll(step);
+        else overtaken.Add(key);
+    }
+
+    private void NoteAll(KeyStep step)
+    {
+        foreach (var (effect, item, reason) in step.Notes) job.Note(effect, item, reason);
+    }
+
+    /// <summary>Returns null if the mistake has not changed the key, or if its elements have been dealt with.</summary>
+    private KeyStep? StepFor(KeyMistake key, DumpedKey live)
+    {
+        long now = cluster.NowMillis;
+        bool hasLeftValue = key.HasLeftValue(now);
+        bool hasOneType = live.Exists
+            && (!key.Before.Exists || key.Before.Type == live.Type)
+            && (!hasLeftValue || key.After.Type == live.Type);
+        bool isTable = hasOneType && StoredTable.IsOfType(live.Type);
+
+        // Without the mistake such a key would be gone by now, so its elements do not matter.
+        bool hasOutlivedExpiry = key.Before.HasExpiredAt(now) && !key.Later.IsWritten;
+        if (isTable && key.Before.Exists && hasLeftValue && !hasOutlivedExpiry)
+        {
+            elements.Run(key, hasLeftValue);
+            return null;
+        }
+
+        var before = KeySummary.Of(key.Before, now);
+        var after = KeySummary.Of(key.After, now);
+        if (before == after)
+        {
+            bool wasRemovedEarly = key.Before.Exists && !key.After.Exists && !key.Before.HasExpiredAt(job.After.Request.Time!.Value / 1000);
+            return wasRemovedEarly ? KeyStep.Only(UndoEffect.Expired, key.Item) : null;
+        }
+
+        var effect = UndoRule.EffectOf(before, after, KeySummary.Of(live, now), key.Later.IsWritten);
+        if (effect == UndoEffect.Unchanged) return KeyStep.Only(effect, key.Item);
+        if (effect != UndoEffect.Conflict)
+            return new KeyStep([new(effect, key.Item)], Writes: true, before is null ? null : WholeValue.Of(key.Before));
+
+        bool hasElements = hasOneType && !key.Later.IsReplaced && !key.Before.HasExpiredAt(now);
+        if (hasElements && live.Type == KeyType.Stream) return StreamMerge.StepFor(key, hasLeftValue, live);
+        if (!hasElements || !isTable) return KeyStep.Only(effect, key.Item, key.Later.Reason);
+        elements.Run(key, hasLeftValue);
+        return null;
+    }
+}
+
+/// <summary>What the undo does with a whole key.</summary>
+/// <param name="Notes">Its effects, which hold once the write is done.</param>
+/// <param name="Value">The new value; null deletes the key.</param>
+internal sealed record KeyStep(List<UndoNote> Notes, bool Writes, WholeValue? Value)
+{
+    public static KeyStep Only(UndoEffect effect, string item, string? reason = null) => new([new(effect, item, reason)], false, null);
+}
+
+internal sealed record UndoNote(UndoEffect Effect, string Item, string? Reason = null);

@@ -1,0 +1,122 @@
+using Cluster.Node.Tests.Support;
+using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Import;
+using Xunit;
+
+namespace Cluster.Node.Tests.Verbs.RedisKeys;
+
+[Trait("Tier", "2")]
+public sealed class KeyUndoTests
+{
+    private const int Seeds = 60;
+
+    /// <summary>A twin gets the same writes without the mistake. Even seeds write later only what the mistake has not touched.</summary>
+    [Fact]
+    public async Task After_an_undo_each_difference_from_a_run_without_the_mistake_is_a_listed_conflict()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        using var twin = await ArchivingNode.StartAsync();
+        var programs = Enumerable.Range(0, Seeds).Select(seed => new KeyProgram(seed)).ToList();
+        string[] filling = [.. programs.SelectMany(program => program.Fill())];
+        await Task.WhenAll(node.RunAsync(filling), twin.RunAsync(filling));
+        string since = await node.MomentAsync();
+        await Contents.RunAsync(node.Port, programs.SelectMany(program => program.Mistake()));
+        string until = await node.MomentAsync();
+        var mistaken = await KeyProgram.ReadItemsAsync(node.Port);
+        await WriteLaterAsync();
+        var resharding = await ArchivingNode.TryAsync("reshard", "3", "--at", node.Address);
+        Assert.True(resharding.Code == 0, resharding.Text);
+        await WriteLaterAsync();
+        var written = await KeyProgram.ReadItemsAsync(node.Port);
+        string[] undo = ["--since", since, "--until", until, "--keys", "s*", "--json"];
+
+        string[] planned = ArchivingNode.ItemsIn(await node.ExpectAsync(1, "undo", [.. undo, "--dry-run"]));
+        Assert.Equal(written, await KeyProgram.ReadItemsAsync(node.Port));
+        using (var killed = NodeProcess.Start(node.Verb("undo", undo)))
+        {
+            for (int line = 0; line < 5; line++) await killed.LineAsync();
+            killed.Kill();
+            await killed.ExitCodeAsync();
+        }
+
+        string[] conflicts = ArchivingNode.ItemsIn(await node.ExpectAsync(1, "undo", undo));
+        Assert.Equal(planned.Where(item => item.StartsWith("conflict ", StringComparison.Ordinal)).Order(), conflicts.Order());
+        Assert.DoesNotContain(conflicts, item => KeyProgram.SeedOf(item) % 2 == 0);
+        var undone = await KeyProgram.ReadItemsAsync(node.Port);
+        var expected = await KeyProgram.ReadItemsAsync(twin.Port);
+        Assert.All(Differences(expected, undone), item =>
+            Assert.True(conflicts.Contains($"conflict {item}") || conflicts.Contains($"conflict {KeyProgram.KeyOf(item)}"), item));
+        Assert.Empty(Differences(mistaken, written).Intersect(Differences(written, undone)));
+        foreach (string state in (string[])["restored", "reverted", "removed", "conflict"])
+            Assert.True(planned.Count(item => item.StartsWith(state, StringComparison.Ordinal)) > Seeds / 2, state);
+
+        async Task WriteLaterAsync()
+        {
+            // A command that fails or changes nothing is no write.
+            string[] commands = [.. programs.SelectMany(program => program.Later())];
+            var replies = await Contents.RunAsync(node.Port, commands);
+            await Contents.RunAsync(twin.Port, commands.Where((command, i) => KeyProgram.HasWritten(command, replies[i])));
+        }
+    }
+
+    [Fact]
+    public async Task A_later_write_stays_even_if_it_left_the_value_as_the_mistake_had()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        await node.RunAsync("SET text good", "HSET again f good", "SADD readers ada bob", "RPUSH queue a b", "HSET other f good g good");
+        string since = await node.MomentAsync();
+        await node.RunAsync("SET text bad", "HSET again f bad", "SREM readers ada", "LPOP queue", "HSET other f bad");
+        string until = await node.MomentAsync();
+        await node.RunAsync("SET text bad", "HSET again f bad", "SADD readers ada", "RPUSH queue c");
+        await node.RunAsync("SREM readers ada", "RPOP queue", "HSET other g new");
+
+        string output = await node.ExpectAsync(1, "undo", "--since", since, "--until", until, "--keys", "*", "--json");
+
+        Assert.Equal(
+            ["conflict field f of key again", "conflict key queue", "conflict key text", "conflict member ada of key readers"],
+            ArchivingNode.ItemsIn(output).Order(StringComparer.Ordinal));
+        Assert.Equal(("bad", "bad"), (await node.RunAsync("GET text"), await node.RunAsync("HGET again f")));
+        Assert.Equal(("[bob]", "[b]"), (await node.RunAsync("SMEMBERS readers"), await node.RunAsync("LRANGE queue 0 -1")));
+        Assert.Equal("[good, new]", await node.RunAsync("HMGET other f g"));
+    }
+
+    /// <summary>After these mistakes the shards write on their own: they expire keys, and free the pages of large removals.</summary>
+    [Fact]
+    public async Task A_flush_wrong_expiry_times_and_large_removals_are_taken_back()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        var many = Enumerable.Range(1, 6000);
+        await node.RunAsync(
+        [
+            $"RPUSH list {string.Join(' ', many)}", $"ZADD scores {string.Join(' ', many.Select(i => $"{i} member:{i}"))}",
+            .. many.Select(i => $"XADD stream {i}-1 f v"), "XGROUP CREATE stream readers 0",
+            "XREADGROUP GROUP readers ada STREAMS stream >",
+            "SET text kept", "HSET fields f 1 g 2", "HSETEX timed EX 3600 FIELDS 1 f 1", "SET session 1 EX 3600",
+            "SELECT 1", .. many.Take(150).Select(i => $"SET flushed:{i} {i}"),
+        ]);
+        string[] expected = await Contents.OfAsync([node.Port]);
+        string since = await node.MomentAsync();
+        await node.RunAsync(
+            "LTRIM list 0 9", "ZREMRANGEBYRANK scores 10 -1", "XTRIM stream MAXLEN 10", "XGROUP DESTROY stream readers",
+            "PEXPIRE text 1500", "HPEXPIRE fields 1500 FIELDS 1 f", "HPERSIST timed FIELDS 1 f", "DEL session", "SET added 1",
+            "SELECT 1", "FLUSHDB");
+        string until = await node.MomentAsync();
+        await node.RunAsync("XADD stream 7000-1 f v");
+        await Poll.UntilAsync("the wrong times have passed", async () => await node.RunAsync("HEXISTS fields f") == "0" ? null : "not yet");
+
+        string[] undo = ["--since", since, "--until", until, "--keys", "*"];
+        await node.ExpectAsync(0, "undo", undo);
+
+        Assert.Equal("6001", await node.RunAsync("XLEN stream"));
+        Assert.Matches(@"^\d+ unchanged\n$", await node.ExpectAsync(0, "undo", undo));
+        await node.RunAsync("XDEL stream 7000-1");
+        string[] undone = await Contents.OfAsync([node.Port]);
+        Contents.AssertEqual([.. expected.Where(IsNoStream)], [.. undone.Where(IsNoStream)]);
+        Assert.StartsWith("[6000, 1-1, 6000-1", await node.RunAsync("XPENDING stream readers"), StringComparison.Ordinal);
+
+        static bool IsNoStream(string line) => !line.StartsWith("0 stream ", StringComparison.Ordinal);
+    }
+
+    private static IEnumerable<string> Differences(Dictionary<string, string> one, Dictionary<string, string> other) =>
+        one.Keys.Union(other.Keys).Where(item => one.GetValueOrDefault(item) != other.GetValueOrDefault(item));
+}

@@ -92,7 +92,7 @@ function keyHistory(parameters, signal, mark) {
       element.ariaCurrent = 'true';
       if (key === null) {
         return detail.show(card('Many keys', when, empty('Name one key to see what it held',
-          'To bring all back, use `cluster archive find` and `cluster archive restore --keys`.')));
+          'To bring all back, use `cluster archive find` and `cluster archive undo`.')));
       }
       const version = { db, key, shard, lsn: isSet ? lsn : lsn - 1 };
       const title = isSet ? `as it was set at ${when}` : `just before the ${change} at ${when}`;
@@ -128,7 +128,7 @@ function bringBack(version, when, value) {
   confirmAction({
     title: 'Bring this key back?',
     preview: [
-      h('p', '', h('code', '', keyName(key)), ` of database ${db} gets its value and time to live ${when}. No other key changes.`),
+      h('p', '', h('code', '', keyName(key)), ` of database ${db} gets its value and expiry time ${when}. No other key changes.`),
       valueFacts(value), h('label', 'check', replace, 'Replace it if it exists now'),
     ],
     verb: 'Bring back',

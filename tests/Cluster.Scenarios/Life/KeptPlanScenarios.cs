@@ -129,6 +129,13 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         """);
 
     [Fact]
+    public Task A_mistake_is_undone_through_a_resharding_and_the_death_of_a_leader() => LiveAsync("""
+        found 21
+        undo + reshard 3
+        undo + kill leader 2s
+        """);
+
+    [Fact]
     public Task A_first_node_that_has_lost_its_disk_founds_no_second_cluster() => LiveAsync("""
         found 17
         edit-user follower

@@ -8,10 +8,14 @@ namespace Cluster.Node.Verbs.RedisKeys;
 /// <param name="ExpiresAt">In ms since 1970; 0 for never.</param>
 internal sealed record KeySummary(KeyType Type, long ExpiresAt, ulong Content)
 {
+    /// <summary>Stands for a value that is damaged, or was written while it was read. It equals no value of the past.</summary>
+    private static readonly KeySummary Unknown = new(KeyType.String, ExpiresAt: -1, Content: 0);
+
     /// <summary>Returns null if the key is missing, or has expired by that time with all its fields.</summary>
     /// <param name="now">In ms since 1970.</param>
     public static KeySummary? Of(DumpedKey key, long now)
     {
+        if (key.IsUnreadable) return Unknown;
         if (!key.Exists || key.HasExpiredAt(now)) return null;
         var digest = new ValueDigest(key.Type, now);
         try
@@ -20,8 +24,7 @@ internal sealed record KeySummary(KeyType Type, long ExpiresAt, ulong Content)
         }
         catch (KeyChangedException)
         {
-            // A key that is being written equals no value of the past.
-            return new KeySummary(key.Type, ExpiresAt: -1, Content: 0);
+            return Unknown;
         }
 
         return digest.IsEmpty ? null : new KeySummary(key.Type, key.ExpiresAt, digest.Sum);
@@ -32,7 +35,8 @@ internal sealed record KeySummary(KeyType Type, long ExpiresAt, ulong Content)
 
     /// <summary>How this value of the cluster differs from the past one.</summary>
     public string DifferenceFrom(KeySummary past) =>
-        Type != past.Type ? $"it is a {KeyTags.NameOf(Type)} now, and was a {KeyTags.NameOf(past.Type)}"
+        this == Unknown ? "it is damaged, or is being written"
+        : Type != past.Type ? $"it is a {KeyTags.NameOf(Type)} now, and was a {KeyTags.NameOf(past.Type)}"
         : Content != past.Content ? "it has another value"
         : "it has another expiry time";
 }

@@ -30,9 +30,10 @@ internal sealed class ClusterKeys(string address, Func<string, KeyConnection> co
                 foreach (var (index, reply) in node.Zip(Exchange(node.Key, database, [.. node.Select(index => commands[index])])))
                 {
                     replies[index] = reply;
-                    if (!reply.IsError || reply.Text.StartsWith("WRONGTYPE ", StringComparison.Ordinal)) continue;
-                    if (reply.Text.Split(' ') is not ["MOVED", _, var leader])
-                        throw new KeyRecoveryException($"the cluster refuses a command: {reply.Text}");
+                    if (!reply.IsError) continue;
+                    string[] words = reply.Text.Split(' ');
+                    if (words[0] is "WRONGTYPE" or "MISCONF") continue;
+                    if (words is not ["MOVED", _, var leader]) throw KeyRecoveryException.Refused(reply);
                     _nodeOfSlot[PlaceOf(index)] = leader;
                     open.Add(index);
                 }

@@ -28,6 +28,9 @@ internal sealed class DumpedKey
 
     public bool Exists => _first.Items is not null;
 
+    /// <summary>The cluster has the key, but no intact copy of its value.</summary>
+    public bool IsUnreadable => _first.IsError;
+
     /// <summary>The other members that describe the value need it to exist.</summary>
     public DumpType Encoding => DumpTypes.Of(_first[PayloadItem].Bytes[0], DumpFormat.Valkey9);
 

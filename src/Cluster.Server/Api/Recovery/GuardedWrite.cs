@@ -47,8 +47,11 @@ internal sealed record GuardedWrite(byte[] Key, IReadOnlyList<WriteGuard> Guards
     public byte[]? Temporary { get; init; }
 
     /// <summary>Returns for each write whether its guards have held.</summary>
-    public static bool[] RunAll(IKeyCommands cluster, int database, IEnumerable<GuardedWrite> writes) =>
-        [.. cluster.Run(database, [.. writes.Select(write => write.ToCommand())]).Select(reply => reply is { Kind: ':', Number: 1 })];
+    public static bool[] RunAll(IKeyCommands cluster, int database, IEnumerable<GuardedWrite> writes)
+    {
+        var replies = cluster.Run(database, [.. writes.Select(write => write.ToCommand())]);
+        return [.. replies.Select(reply => reply.IsError ? throw KeyRecoveryException.Refused(reply) : reply.Number == 1)];
+    }
 
     private KeyCommand ToCommand()
     {

@@ -7,8 +7,11 @@ namespace Cluster.Server.Api.Recovery;
 /// <summary>Keys that Redis commands can reach: those of a running cluster, or those of a past moment. Calls block.</summary>
 internal interface IKeyCommands
 {
-    /// <summary>Returns a reply for each command. Commands on different keys may run in any order.</summary>
-    /// <exception cref="KeyRecoveryException">A command got an error other than WRONGTYPE, or no reply.</exception>
+    /// <summary>
+    /// Returns a reply for each command. Commands on different keys may run in any order. A reply is an error only if the key has another
+    /// type, or the storage fails, as for a damaged value.
+    /// </summary>
+    /// <exception cref="KeyRecoveryException">A command got another error, or no reply.</exception>
     RespReply[] Run(int database, IReadOnlyList<KeyCommand> commands);
 }
 
@@ -23,4 +26,7 @@ internal sealed record KeyCommand(byte[] Key, byte[][] Words)
 }
 
 /// <summary>A restore or an undo of keys cannot go on. What it has written stays, and it can be repeated.</summary>
-internal sealed class KeyRecoveryException(string message) : Exception(message);
+internal sealed class KeyRecoveryException(string message) : Exception(message)
+{
+    public static KeyRecoveryException Refused(RespReply error) => new($"the cluster refuses a command: {error.Text}");
+}

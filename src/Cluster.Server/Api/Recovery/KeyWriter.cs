@@ -80,5 +80,8 @@ internal sealed class KeyWriter(IKeyCommands cluster, int database)
 
     private void Append(byte[] temporary, byte[] payload) => Run(KeyCommand.Of("RESTORE", temporary, TemporaryMillis, payload, "APPEND"));
 
-    private void Run(KeyCommand command) => cluster.Run(database, [command]);
+    private void Run(KeyCommand command)
+    {
+        if (cluster.Run(database, [command]) is [{ IsError: true } error]) throw KeyRecoveryException.Refused(error);
+    }
 }

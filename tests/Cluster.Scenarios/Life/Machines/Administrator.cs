@@ -50,10 +50,11 @@ internal sealed class Administrator : IDisposable
 
     /// <param name="line">A method and a path.</param>
     /// <param name="credentials">USER:PASSWORD, or null.</param>
-    public async Task<HttpResponseMessage> SendAsync(NodeMachine node, string line, string? credentials)
+    public async Task<HttpResponseMessage> SendAsync(NodeMachine node, string line, string? credentials, string? body = null)
     {
         string[] words = line.Split(' ');
         using var request = new HttpRequestMessage(new HttpMethod(words[0]), $"https://{node.Name}:{HttpPort}{words[1]}");
+        if (body is not null) request.Content = new StringContent(body, Encoding.UTF8, "application/json");
         if (credentials is not null)
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
         return await _http.Value.SendAsync(request);
@@ -63,6 +64,13 @@ internal sealed class Administrator : IDisposable
     {
         using var reply = await GetAsync(node, path);
         return await reply.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+    }
+
+    public async Task<string> PostAsync(NodeMachine node, string path, string body)
+    {
+        using var reply = await SendAsync(node, $"POST {path}", $"admin:{Password}", body);
+        string text = await reply.Content.ReadAsStringAsync();
+        return reply.IsSuccessStatusCode ? text : throw new IOException($"POST {path}: {(int)reply.StatusCode} {text}");
     }
 
     public Task<Status> StatusAsync(NodeMachine node) => JsonAsync<Status>(node, "/api/status");

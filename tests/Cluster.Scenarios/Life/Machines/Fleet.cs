@@ -132,6 +132,9 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         return reply.Kind == ReplyKind.Error ? throw new IOException($"{string.Join(' ', command)}: {reply}") : reply;
     });
 
+    /// <summary>Repeats a request until it succeeds. Returns the reply's body.</summary>
+    public Task<string> PostAsync(string path, string body) => AskAsync(node => administrator.PostAsync(node, path, body));
+
     /// <summary>True if a verb has printed that word to the operator.</summary>
     public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.Ordinal));
 

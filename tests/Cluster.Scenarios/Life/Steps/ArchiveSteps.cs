@@ -6,22 +6,6 @@ namespace Cluster.Scenarios.Life.Steps;
 
 internal static class ArchiveSteps
 {
-    /// <summary>Deletes a key by mistake, and brings it back into the running cluster.</summary>
-    public static async Task UndoAsync(World world, Step step)
-    {
-        string key = $"mistake:{world.Random.Next()}";
-        await world.Fleet.OrderAsync("SET", key, "precious");
-        await Hold.ForAsync(RestoreStep.Skew);
-        var before = DateTime.UtcNow;
-        await Hold.ForAsync(RestoreStep.Skew);
-        await world.Fleet.OrderAsync("DEL", key);
-        await world.Fleet.RunRemotelyAsync(
-            "archive", "restore", "--from", world.Site.Archive, "--identity", world.Fleet.ArchiveKey, "--time", RestoreStep.TextOf(before),
-            "--keys", key, "--only-missing", "--into", $"tls://NODE:{Administrator.RespPort}");
-        if (await world.Fleet.OrderAsync("GET", key) is { Text: not "precious" } value)
-            world.Report.Found("restore", $"a key that was restored into the cluster is {value}");
-    }
-
     public static async Task SnapshotAsync(World world, Step step)
     {
         await world.Fleet.RunAsync("archive", "snapshot");

@@ -64,7 +64,7 @@ internal static class StepKinds
         new("rotate-crashing", KeySteps.RotateCrashingAsync) { Choices = [Keys], Seconds = 80, IsAlone = true },
         new("rotate-without", KeySteps.RotateWithoutAsync) { Choices = [Keys], Seconds = 65, IsAlone = true },
         new("dismiss", KeySteps.DismissAsync) { Verbs = ["dismiss"] },
-        new("undo", ArchiveSteps.UndoAsync) { Seconds = 8, Uses = "archive" },
+        new("undo", UndoStep.RunAsync) { Seconds = 8, Uses = "archive", Verbs = ["archive undo"] },
         new("snapshot", ArchiveSteps.SnapshotAsync) { Seconds = 6, IsPlanned = true, Verbs = ["archive snapshot", "archive retention"] },
         new("damage-tail", ArchiveSteps.DamageTailAsync) { Seconds = 20, Uses = "archive" },
         new("lose-archive", ArchiveSteps.LoseAsync) { Seconds = 12, Uses = "archive" },

@@ -40,7 +40,7 @@ public sealed class TailFailureTests
             for (var round = 0; round < 2; round++)
             {
                 sound.Write(20);
-                await tails.RunAsync(shards, CancellationToken.None);
+                await tails.RunAsync(shards, isTimeWanted: false, CancellationToken.None);
                 Assert.Equal((Lsn.None, sound.Source.Committed), (shards[0].Head.Lsn, shards[1].Head.Lsn));
                 Assert.NotNull(shards[0].TailProblem);
                 Assert.Null(shards[1].TailProblem);

@@ -1,3 +1,4 @@
+using Cluster.Archive.Restore;
 using Cluster.Archive.Tests.Support;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Layout;

@@ -118,7 +118,7 @@ public sealed class RestorePlanSession(
         }
     }
 
-    private async Task RefreshAsync(CancellationToken cancellation)
+    internal async Task RefreshAsync(CancellationToken cancellation)
     {
         await _refreshing.WaitAsync(cancellation).ConfigureAwait(false);
         try

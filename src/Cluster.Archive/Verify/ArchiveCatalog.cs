@@ -47,6 +47,9 @@ public sealed class ArchiveCatalog
     /// <summary>It leaves out what precedes each shard's newest snapshot. So do the catalogs that are read after it.</summary>
     internal bool IsNewestOnly { get; private init; }
 
+    /// <summary>It takes the leases from the catalog that was read just before it.</summary>
+    private bool KeepsLeases { get; init; }
+
     public IReadOnlyList<ArchiveFinding> Findings => _findings;
 
     /// <inheritdoc cref="ArchiveInfo.History"/>
@@ -103,7 +106,8 @@ public sealed class ArchiveCatalog
 
     /// <summary>
     /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
-    /// not be in the listing.
+    /// not be in the listing. Also lists again if a lease, which is read after the listing, is ahead of it. That listing keeps the leases
+    /// that were read before it, so a head without its records is a real loss.
     /// </summary>
     public static Task<ArchiveCatalog> ReadAsync(
         IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation) =>
@@ -114,27 +118,38 @@ public sealed class ArchiveCatalog
     {
         for (var attempt = 1; ; attempt++)
         {
-            var catalog = await ReadOnceAsync(store, root, policy, known, newestOnly, cancellation).ConfigureAwait(false);
-            if (attempt == ListingsMax || !catalog._small.Values.Any(static read => read is ArchiveException { IsMissing: true }))
+            var catalog = new ArchiveCatalog(root) { IsNewestOnly = newestOnly, KeepsLeases = attempt > 1 };
+            await catalog.FillAsync(store, policy, known, cancellation).ConfigureAwait(false);
+            var hasLostObjects = catalog._small.Values.Any(static read => read is ArchiveException { IsMissing: true });
+            if (attempt == ListingsMax || !(hasLostObjects || (attempt == 1 && catalog.IsBehindLeases())))
                 return catalog;
             known = catalog;
         }
     }
 
-    private static async Task<ArchiveCatalog> ReadOnceAsync(
-        IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, bool newestOnly, CancellationToken cancellation)
+    private async Task FillAsync(IObjectStore store, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation)
     {
-        var catalog = new ArchiveCatalog(root) { IsNewestOnly = newestOnly };
-        await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
-            catalog._listed[item.Name[root.Path.Length..]] = item;
+        await foreach (var item in store.ListSharedAsync(Root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
+            _listed[item.Name[Root.Path.Length..]] = item;
 
         await Parallel.ForEachAsync(
-            catalog.SmallNames(known),
+            SmallNames(known),
             new ParallelOptions { MaxDegreeOfParallelism = ReadsAtOnce, CancellationToken = cancellation },
-            async (name, token) => catalog._small[name] = known?.Unchanged(name, catalog._listed[name])
-                ?? await ReadOneAsync(store, root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
-        catalog.Take();
-        return catalog;
+            async (name, token) => _small[name] = Reused(name)
+                ?? await ReadOneAsync(store, Root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
+        Take();
+
+        object? Reused(string name) => KeepsLeases && known!._small.GetValueOrDefault(name) is ArchiveLeaseDocument lease
+            ? lease
+            : known?.Unchanged(name, _listed[name]);
+    }
+
+    /// <summary>A shard without any object does not count. Retention may have deleted it after a move.</summary>
+    private bool IsBehindLeases()
+    {
+        var ends = Objects.SelectMany(static value => value.Ranges).GroupBy(static range => range.Shard)
+            .ToDictionary(static ranges => ranges.Key, static ranges => ranges.Max(static range => (range.Branch, range.Last)));
+        return Heads.Any(head => ends.TryGetValue(head.Shard, out var end) && (head.Branch, head.Lsn).CompareTo(end) > 0);
     }
 
     /// <summary>Records a finding and excludes its object from the chains.</summary>

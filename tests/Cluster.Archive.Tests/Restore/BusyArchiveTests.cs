@@ -31,6 +31,34 @@ public sealed class BusyArchiveTests
         Assert.Equal(2, changes.Count);
     }
 
+    [Fact]
+    public async Task A_lease_that_is_renewed_after_every_listing_shows_no_hole()
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        archive.Put(0, "key", "value");
+        archive.Upload(asTail: true);
+        archive.Finish();
+        var later = store.Copy();
+        archive.Store = later;
+        store.Fault = (operation, name) =>
+        {
+            if (operation != "open" || ArchiveNames.KindOf(name) != ArchiveNameKind.Lease)
+                return default;
+            archive.Put(0, "key", "value");
+            archive.Upload(asTail: true);
+            archive.StoreHeads();
+            foreach (var (stored, content) in later.Objects)
+                store.Place(stored, content);
+            return default;
+        };
+
+        var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
+
+        Assert.Equal(archive.LastOf(0), catalog.Chains(0).Newest!.End);
+        Assert.Empty(catalog.ChainFindings());
+    }
+
     [Theory, InlineData(0), InlineData(1), InlineData(2)]
     public async Task A_search_reports_each_change_once_although_its_tails_are_merged_meanwhile(int foundBefore)
     {

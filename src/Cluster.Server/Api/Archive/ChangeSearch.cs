@@ -19,7 +19,10 @@ internal static class ChangeSearch
         RestorePlanSession planning, Func<ArchiveCatalog, ArchiveSearch> create, IEnumerable<int> shards, byte[]? key,
         Func<ArchivedChange, Task> found, CancellationToken cancellation)
     {
-        // Lists again if the leases of a running cluster are ahead of the listing.
+        // A listing may miss an object that arrives meanwhile. The plan lists again only for the shards that it restores.
+        var ends = planning.Catalog.KnownEnds();
+        if (shards.Any(shard => planning.Catalog.Chains(shard).Newest?.End < ends.GetValueOrDefault(shard)))
+            await planning.RefreshAsync(cancellation).ConfigureAwait(false);
         var latest = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
         var unread = latest.Lacking.Where(item => item.Kind is ArchiveFindingKind.Unreadable or ArchiveFindingKind.Unconfirmed);
         var missing = PlanDocument.LinesOf(unread).ToList();

@@ -36,9 +36,10 @@ public sealed class BusyArchiveTests
     {
         var store = new MemoryObjectStore();
         using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
-        archive.Put(0, "key", "value");
+        archive.Tick();
         archive.Upload(asTail: true);
         archive.Finish();
+        var listedFirst = archive.LastOf(0);
         var later = store.Copy();
         archive.Store = later;
         store.Fault = (operation, name) =>
@@ -55,7 +56,7 @@ public sealed class BusyArchiveTests
 
         var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
 
-        Assert.Equal(archive.LastOf(0), catalog.Chains(0).Newest!.End);
+        Assert.Equal(listedFirst.Next, catalog.Chains(0).Newest!.End);
         Assert.Empty(catalog.ChainFindings());
     }
 

@@ -28,10 +28,6 @@ public enum ArchivedChangeKind
     Operations,
 }
 
-/// <summary>A write or deletion of one key.</summary>
-/// <param name="Value">Only of a system key that was written.</param>
-internal readonly record struct ArchivedOperation(byte[] Key, bool IsDeletion, byte[]? Value);
-
 /// <summary>What one archived record did to a key.</summary>
 /// <param name="Lsn">Restore to the preceding record to undo the change.</param>
 /// <param name="Time">µs since 1970. If a wrong clock stamped it, the latest moment at which it can have been written.</param>

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Archive.Restore;
 using Cluster.Commands.Journals;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Recovery;

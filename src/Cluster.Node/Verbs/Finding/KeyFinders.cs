@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Restore;

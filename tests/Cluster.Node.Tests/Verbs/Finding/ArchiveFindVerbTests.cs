@@ -4,6 +4,7 @@ using Cluster.Node.Tests.Support;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;
+using Poll = Cluster.Scenarios.Harness.Poll;
 
 namespace Cluster.Node.Tests.Verbs.Finding;
 
@@ -78,8 +79,7 @@ public sealed partial class ArchiveFindVerbTests(ITestOutputHelper output) : IDi
         await ReachNowAsync();
         Assert.Equal(":1", await _redis.CallAsync("DEL order"));
         var deleted = DateTime.UtcNow;
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        while (!Directory.EnumerateFiles(Url, "*.side", SearchOption.AllDirectories).Any(IsNewer)) await Task.Delay(20, patience.Token);
+        await Poll.UntilAsync("it is uploaded", () => Directory.EnumerateFiles(Url, "*.side", SearchOption.AllDirectories).Any(IsNewer));
         _node!.Kill();
 
         string found = await RunAsync(0, "find --key order");
@@ -103,10 +103,13 @@ public sealed partial class ArchiveFindVerbTests(ITestOutputHelper output) : IDi
 
     private async Task ReachNowAsync()
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         string[] restore = ["archive", "restore", "--from", Url, "--time", $"{DateTime.UtcNow:O}", "--dry-run"];
         Assert.Equal("+OK", await _redis.CallAsync("CLUSTER ARCHIVE ADVANCE"));
-        while (await ClusterProgram.RunAsync(restore, TextWriter.Null, TextWriter.Null) != 0) await Task.Delay(100, patience.Token);
+        await Poll.UntilAsync("this moment is archived", async () =>
+        {
+            var text = new StringWriter();
+            return await ClusterProgram.RunAsync(restore, text, text) == 0 ? null : text.ToString();
+        });
     }
 
     private async Task MakeMistakesInDocumentsAsync()

@@ -133,6 +133,8 @@ public sealed partial class Bucket : IDisposable
         return ExpiredRecords(snapshot, CatalogOf(snapshot)).Take(limit).Count();
     }
 
+    internal StoredState OpenState() => new(_pager.OpenSnapshot());
+
     internal StoredIndex[] IndexesOf(string? collection)
     {
         using var snapshot = _pager.OpenSnapshot();

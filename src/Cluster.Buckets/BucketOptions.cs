@@ -68,6 +68,12 @@ public sealed record BucketOptions
     /// <summary>Gets the batches of each transaction before it commits. An exception rolls the transaction back.</summary>
     internal Action<IEnumerable<ReplicationBatch>>? CommitLog { get; init; }
 
+    /// <summary>Whether commits have <see cref="RewriteMarks"/>. Only the undo of a cluster reads those.</summary>
+    internal bool MarksRewrites { get; init; }
+
+    /// <summary>The highest numeric id that a collection had in the deleted buckets of the same name, or 0. It may block.</summary>
+    internal Func<string, long>? InheritedLastId { get; init; }
+
     internal void Validate()
     {
         if (!Enum.IsDefined(Durability)) throw new ArgumentOutOfRangeException(nameof(Durability));

@@ -39,8 +39,11 @@ public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Arch
     /// <summary>If a wrong clock stamped it, the earliest moment at which it can have been written; 0 if that is unknown.</summary>
     public long? Earliest { get; init; }
 
-    /// <summary>Only for <see cref="ArchiveSearch.Deletions"/>.</summary>
+    /// <summary>Only for <see cref="ArchiveSearch.Deletions"/> and <see cref="ArchiveSearch.Values"/>.</summary>
     public byte[]? Key { get; init; }
+
+    /// <summary>Only for <see cref="ArchiveSearch.Values"/>.</summary>
+    internal byte[]? Value { get; init; }
 }
 
 /// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
@@ -65,6 +68,9 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
 
     /// <summary>If given, the deletions of all keys whose names it accepts are reported too.</summary>
     public Func<ReadOnlySpan<byte>, bool>? Deletions { get; init; }
+
+    /// <summary>If given, each value that a system key gets is reported too, if it accepts that key.</summary>
+    internal Func<ReadOnlySpan<byte>, bool>? Values { get; init; }
 
     /// <summary>
     /// The last record expected of each shard. For a live archive, take these from an earlier listing, because leases run ahead.
@@ -198,6 +204,10 @@ public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IR
             if (Deletions is { } accepts && operation.Kind != KeyOperationKind.Put && operation.Database == Database
                 && !SpaceKeys.IsHidden(operation.Key) && SpaceKeys.NameOf(operation.Key) is var name && accepts(name))
                 changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Delete, 0, 0) { Key = name.ToArray() });
+
+            if (Values is { } wants && operation.Kind == KeyOperationKind.Put && wants(operation.Key))
+                changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Set, operation.Value.Length, 0)
+                    { Key = operation.Key.ToArray(), Value = operation.Value.ToArray() });
 
             // An operation names the database that has its key after the record's swaps, so those come first.
             if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && entry.Database == Database && entry.Source != Database)

@@ -142,7 +142,7 @@ internal static class BucketCommands
         if (name == CollectionCommands.EndConversion) return CollectionCommands.ParseEndConversion(arguments);
         if (name == CollectionCommands.Rehearse) return CollectionCommands.ParseRehearse(arguments);
         if (arguments.Collection() is not { } collection) return ParseOnDocuments(name, arguments);
-        var write = CollectionCommands.Parse(name) ?? ParseOnDocuments(name, arguments);
+        var write = CollectionCommands.Parse(name, arguments) ?? ParseOnDocuments(name, arguments);
         return transaction => transaction.In(collection, write);
     }
 

@@ -10,16 +10,18 @@ internal static class CollectionCommands
 
     public const string Drop = "drop-collection";
     public const string NextId = "next-id";
+    public const string RetireIds = "retire-ids";
     public const string EndConversion = "end-conversion";
     public const string Rehearse = "rehearse";
 
     private const int RehearsedBytesMax = RawBson.SizeMax;
 
     /// <summary>Null for a command that a bucket's own documents have too.</summary>
-    public static Func<BucketTransaction, BsonDocument>? Parse(string name) => name switch
+    public static Func<BucketTransaction, BsonDocument>? Parse(string name, BucketArguments arguments) => name switch
     {
         Drop => open => new("existed", open.Writer.Drop()),
         NextId => open => new("id", open.Writer.NextId()),
+        RetireIds when arguments.Number("last") is var last => open => new("last", open.Writer.RetireIds(last ?? 0)),
         _ => null,
     };
 

@@ -34,5 +34,5 @@ internal static class DocumentVersion
         };
     }
 
-    private static string Of(byte[] bson) => Convert.ToHexStringLower(SHA256.HashData(bson), 0, HashSize);
+    public static string Of(byte[] bson) => Convert.ToHexStringLower(SHA256.HashData(bson), 0, HashSize);
 }

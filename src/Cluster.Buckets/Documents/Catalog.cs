@@ -127,8 +127,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     public void Write(MetaPage meta)
     {
         meta.Mapping = Mapping;
-        meta.Catalog.Clear();
-        int end = Write(meta.Catalog) + sizeof(int);
+        int length = Write(meta.Catalog), end = length + sizeof(int);
+        meta.Catalog[length..(end + TrimmedSize <= RewriteMarks.Offset ? RewriteMarks.Offset : ^0)].Clear();
         if (end + TrimmedSize <= meta.Catalog.Length) EncodeTrimmed().CopyTo(meta.Catalog[end..]);
     }
 

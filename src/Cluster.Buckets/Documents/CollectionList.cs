@@ -46,14 +46,17 @@ internal readonly record struct CollectionList(int Root, bool IsPublished)
     }
 
     /// <summary>Those that have trees, in the order of their names.</summary>
-    public List<Catalog> All(IPageReader pages)
+    public List<Catalog> All(IPageReader pages) => AllEver(pages).FindAll(collection => collection.DocumentRoot != 0);
+
+    /// <summary>Also the dropped ones.</summary>
+    public List<Catalog> AllEver(IPageReader pages)
     {
         var all = new List<Catalog>();
         if (Root == 0) return all;
         using var entries = new TreeCursor(pages, Root);
         for (bool more = entries.Seek([]); more; more = entries.Move(1))
             all.Add(Decode(entries.Value, Encoding.UTF8.GetString(entries.Key)));
-        return all.FindAll(collection => collection.DocumentRoot != 0);
+        return all;
     }
 
     private static Catalog Decode(ReadOnlySpan<byte> entry, string name)

@@ -19,7 +19,8 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
     public T Write<T>(string name, Func<DocumentWriter, T> write)
     {
         var before = bucket.Catalog.Select(pages, name);
-        if (before is { DocumentRoot: 0, LastId: 0 }) before = before with { LastId = RetiredId() };
+        if (before is { DocumentRoot: 0, LastId: 0 })
+            before = before with { LastId = Math.Max(RetiredId(), bucket.InheritedLastId(name)) };
         var writer = bucket.For(before); // I1
         var result = write(writer);
         var after = writer.Catalog;
@@ -45,7 +46,8 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
             if (staged.DocumentRoot == 0 || staged.Counters.Documents != count)
                 throw new BucketException(BucketError.Conflict, "another conversion has removed the staged documents; convert again");
             _trees.Remove(bucket.Collections.Root, CollectionList.KeyOf(staged.Name!));
-            Store(staged with { Name = name, LastId = Math.Min(staged.LastId, long.MaxValue - Deleted) + Deleted });
+            long lastId = Math.Min(staged.LastId, long.MaxValue - Deleted) + Deleted;
+            Store(staged with { Name = name, LastId = Math.Max(lastId, bucket.InheritedLastId(name)) });
         }
 
         Publish();

@@ -89,6 +89,12 @@ internal sealed class DocumentWriter
         return ++_lastId;
     }
 
+    /// <summary>In a collection: it generates no id up to that number any more. Returns the highest such number.</summary>
+    public long RetireIds(long last) => _lastId = Math.Max(_lastId, last);
+
+    /// <inheritdoc cref="BucketOptions.InheritedLastId"/>
+    public long InheritedLastId(string collection) => _options.InheritedLastId?.Invoke(collection) ?? 0;
+
     /// <summary>Replaces each match by the function's result, or deletes it if that is null. Returns the number of matches.</summary>
     /// <param name="inAnyOrder">The order of the matches cannot change the result, so they are taken in the order of their pages.</param>
     public long Rewrite(CompiledQuery query, Func<byte[], byte[]?> rewrite, bool inAnyOrder = false)
@@ -121,6 +127,7 @@ internal sealed class DocumentWriter
             byte[] after = rewrite(before) is { } replacement ? KeepId(before, replacement) : [];
             DeleteExpiredHolders(expired, record, after);
             if (!before.AsSpan().SequenceEqual(after)) Store(record, before, after);
+            else if (_options.MarksRewrites) new RewriteMarks(_pages.Meta).Add(_pages.After.Sequence, _collection, record);
             long pendingBytes = _pending?.Sum(entries => entries.Bytes) ?? 0;
             if (pendingBytes > PendingBytesMax || !memory.TryCoverSpare(pendingBytes)) ApplyPending();
         }

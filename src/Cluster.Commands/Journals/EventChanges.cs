@@ -47,6 +47,28 @@ internal ref struct EventChanges(Keyspace keys)
         call.Reply.Ok();
     }
 
+    /// <summary>
+    /// C89: imports events of one id into an open partition, if the id's oldest event or its highest number is as the caller has seen it.
+    /// Replies with 0 if not, and also if it would remove an event that a snapshot includes.
+    /// </summary>
+    public static void Amend(ref CommandCall call)
+    {
+        const int firstEvent = 4;
+        var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
+        var changes = new EventChanges(call.Keys) { _time = clock.Read(call[1]) };
+        bool mayRun = changes.IsAsSeen(ref call, call[firstEvent]) && !changes.RemovesFromSnapshot(ref call, firstEvent);
+        call.Reply.Integer(mayRun ? 1 : 0);
+        if (!mayRun) return;
+        for (int at = firstEvent; at < call.Count;)
+        {
+            if (!call[at].SequenceEqual(call[firstEvent])) throw new CommandLimitException("ERR the events must have one persistence id");
+            changes.ImportOne(ref call, ref at);
+        }
+
+        changes.Save();
+        clock.Write(call[1], changes._time);
+    }
+
     /// <summary>Removes an id's highest number, and its entry in the list of ids.</summary>
     public static void Forget(ref CommandCall call)
     {
@@ -73,6 +95,27 @@ internal ref struct EventChanges(Keyspace keys)
         if (end != hidden) mark.Write(call[1], end, call[2]);
         changes.Save();
         call.Reply.Integer(through);
+    }
+
+    /// <summary>An id without events has the number after its highest as its oldest. An unfinished deletion fails that condition.</summary>
+    private bool IsAsSeen(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id)
+    {
+        _events.Open(call[1], JournalKeys.Events, id);
+        if (call[2].SequenceEqual("HIGHEST"u8)) return _events.Last == call.Number(3);
+        if (!call[2].SequenceEqual("OLDEST"u8)) throw new CommandLimitException("ERR the condition is OLDEST or HIGHEST");
+        long through = _events.Read(0, long.MaxValue, _found, bytes: 1), oldest = _found.Length > 0 ? through : _events.Last + 1;
+        return oldest == call.Number(3) && new StoredNumber(keys, JournalKeys.Deletion).Read(call[1], id) == 0;
+    }
+
+    /// <summary>Whether the first event removes a stored one, and a snapshot has that number or a higher one.</summary>
+    private readonly bool RemovesFromSnapshot(scoped ref CommandCall call, int at)
+    {
+        long number = call.Number(at + 2), tags = call.Number(at + 3, most: call.Count - at - 5);
+        if (!call[at + 4 + (int)tags].IsEmpty || number > _events.Last) return false;
+        var snapshots = new Series(keys);
+        snapshots.Open(call[1], JournalKeys.Snapshots, call[at]);
+        snapshots.Read(number, long.MaxValue, _found, bytes: 1);
+        return _found.Length > 0;
     }
 
     private void ImportOne(scoped ref CommandCall call, scoped ref int at)

@@ -41,14 +41,17 @@ internal static class JournalScans
         ByteBuffer found = call.Keys.RentBuffer(), named = call.Keys.RentBuffer();
         ulong next = call.Keys.Staged.ScanSystemKeys(
             (ulong)call.Number(1), purpose == Purpose.Partitions ? SmallBytes : int.MaxValue, found);
+        var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
         int mark = call.BeginArray(), count = 0;
         for (int at = 0; at < found.Length;)
         {
             var key = JournalFields.ReadSized(found.Span, ref at);
             byte kind = JournalKeys.Split(key, out var partition, out var name);
+            if (kind == JournalKeys.Clock && purpose != Purpose.Snapshots && clock.IsLeftByDrop(partition)) continue;
             if (kind == 0 || !(purpose == Purpose.Partitions ? TryAdd(named, partition) : IsAsked(ref call, partition))) continue;
             if (purpose == Purpose.Partitions && !MayName(ref call, partition)) continue;
-            if (purpose == Purpose.Erase && kind != JournalKeys.State) call.Keys.Staged.Delete(key);
+            if (purpose == Purpose.Erase && kind == JournalKeys.Clock) clock.LeaveAfterDrop(partition);
+            else if (purpose == Purpose.Erase && kind != JournalKeys.State) call.Keys.Staged.Delete(key);
             if (purpose == Purpose.Erase || (purpose == Purpose.Snapshots && kind != JournalKeys.Snapshots)) continue;
             call.Reply.Bulk(purpose == Purpose.Partitions ? partition : name);
             count++;

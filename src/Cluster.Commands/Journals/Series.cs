@@ -50,7 +50,7 @@ internal ref struct Series(Keyspace keys)
         else keys.Staged.Delete(HeadKey);
     }
 
-    /// <summary>Adds or replaces a value. A stored leaf is never split, so numbers should mostly ascend.</summary>
+    /// <summary>Adds or replaces a value. That is cheapest if numbers ascend.</summary>
     public void Set(long number, scoped ReadOnlySpan<byte> value)
     {
         _isChanged = true;
@@ -65,6 +65,7 @@ internal ref struct Series(Keyspace keys)
             keys.Scratch.Clear();
             SeriesEntry.WriteValue(keys.Scratch, number, value);
             Replace(HeaderBytes, number, keys.Scratch.Span);
+            GatherReferences();
         }
 
         if (_path.Length >= LeafBytes) Spill(LeafBytes);
@@ -146,12 +147,42 @@ internal ref struct Series(Keyspace keys)
         }
 
         bool isChanged = Replace(Load(entry), number, replacement), isEmpty = _path.Length == end;
+        var cut = isChanged && !replacement.IsEmpty ? CutOf(end, entry.Height) : null;
+        if (cut is { } first) keys.Staged.Put(KeyOf(first.Number, entry.Height), _path.Span[end..first.End]);
         if (isEmpty) keys.Staged.Delete(KeyOf(entry.Number, entry.Height));
-        else if (isChanged) keys.Staged.Put(KeyOf(entry.Number, entry.Height), _path.Span[end..]);
+        else if (isChanged) keys.Staged.Put(KeyOf(entry.Number, entry.Height), _path.Span[(cut?.End ?? end)..]);
         _path.Truncate(end);
         if (isEmpty) _path.Splice(at, entry.End - at, default);
-        return isEmpty;
+        if (cut is { } added) _path.Splice(at, 0, ReferenceTo(added.Number, entry.Height));
+        return isEmpty || cut is not null;
     }
+
+    /// <summary>The last entry of the first half of the path's last node, if that has grown so much that it must be split.</summary>
+    private readonly SeriesEntry? CutOf(int node, int height)
+    {
+        int bytes = _path.Length - node;
+        if (bytes < 2 * (height == 1 ? LeafBytes : BranchBytes)) return null;
+        SeriesEntry? cut = null;
+        for (int at = node; at < node + bytes / 2 && SeriesEntry.At(_path.Span, at) is var entry && entry.End < _path.Length; at = entry.End)
+            cut = entry;
+        return cut;
+    }
+
+    /// <summary>Splits add references in the middle of the head. Those of one height become a branch when they are too many.</summary>
+    private readonly void GatherReferences()
+    {
+        for (int height = 1; StartOfHeight(HeaderBytes, height - 1) is > HeaderBytes and var end; height++)
+        {
+            int start = StartOfHeight(HeaderBytes, height);
+            if (end - start < 2 * BranchBytes) continue;
+            var last = SeriesEntry.At(_path.Span, start);
+            while (last.End < end) last = SeriesEntry.At(_path.Span, last.End);
+            keys.Staged.Put(KeyOf(last.Number, height + 1), _path.Span[start..end]);
+            _path.Splice(start, end - start, ReferenceTo(last.Number, height + 1));
+        }
+    }
+
+    private readonly ReadOnlySpan<byte> ReferenceTo(long number, int height) => KeyOf(number, height)[_headKeyBytes..];
 
     /// <summary>Moves the head's values into a leaf if they fill one, and then likewise its references of each height.</summary>
     private readonly void Spill(int leafBytes)

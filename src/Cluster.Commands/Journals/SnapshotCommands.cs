@@ -50,6 +50,18 @@ internal static class SnapshotCommands
         staged.Put(uploadKey, buffer.Span);
     }
 
+    /// <summary>C89: the same, but it replies with -1 if the number has another snapshot, or the id's highest is above the limit.</summary>
+    public static void SaveIfMissing(ref CommandCall call)
+    {
+        var series = new Series(call.Keys);
+        series.Open(call[1], JournalKeys.Events, call[2]);
+        bool hasPassed = series.Last > call.Number(9);
+        series.Open(call[1], JournalKeys.Snapshots, call[2]);
+        bool isListed = series.TryFind(call.Number(3), call.Keys.RentBuffer(), out var value);
+        if (isListed ? Parts.Read(value).Token != call.Number(4) : hasPassed) call.Reply.Integer(-1);
+        else Save(ref call);
+    }
+
     public static void List(ref CommandCall call)
     {
         var list = new Series(call.Keys);

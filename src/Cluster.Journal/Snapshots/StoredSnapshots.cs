@@ -6,17 +6,21 @@ internal sealed class StoredSnapshots(Partition partition, string id, string? cl
 {
     private const int PartBytes = 512 << 10, RandomBits = 20;
 
-    /// <summary>Returns the number of parts.</summary>
-    public async Task<int> SaveAsync(SnapshotMetadata metadata, ReadOnlyMemory<byte> bytes)
+    /// <summary>Returns the number of parts, or 0 if the condition has failed.</summary>
+    /// <param name="highestMax">If set, it is saved only while its number has no snapshot, and the id's highest is not above this.</param>
+    public async Task<int> SaveAsync(SnapshotMetadata metadata, ReadOnlyMemory<byte> bytes, long? highestMax = null)
     {
         long token = TokenAbove(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << RandomBits);
         int parts = 1 + (bytes.Length - 1) / PartBytes;
         for (int part = 0; part < parts;)
         {
             var rest = bytes[(part * PartBytes)..];
-            var request = Begin("JOURNAL.SAVE").Add(metadata.SequenceNr).Add(token).Add(metadata.Timestamp.Ticks).Add(part).Add(parts);
+            var request = Begin(highestMax is null ? "JOURNAL.SAVE" : "JOURNAL.SAVENX");
+            request.Add(metadata.SequenceNr).Add(token).Add(metadata.Timestamp.Ticks).Add(part).Add(parts);
             request.Add(rest.Span[..Math.Min(rest.Length, PartBytes)]).WithClaim(claim);
+            if (highestMax is { } limit) request.Add(limit);
             var reply = await partition.CallAsync(request).ConfigureAwait(false);
+            if (reply.Number < 0) return 0;
             if (reply.Number == 0) part++;
             else token = TokenAbove(reply.Number);
         }

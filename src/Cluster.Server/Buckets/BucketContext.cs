@@ -27,6 +27,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>The one that all copies on this node share.</summary>
     public PageCache? Cache { get; init; }
 
-    /// <summary>The latest time of a request that a deleted bucket of this name may have run; 0 if there is none.</summary>
-    public Func<Task<long>> ReadHorizonAsync { get; init; } = () => Task.FromResult(0L);
+    /// <summary>False for the node's own lists of names, which no undo reads.</summary>
+    public bool MarksRewrites { get; init; }
+
+    /// <summary>Only for a name whose bucket was deleted.</summary>
+    public Func<Task<BucketLegacy>> ReadLegacyAsync { get; init; } = () => Task.FromResult(BucketLegacy.None);
 }

@@ -154,6 +154,8 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             ChangeDocumentBytes = context.ChangeDocumentBytes,
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,
+            MarksRewrites = context.MarksRewrites,
+            InheritedLastId = clearedIn == 0 ? null : collection => context.ReadLegacyAsync().Await().LastIds.GetValueOrDefault(collection),
             // A transaction holds half of this before it moves pages to the WAL.
             CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 64, 1 << 20, 64 << 20),
         };

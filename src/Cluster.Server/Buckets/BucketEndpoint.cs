@@ -158,7 +158,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         byte[] reply = isDrop ? RawBson.Encode(new BsonDocument("deletedBytes", head.Bytes)) : [];
         await Buckets.UseAsync(name, async bucket =>
         {
-            if (isDrop) await bucket.DeleteAsync(time => Buckets.RegisterAsync(name, horizon: time)).ConfigureAwait(false);
+            if (isDrop) await bucket.DeleteAsync(legacy => Buckets.RegisterAsync(name, legacy: legacy)).ConfigureAwait(false);
             else if (write is null) reply = await bucket.VacuumAsync(head, request.Parse(body), Aborted).ConfigureAwait(false);
             else reply = await bucket.WriteAsync(head, write.Within(MemoryBudget.OfProcess)).ConfigureAwait(false);
             Buckets.Forwarding.OpenOnReplicas(name, bucket, shard, now: isDrop || head.Position == 0);

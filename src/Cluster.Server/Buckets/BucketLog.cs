@@ -63,12 +63,18 @@ internal static class BucketLog
     private static IEnumerable<byte[]> Read(PageLog log, PageLogEntry entry, byte[] firstPart, CancellationToken cancellation)
     {
         using var content = new PartStream(firstPart, entry.Bytes, part => log.ReadPartAsync(entry.Level, entry.Last, part, cancellation));
+        foreach (byte[] batch in Read(content, entry, log.Name)) yield return batch;
+    }
+
+    /// <summary>The batches of one entry, whose bytes the stream has next.</summary>
+    public static IEnumerable<byte[]> Read(Stream content, PageLogEntry entry, string log)
+    {
         long left = entry.Bytes;
         while (left > 0) yield return Take(BitConverter.ToUInt32(Take(sizeof(uint))));
 
         byte[] Take(uint length)
         {
-            if ((left -= length) < 0) throw new PageLogException(PageLogProblem.Unreadable, $"{entry} of {log.Name} is damaged");
+            if ((left -= length) < 0) throw new PageLogException(PageLogProblem.Unreadable, $"{entry} of {log} is damaged");
             byte[] bytes = new byte[length];
             content.ReadExactly(bytes);
             return bytes;

@@ -102,11 +102,11 @@ internal sealed class ClusterBucket : IAsyncDisposable
     }
 
     /// <summary>Takes a new lease, because each deletion needs a generation of its own.</summary>
-    /// <param name="keepHorizon">Stores the latest time of its receipts. The lease admits no write between that and the deletion.</param>
-    public Task DeleteAsync(Func<long, Task>? keepHorizon = null) => _turn.RunAsync(() => Change(() =>
+    /// <param name="keep">Stores what must outlive the bucket. The lease admits no write between that and the deletion.</param>
+    public Task DeleteAsync(Func<BucketLegacy, Task>? keep = null) => _turn.RunAsync(() => Change(() =>
     {
         Acquire();
-        if (keepHorizon is not null && BucketLog.Exists(_lease!.Head) && LatestRequest() is > 0 and var time) keepHorizon(time).Await();
+        if (keep is not null && BucketLog.Exists(_lease!.Head) && ReadLegacy() is { IsEmpty: false } legacy) keep(legacy).Await();
         _hasAppended = true;
         _lease!.Delete();
         EndLease();
@@ -150,23 +150,28 @@ internal sealed class ClusterBucket : IAsyncDisposable
         var bucket = _copy.At(_lease.Head, local: false) ?? _copy.CatchUp(local: false);
         _turn.ReportProgress();
         if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
-        if (_lease.Head is { Position: 0, ClearedIn: > 0 }) bucket.InheritedHorizon = _context.ReadHorizonAsync().Await();
+        if (_lease.Head is { Position: 0, ClearedIn: > 0 }) bucket.InheritedHorizon = _context.ReadLegacyAsync().Await().Horizon;
         write(bucket);
         if (!_hasAppended) _lease.Confirm();
         _lease.CompactIfDue(bucket);
     });
 
-    private long LatestRequest()
+    private BucketLegacy ReadLegacy()
     {
         try
         {
-            return Receipts.LatestOf(_copy.At(_lease!.Head, local: false) ?? _copy.CatchUp(local: false));
+            var bucket = _copy.At(_lease!.Head, local: false) ?? _copy.CatchUp(local: false);
+            using var state = bucket.OpenState();
+            var lastIds = state.Collections.Where(one => one.LastId > 0).ToDictionary(one => one.Name!, one => one.LastId);
+            return new(Receipts.LatestOf(bucket), lastIds);
         }
         catch (Exception e) when (e is BucketException or IOException or StorageException)
         {
             // A bucket that is damaged, or too large for this disk, must still be deletable.
-            _context.Logger.LogWarning("The receipts cannot be read, so all earlier requests count as stale: {Problem}", e.Message);
-            return _context.Time.GetUtcNow().ToUnixTimeMilliseconds() + Receipts.AheadMillisMax;
+            _context.Logger.LogWarning(
+                "The bucket cannot be read, so all earlier requests count as stale, and its ids may be generated again: {Problem}",
+                e.Message);
+            return BucketLegacy.None with { Horizon = _context.Time.GetUtcNow().ToUnixTimeMilliseconds() + Receipts.AheadMillisMax };
         }
     }
 

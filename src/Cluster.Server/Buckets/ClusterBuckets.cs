@@ -14,7 +14,6 @@ using Cluster.Server.Settings;
 using Cluster.Storage;
 using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
-using MongoDB.Bson;
 
 namespace Cluster.Server.Buckets;
 
@@ -23,7 +22,6 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
 {
     /// <summary>A bucket with every name that was ever used. A name is added before its first transaction.</summary>
     private const string Names = ".names";
-    private const string Horizon = "horizon";
     private const int HeadsPerRound = 64;
     private const int OpenMin = 8;
     private static int OpenMax => MemoryBudget.Scale(256);
@@ -146,7 +144,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     }
 
     /// <summary>Nodes compete for the lease of the names. Adding one is idempotent, so a node that loses tries again.</summary>
-    public async Task RegisterAsync(string name, string list = Names, long horizon = 0)
+    public async Task RegisterAsync(string name, string list = Names, BucketLegacy? legacy = null)
     {
         long start = Environment.TickCount64;
         for (int attempt = 1; ; attempt++)
@@ -154,7 +152,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             try
             {
                 var head = await ReadHeadAsync(list).ConfigureAwait(false);
-                var update = new BsonDocument("$max", new BsonDocument { { Horizon, horizon, horizon > 0 } });
+                var update = (legacy ?? BucketLegacy.None).ToUpdate();
                 var write = new BucketWrite(names => new("matched", names.Upsert(BucketQuery.ById(name).Filter, update).Matched));
                 await UseAsync(list, bucket => bucket.WriteAsync(head, write)).ConfigureAwait(false);
                 return;
@@ -188,8 +186,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         {
             ChangeBytes = _settings.ChangeBytes, Time = _time,
             ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock, Cache = _cache,
-            ReadHorizonAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
-                Readers.RunAsync(() => names.Get(name)?.GetValue(Horizon, 0).ToInt64() ?? 0, _stop.Token)).ConfigureAwait(false),
+            MarksRewrites = name is not (Names or BucketExpiry.Names),
+            ReadLegacyAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
+                Readers.RunAsync(() => BucketLegacy.Read(names.Get(name)), _stop.Token)).ConfigureAwait(false),
         });
 
         // The request that happens to open a bucket must not live on in its loop.

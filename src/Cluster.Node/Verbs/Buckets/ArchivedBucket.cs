@@ -8,28 +8,38 @@ namespace Cluster.Node.Verbs.Buckets;
 /// <summary>A bucket at a past moment, as a temporary file. That is a replica, so it deletes no expired documents.</summary>
 internal sealed class ArchivedBucket : IDisposable
 {
-    private readonly ArchivedKeys _keys;
+    /// <summary>For a file that the user keeps.</summary>
+    public static readonly BucketOptions AsFile = new() { Durability = Durability.Manual };
 
-    private ArchivedBucket(ArchivedKeys keys)
+    /// <summary>As a node's copy: it is never synced, its mapping is never inferred, and it takes writes.</summary>
+    public static readonly BucketOptions AsCopy = AsFile with { CommitLog = static _ => { }, CacheBytes = 8 << 20 };
+
+    private ArchivedBucket(ArchivedKeys keys, PageLogHead head, BucketOptions options)
     {
-        _keys = keys;
-        Bucket = Bucket.Open(Path.Combine(keys.Folder, "restored.bucket"), new() { Durability = Durability.Manual });
+        Keys = keys;
+        Head = head;
+        Bucket = Bucket.Open(Path.Combine(keys.Folder, "restored.bucket"), options);
     }
 
+    /// <summary>Empty if there was none.</summary>
     public Bucket Bucket { get; }
 
-    public static async Task<ArchivedBucket> ReadAsync(ArchivedMoment moment, string name, CancellationToken cancellation)
+    public ArchivedKeys Keys { get; }
+
+    public PageLogHead Head { get; }
+
+    public bool Exists => BucketLog.Exists(Head);
+
+    public static async Task<ArchivedBucket> ReadAsync(
+        ArchivedMoment moment, string name, BucketOptions options, CancellationToken cancellation)
     {
         var keys = await ArchivedKeys.ReadAsync(moment, ArchivedKeys.OfPageLog(BucketLog.NameOf(name)), cancellation).ConfigureAwait(false);
         ArchivedBucket? archived = null;
         try
         {
             var log = new PageLog(keys, BucketLog.NameOf(name));
-            var head = await log.ReadHeadAsync(cancellation).ConfigureAwait(false);
-            if (!BucketLog.Exists(head))
-                throw new NodeRefusedException($"the archive has no bucket {name} at {moment.Request}; nothing was changed");
-            var entries = await EntriesOfAsync(log, cancellation).ConfigureAwait(false);
-            archived = new ArchivedBucket(keys);
+            archived = new ArchivedBucket(keys, await log.ReadHeadAsync(cancellation).ConfigureAwait(false), options);
+            var entries = archived.Exists ? await EntriesOfAsync(log, cancellation).ConfigureAwait(false) : [];
             foreach (byte[] batch in BucketLog.Read(log, entries, cancellation)) archived.Bucket.ApplyReplicationBatch(batch);
             return archived;
         }
@@ -49,7 +59,7 @@ internal sealed class ArchivedBucket : IDisposable
 
     public void Dispose()
     {
-        using (_keys) Bucket.Dispose();
+        using (Keys) Bucket.Dispose();
     }
 
     /// <summary>The last snapshot, if there is one, and the transactions after it.</summary>

@@ -1,8 +1,72 @@
+using Cluster.Buckets;
+using Cluster.Buckets.Client;
+using Cluster.Buckets.Documents;
 using Cluster.Node.Verbs.Recovery;
 
 namespace Cluster.Node.Verbs.Buckets;
 
+/// <summary>
+/// `archive undo --bucket NAME` (docs/design/buckets.md#restore-and-undo). A dry run makes the same writes in a temporary copy of the
+/// present bucket, so it also meets each refusal of a unique index.
+/// </summary>
 internal static class BucketUndo
 {
-    public static Task<int> RunAsync(UndoJob job, NamedData.Documents named, CancellationToken cancellation) => throw new NotSupportedException();
+    public static async Task<int> RunAsync(UndoJob job, NamedData.Documents named, CancellationToken cancellation)
+    {
+        using var live = new LiveBucket(job.Address, named.Bucket);
+        try
+        {
+            await live.CheckAsync(cancellation);
+            using var before = await ArchivedBucket.ReadAsync(job.Before, named.Bucket, ArchivedBucket.AsCopy, cancellation);
+            using var present = await ArchivedBucket.ReadAsync(job.Present, named.Bucket, ArchivedBucket.AsCopy, cancellation);
+            using var past = before.Bucket.OpenState();
+            var mistakes = await FindMistakesAsync(job, named, past, present, cancellation);
+
+            using var rehearsal = new FileChannel(present.Bucket, ownsBucket: false);
+            if (!job.IsDryRun && past.Own.Mapping != present.Bucket.RecordedMapping && mistakes.Exists(mistake => !mistake.IsDroppedLater))
+                await live.TakeMappingAsync(past.Own, cancellation);
+            foreach (var mistake in mistakes)
+                await new CollectionUndo(job, mistake, past, new(job.IsDryRun ? rehearsal : live.Channel, mistake.Name, cancellation)).RunAsync();
+            return job.Finish();
+        }
+        catch (BucketException e)
+        {
+            job.Present.Errors.WriteLine($"cluster: {e.Message}; what was taken back so far remains, and another run does the rest");
+            return ExitCode.Failed;
+        }
+    }
+
+    private static async Task<List<CollectionMistake>> FindMistakesAsync(
+        UndoJob job, NamedData.Documents named, StoredState past, ArchivedBucket present, CancellationToken cancellation)
+    {
+        using var after = await ArchivedBucket.ReadAsync(job.After, named.Bucket, ArchivedBucket.AsCopy, cancellation);
+        List<CollectionMistake> mistakes;
+        using (StoredState left = after.Bucket.OpenState(), now = present.Bucket.OpenState())
+        {
+            StoredState[] all = [past, left, now];
+            if (all.Any(state => state.HasOwn) && all.Any(state => state.Own.Collections.IsPublished))
+            {
+                throw new NodeRefusedException($"{named.Bucket} has had both collections and documents outside them since the mistake "
+                    + "began; nothing was changed. Restore it under another name: `cluster archive restore --as`");
+            }
+
+            mistakes = [.. NamesOf(named, past, left).Select(name => new CollectionMistake(name, past, left, now)).Where(one => !one.IsEmpty)];
+        }
+
+        using var later = new LaterTransactions(named.Bucket, after, mistakes);
+        if (mistakes.Count > 0) await later.ReplayAsync(job, present, cancellation);
+        return mistakes;
+    }
+
+    /// <summary>Null stands for the bucket's own documents.</summary>
+    private static List<string?> NamesOf(NamedData.Documents named, StoredState before, StoredState after)
+    {
+        if (before.Own.Sequence == 0 && after.Own.Sequence == 0)
+            throw new NodeRefusedException($"the archive has no bucket {named.Bucket} at --since or at --until; nothing was changed");
+        List<string?> all = [.. before.Collections.Concat(after.Collections).Select(one => one.Name).Distinct().Order(StringComparer.Ordinal)];
+        if (named.Collection is null) return [null, .. all];
+        return all.Contains(named.Collection)
+            ? [named.Collection]
+            : throw new NodeRefusedException($"{named.Bucket} had no collection {named.Collection} at --since or at --until; nothing was changed");
+    }
 }

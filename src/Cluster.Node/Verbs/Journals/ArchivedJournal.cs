@@ -12,7 +12,7 @@ namespace Cluster.Node.Verbs.Journals;
 /// It leaves out the events behind the mark of a deletion, unfinished snapshots and leases.
 /// </summary>
 /// <param name="partitions">The keys of its partitions, by their numbers.</param>
-internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : IJournalSource
+internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : IJournalSource, IDisposable
 {
     private const int PageRowsMax = 4000, PageBytes = 8 << 20;
 
@@ -20,19 +20,43 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
     private const int HeaderBytes = 1 + sizeof(long);
 
     /// <summary>Whether a migration or a drop had closed it.</summary>
-    public bool IsClosed => partitions.Any(partition =>
-        keys.Get(KeyOf(partition, JournalKeys.State)) is [PartitionState.Migrating or PartitionState.Dropping, ..]);
+    public bool IsClosed => HasState(PartitionState.Migrating) || IsBeingDropped;
 
-    public static Func<ReadOnlySpan<byte>, bool> KeysOf(string[] partitions)
+    public bool IsBeingDropped => HasState(PartitionState.Dropping);
+
+    /// <inheritdoc cref="ArchivedKeys.Records"/>
+    public long Records => keys.Records;
+
+    /// <param name="journal">Only gives the names of the partitions.</param>
+    /// <param name="actor">If set, the events and snapshots of other ids are left out, and so are the indexes.</param>
+    public static async Task<ArchivedJournal> ReadAsync(ArchivedMoment moment, Store journal, string? actor, CancellationToken cancellation)
     {
-        var names = partitions.Select(Request.Utf8.GetBytes).ToList();
-        return key =>
+        string[] partitions = [.. journal.Partitions.Select(partition => partition.Key)];
+        return new(await ArchivedKeys.ReadAsync(moment, KeysOf(partitions, actor), cancellation), partitions);
+    }
+
+    public void Dispose() => keys.Dispose();
+
+    /// <summary>The list of ids of a partition. An entry's number is the time at which its id had its first event.</summary>
+    public IEnumerable<Entry> IdsOf(int partition) => Read(KeyOf(partitions[partition], JournalKeys.Ids), first: 0);
+
+    public long HighestOf(string id) => LastOf(KeyOf(id, JournalKeys.Events, id));
+
+    public IEnumerable<long> SnapshotNumbersOf(string id) => Read(KeyOf(id, JournalKeys.Snapshots, id), first: 0).Select(one => one.Number);
+
+    public SourceRow? SnapshotAt(string id, long number) => Read(KeyOf(id, JournalKeys.Snapshots, id), number)
+        .TakeWhile(entry => entry.Number == number).Select(entry => SnapshotOf(id, entry)).FirstOrDefault();
+
+    public IEnumerable<SourceRow> EventsFrom(string id, long first)
+    {
+        long hidden = keys.Get(KeyOf(id, JournalKeys.Deletion, id)) is { } mark ? new Entry(0, mark).TakeNumber() : 0;
+        return Read(KeyOf(id, JournalKeys.Events, id), Math.Max(first, hidden + 1)).Select(entry =>
         {
-            if (!SystemKeys.Contains(key) || JournalKeys.Split(key, out var partition, out _) == 0) return false;
-            foreach (byte[] name in names)
-                if (partition.SequenceEqual(name)) return true;
-            return false;
-        };
+            long time = entry.TakeNumber();
+            string[] tags = new string[entry.TakeNumber()];
+            for (int i = 0; i < tags.Length; i++) tags[i] = entry.TakeText();
+            return new SourceRow(id, entry.Number, time, tags, entry.Rest.ToArray());
+        });
     }
 
     public Task<long> LastOrderingAsync() =>
@@ -45,7 +69,7 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
     public IAsyncEnumerable<List<SourceRow>> SnapshotsOf(string id) =>
         InPages(Read(KeyOf(id, JournalKeys.Snapshots, id), first: 0).Select(entry => SnapshotOf(id, entry)));
 
-    public Task<long> MarkOfAsync(string id) => Task.FromResult(LastOf(KeyOf(id, JournalKeys.Events, id)));
+    public Task<long> MarkOfAsync(string id) => Task.FromResult(HighestOf(id));
 
     public Task<HashSet<string>> IdsAsync() => Task.FromResult(keys.Names().Select(IdIn).OfType<string>().ToHashSet());
 
@@ -55,6 +79,20 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
     {
         long last = partitions.Select((one, number) => Tail.OffsetOf(LastOf(KeyOf(one, JournalKeys.All)), number)).Max();
         return [$"its last offset is {last}: rebuild each projection that has stored a higher one"];
+    }
+
+    private static Func<ReadOnlySpan<byte>, bool> KeysOf(string[] partitions, string? actor)
+    {
+        var names = partitions.Select(Request.Utf8.GetBytes).ToList();
+        byte[]? id = actor is null ? null : Request.Utf8.GetBytes(actor);
+        return key =>
+        {
+            if (!SystemKeys.Contains(key) || JournalKeys.Split(key, out var partition, out var owner) is not (> 0 and var kind)) return false;
+            if (id is not null && kind is not (JournalKeys.Ids or JournalKeys.State) && !owner.SequenceEqual(id)) return false;
+            foreach (byte[] name in names)
+                if (partition.SequenceEqual(name)) return true;
+            return false;
+        };
     }
 
     private static string? IdIn(byte[] key) =>
@@ -96,6 +134,8 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
         }
     }
 
+    private bool HasState(byte state) => partitions.Any(one => keys.Get(KeyOf(one, JournalKeys.State)) is [var first, ..] && first == state);
+
     /// <param name="owner">The id that chooses the partition.</param>
     private byte[] KeyOf(string owner, byte kind, string name) =>
         JournalKeys.Of(Request.Utf8.GetBytes(partitions[Store.NumberOf(owner)]), kind, Request.Utf8.GetBytes(name), new()).ToArray();
@@ -125,18 +165,6 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
             byte[] child = keys.Get(Below(head, entry.Number, 2 * entry.Height + 1)) ?? throw Missing("a node of a series");
             foreach (var below in Read(head, child, 0, first)) yield return below;
         }
-    }
-
-    private IEnumerable<SourceRow> EventsFrom(string id, long first)
-    {
-        long hidden = keys.Get(KeyOf(id, JournalKeys.Deletion, id)) is { } mark ? new Entry(0, mark).TakeNumber() : 0;
-        return Read(KeyOf(id, JournalKeys.Events, id), Math.Max(first, hidden + 1)).Select(entry =>
-        {
-            long time = entry.TakeNumber();
-            string[] tags = new string[entry.TakeNumber()];
-            for (int i = 0; i < tags.Length; i++) tags[i] = entry.TakeText();
-            return new SourceRow(id, entry.Number, time, tags, entry.Rest.ToArray());
-        });
     }
 
     /// <summary>Merges the partitions' lists of all events.</summary>

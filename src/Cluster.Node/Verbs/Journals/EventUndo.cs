@@ -1,8 +1,197 @@
+using Akka.Persistence.Replicated.Client;
+using Akka.Persistence.Replicated.Snapshots;
 using Cluster.Node.Verbs.Recovery;
 
 namespace Cluster.Node.Verbs.Journals;
 
-internal static class EventUndo
+/// <summary>
+/// `archive undo --journal NAME --actor ID` (docs/design/journal.md#restore-and-undo). What the mistake has deleted returns first. What it
+/// has added goes only after that, because its snapshot may be the only trace of the deleted events.
+/// </summary>
+/// <param name="after">Null if a drop had begun, which ends with an empty journal.</param>
+internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJournal? after, LiveActor live)
 {
-    public static Task<int> RunAsync(UndoJob job, NamedData.Events named, CancellationToken cancellation) => throw new NotSupportedException();
+    private const string Dropped = "the journal was dropped after the mistake";
+    private const string DeletedLater = "the actor has deleted more after the mistake";
+    private const string Followed = "the actor has persisted or saved a snapshot after the mistake";
+    private const string PastIsLacking = "some of what the actor had before the mistake cannot return";
+    private const string Overtaken = "the actor has written during the undo";
+
+    private readonly ActorComparison _found = new(before, live);
+    private readonly long _highestAfter = after?.HighestOf(live.Id) ?? 0;
+    private readonly long _oldestAfter = after?.EventsFrom(live.Id, first: 1).FirstOrDefault()?.Number ?? (after?.HighestOf(live.Id) ?? 0) + 1;
+    private bool _hasReturned, _hasRetracted;
+
+    private string Id => live.Id;
+
+    public static Task<int> RunAsync(UndoJob job, NamedData.Events named, CancellationToken cancellation)
+    {
+        string id = named.Actor ?? throw new NodeRefusedException("an undo of events needs --actor ID; `cluster journal ids` lists them");
+        return JournalRestore.ConnectAsync(job.Address, job.Before, cancellation, async (port, life) =>
+        {
+            var store = MigrationTarget.OpenStore(port, named.Journal, life);
+            await store.PartitionOf(id).HighestAsync(id); // A closed journal refuses this.
+            using var before = await ArchivedJournal.ReadAsync(job.Before, store, id, life);
+            using var after = await ArchivedJournal.ReadAsync(job.After, store, id, life);
+            if (before.IsClosed || after is { IsClosed: true, IsBeingDropped: false })
+                throw new NodeRefusedException($"{named.Journal} was being dropped or migrated at --since or --until; widen the span");
+            if ((await before.IdsAsync()).Count + (await after.IdsAsync()).Count == 0)
+                throw new NodeRefusedException($"the archive has no actor {id} in {named.Journal} at --since or at --until; nothing was changed");
+            return await new EventUndo(job, before, after.IsBeingDropped ? null : after, new(store, id)).RunAsync(store);
+        });
+    }
+
+    private async Task<int> RunAsync(Store store)
+    {
+        await _found.RunAsync((await ActorComparison.BegunTogetherAsync(before, store, [Id])).Count > 0);
+        var added = await FindAddedAsync();
+        string? obstacle = _found.Highest < _highestAfter ? Dropped : _found.IsSameHistory ? null : ActorComparison.OtherHistory;
+
+        bool isWhole = await ReturnSnapshotsAsync(obstacle);
+        isWhole &= await ReturnEventsAsync(obstacle, added.IsFollowed);
+        await TakeBackAsync(added, obstacle ?? (added.IsFollowed ? Followed : isWhole ? null : PastIsLacking));
+
+        int code = job.Finish();
+        if (_hasReturned) job.Before.Errors.WriteLine($"cluster: {JournalRestore.Advice}");
+        if (_hasRetracted)
+        {
+            job.Before.Errors.WriteLine("cluster: restart the actor if it runs: it fails at its next persist, but a snapshot would bring "
+                + "the mistake back. Rebuild each projection that has read the removed events");
+        }
+
+        return code;
+    }
+
+    private async Task<Added> FindAddedAsync()
+    {
+        var added = new Added();
+        await using var stored = live.EventsAsync(_found.PastHighest + 1, _highestAfter).GetAsyncEnumerator();
+        bool hasStored = await stored.MoveNextAsync();
+        foreach (var row in after?.EventsFrom(Id, _found.PastHighest + 1) ?? [])
+        {
+            while (hasStored && stored.Current.Number < row.Number) hasStored = await stored.MoveNextAsync();
+            if (hasStored && stored.Current.Number == row.Number && row.IsSameAs(stored.Current)) added.Events.Add(row.Number, row.Bytes.Length);
+            else added.GoneEvents.Add(row.Number);
+        }
+
+        added.IsFollowed = await live.EventsAsync(_highestAfter + 1, _found.Highest).AnyAsync();
+        var earlier = before.SnapshotNumbersOf(Id).ToHashSet();
+        foreach (var snapshot in _found.Snapshots.ExceptBy(_found.EqualSnapshots, snapshot => snapshot.Number))
+        {
+            bool isOfMistake = after?.SnapshotAt(Id, snapshot.Number) is { } row && await live.IsSameAsync(snapshot, row);
+            if (!isOfMistake) added.IsFollowed = true;
+            else if (!earlier.Contains(snapshot.Number)) added.Snapshots.Add(snapshot);
+        }
+
+        added.GoneSnapshots.AddRange((after?.SnapshotNumbersOf(Id) ?? []).Except(earlier).Except(added.Snapshots.Select(one => one.Number)));
+        return added;
+    }
+
+    /// <summary>Returns whether the journal has all earlier snapshots now.</summary>
+    private async Task<bool> ReturnSnapshotsAsync(string? obstacle)
+    {
+        bool isWhole = true;
+        foreach (long number in before.SnapshotNumbersOf(Id))
+        {
+            bool isEqual = _found.EqualSnapshots.BinarySearch(number) >= 0;
+            SourceRow old = before.SnapshotAt(Id, number)!;
+            bool isUntouched = after?.SnapshotAt(Id, number) is { } left && left.Time == old.Time && left.Bytes.SequenceEqual(old.Bytes);
+            if (isUntouched || isEqual)
+            {
+                if (!isUntouched) job.Note(UndoEffect.Unchanged, SnapshotAt(number));
+                isWhole &= isEqual;
+                continue;
+            }
+
+            string? conflict = obstacle ?? (_found.DifferentSnapshots.Contains(number) ? ActorComparison.Taken : null);
+            if (conflict is null && !job.IsDryRun && !await _found.RestoreSnapshotAsync(number)) conflict = Overtaken;
+            job.Note(conflict is null ? UndoEffect.Restored : UndoEffect.Conflict, SnapshotAt(number), conflict);
+            isWhole &= conflict is null;
+        }
+
+        return isWhole;
+    }
+
+    /// <summary>Returns whether the journal has all earlier events now.</summary>
+    private async Task<bool> ReturnEventsAsync(string? obstacle, bool isFollowed)
+    {
+        // A deletion takes the oldest events, and a drop takes all. So the mistake has removed those before the first that it has left.
+        bool hasKeptAny = after?.EventsFrom(Id, first: 1).FirstOrDefault() is { } kept
+            && before.EventsFrom(Id, kept.Number).FirstOrDefault() is { } old && (old.Number, old.Time) == (kept.Number, kept.Time);
+        long removedThrough = hasKeptAny ? _oldestAfter - 1 : _found.PastHighest;
+        string? earlierObstacle = obstacle ?? (_found.Oldest > _oldestAfter ? DeletedLater
+            : isFollowed && _found.Oldest > _found.PastHighest + 1 ? ActorComparison.WouldLeaveHole
+            : null);
+        var (earlier, later) = (_found.Earlier.Steps, _found.Later.Steps);
+        int earlierDone = earlierObstacle is not null ? 0 : job.IsDryRun ? earlier.Count : await _found.RestoreEarlierAsync();
+        int laterDone = obstacle is not null ? 0 : job.IsDryRun ? later.Count : await _found.RestoreLaterAsync();
+        _hasReturned = !job.IsDryRun && earlierDone + laterDone > 0;
+
+        NoteRemoved(UndoEffect.Conflict, earlier.SkipLast(earlierDone), earlierObstacle ?? Overtaken);
+        NoteRemoved(UndoEffect.Restored, earlier.TakeLast(earlierDone));
+        NoteRemoved(UndoEffect.Unchanged, _found.Equal.Steps);
+        NoteRemoved(UndoEffect.Conflict, _found.Different.Steps, ActorComparison.Taken);
+        NoteRemoved(UndoEffect.Restored, later.Take(laterDone));
+        NoteRemoved(UndoEffect.Conflict, later.Skip(laterDone), obstacle ?? Overtaken);
+        return earlierDone == earlier.Count && laterDone == later.Count && _found.Different.IsEmpty;
+
+        void NoteRemoved(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null) => Note(effect,
+            from step in steps where step.First <= removedThrough select step with { Last = Math.Min(step.Last, removedThrough) }, reason);
+    }
+
+    /// <summary>The newest first, so that the rest is always a state that the actor has had.</summary>
+    private async Task TakeBackAsync(Added added, string? conflict)
+    {
+        foreach (long number in added.GoneSnapshots) job.Note(UndoEffect.Unchanged, SnapshotAt(number));
+        foreach (var snapshot in added.Snapshots)
+        {
+            if (conflict is null && !job.IsDryRun) await live.DropSnapshotAsync(snapshot);
+            job.Note(conflict is null ? UndoEffect.Removed : UndoEffect.Conflict, SnapshotAt(snapshot.Number), conflict);
+        }
+
+        var steps = added.Events.Steps;
+        int done = conflict is not null ? 0 : job.IsDryRun ? steps.Count : await RetractAsync(steps);
+        Note(UndoEffect.Conflict, steps.SkipLast(done), conflict ?? Overtaken);
+        Note(UndoEffect.Removed, steps.TakeLast(done));
+
+        // Events that the actor has deleted live on in what has followed them. Those that an earlier run has removed do not.
+        var gone = added.GoneEvents.Steps.ToLookup(step => added.IsFollowed && step.First < _found.Oldest);
+        Note(UndoEffect.Conflict, gone[true], Followed);
+        Note(UndoEffect.Unchanged, gone[false]);
+    }
+
+    /// <summary>Returns how many steps it has removed.</summary>
+    private async Task<int> RetractAsync(List<EventRange> steps)
+    {
+        // The mistake may have deleted its own events. A running actor still has them in its state.
+        if (steps is [] && _found.Highest == _highestAfter && _highestAfter > _found.PastHighest)
+            _hasRetracted = await live.UseUpAsync(_highestAfter + 1, _highestAfter);
+
+        int done = 0;
+        while (done < steps.Count && await live.RetractAsync(steps[^(done + 1)], _found.Highest + done)) done++;
+        _hasRetracted |= done > 0;
+        return done;
+    }
+
+    private string SnapshotAt(long number) => $"snapshot {number} of {Id}";
+
+    private void Note(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null)
+    {
+        foreach (var range in EventRanges.Join(steps)) job.Note(effect, range.Describe(Id), reason, range.Count);
+    }
+
+    /// <summary>What the mistake has added, and whether the journal still has it.</summary>
+    private sealed class Added
+    {
+        public EventRanges Events { get; } = new();
+
+        public EventRanges GoneEvents { get; } = new();
+
+        public List<StoredSnapshots.Listed> Snapshots { get; } = [];
+
+        public List<long> GoneSnapshots { get; } = [];
+
+        /// <summary>A later event or snapshot was made from a state that includes the mistake.</summary>
+        public bool IsFollowed { get; set; }
+    }
 }

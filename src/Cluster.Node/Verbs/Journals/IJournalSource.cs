@@ -1,9 +1,20 @@
+using Akka.Persistence.Replicated.Client;
+using Entry = Akka.Persistence.Replicated.Client.Entry;
+
 namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>An event or snapshot of the source, in the journal's format.</summary>
 /// <param name="Time">An event's time in the journal, or a snapshot's timestamp.</param>
 /// <param name="Bytes">An event's body or a snapshot's payload. Empty for an event that is marked as deleted.</param>
-internal sealed record SourceRow(string Id, long Number, long Time, string[] Tags, byte[] Bytes);
+internal sealed record SourceRow(string Id, long Number, long Time, string[] Tags, byte[] Bytes)
+{
+    /// <summary>Whether a stored event is this one, byte for byte.</summary>
+    public bool IsSameAs(Entry stored) => stored.TakeNumber() == Time && stored.TakeNumber() == Tags.Length
+        && Tags.All(tag => stored.TakeText() == tag) && stored.Rest.Span.SequenceEqual(Bytes);
+
+    /// <summary>As an event of JOURNAL.IMPORT or JOURNAL.AMEND.</summary>
+    public void AddTo(Request request) => request.Add(Id).Add(Time).Add(Number).Add(Tags.Length).Add(Request.Of(Tags)).Add(Bytes);
+}
 
 /// <summary>
 /// What a <see cref="Migration"/> copies. An event's ordering is its time above that of C87. Rows come in pages, of which none is empty.

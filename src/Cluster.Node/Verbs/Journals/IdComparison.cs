@@ -2,7 +2,6 @@ using Akka.Persistence;
 using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Queries;
 using Akka.Persistence.Replicated.Snapshots;
-using Entry = Akka.Persistence.Replicated.Client.Entry;
 
 namespace Cluster.Node.Verbs.Journals;
 
@@ -24,9 +23,6 @@ internal sealed class IdComparison(IJournalSource source, MigrationTarget target
         return events is null || snapshots is null ? null : (events.Value, snapshots.Value);
     }
 
-    private static bool AreEqual(SourceRow row, Entry stored) => stored.TakeNumber() == row.Time && stored.TakeNumber() == row.Tags.Length
-        && row.Tags.All(tag => stored.TakeText() == tag) && stored.Rest.Span.SequenceEqual(row.Bytes);
-
     private async Task<long?> CompareEventsAsync()
     {
         string series = SeriesNames.Events(id);
@@ -41,7 +37,7 @@ internal sealed class IdComparison(IJournalSource source, MigrationTarget target
                 for (; hasCopy && copies.Current.Number < row.Number; hasCopy = await copies.MoveNextAsync())
                     surplus = copies.Current.Number;
                 bool isThere = hasCopy && copies.Current.Number == row.Number;
-                if (!isThere || !AreEqual(row, copies.Current)) missing.Add(row);
+                if (!isThere || !row.IsSameAs(copies.Current)) missing.Add(row);
                 if (isThere) hasCopy = await copies.MoveNextAsync();
                 count++;
             }

@@ -43,15 +43,8 @@ internal sealed class MigrationTarget(Store store, string source)
     public static async Task<MigrationTarget> ClaimAsync(Store store, string source, bool mayRepeat)
     {
         var target = new MigrationTarget(store, source);
-        string[] states = await Task.WhenAll(store.Partitions.Select(async partition =>
-            Request.Utf8.GetString((await partition.CallAsync(Request.Of("JOURNAL.STATE", partition.Key))).Bytes!)));
-        if (Array.Find(states, state => state != "" && state.Split(' ', 2)[^1] != source) is { } other)
-            throw Refusal(other[0] == PartitionState.Dropping ? "is being dropped" : $"is a copy of {other.Split(' ', 2)[^1]}");
-
-        Partition[] unclaimed = [.. store.Partitions.Where(partition => states[partition.Number] == "")];
-        if ((await Task.WhenAll(unclaimed.Select(partition => PeekAsync(partition, SeriesNames.Ids)))).Any(last => last > 0)
-            || (await SnapshotIdsAsync(unclaimed)).Count > 0)
-            throw Refusal("has been written by an application");
+        string[] states = await StatesAsync(store);
+        if (await ObstacleAsync(store, states, source) is { } obstacle) throw Refusal(store, obstacle);
         // The old tables may have been emptied since, and the new application may be reading.
         if (!mayRepeat && states.All(state => state.StartsWith((char)PartitionState.Migrated)))
         {
@@ -62,14 +55,29 @@ internal sealed class MigrationTarget(Store store, string source)
         if (!await target.ReplaceAsync(number => (states[number], target.Claim)))
         {
             await target.ReplaceAsync(number => (target.Claim, states[number]));
-            throw Refusal("has just been changed by an application or another migration");
+            throw Refusal(store, "has just been changed by an application or another migration");
         }
 
         return target;
-
-        NodeRefusedException Refusal(string cause) => new($"the journal {store.Settings.Name} {cause}: choose another name, "
-            + $"or delete all of it with `cluster journal drop {store.Settings.Name}`");
     }
+
+    public static Task<string[]> StatesAsync(Store store) => Task.WhenAll(store.Partitions.Select(async partition =>
+        Request.Utf8.GetString((await partition.CallAsync(Request.Of("JOURNAL.STATE", partition.Key))).Bytes!)));
+
+    /// <summary>Why a copy from that source cannot claim the journal. Null if it can.</summary>
+    public static async Task<string?> ObstacleAsync(Store store, string[] states, string source)
+    {
+        if (Array.Find(states, state => state != "" && state.Split(' ', 2)[^1] != source) is { } other)
+            return other[0] == PartitionState.Dropping ? "is being dropped" : $"is a copy of {other.Split(' ', 2)[^1]}";
+
+        Partition[] unclaimed = [.. store.Partitions.Where(partition => states[partition.Number] == "")];
+        bool isWritten = (await Task.WhenAll(unclaimed.Select(partition => PeekAsync(partition, SeriesNames.Ids)))).Any(last => last > 0)
+            || (await SnapshotIdsAsync(unclaimed)).Count > 0;
+        return isWritten ? "has been written by an application" : null;
+    }
+
+    public static NodeRefusedException Refusal(Store store, string cause) => new($"the journal {store.Settings.Name} {cause}: "
+        + $"choose another name, or delete all of it with `cluster journal drop {store.Settings.Name}`");
 
     public static async Task<long> PeekAsync(Partition partition, string series) =>
         (await partition.CallAsync(Request.Of("JOURNAL.PEEK", partition.Key, series))).Number;
@@ -101,8 +109,7 @@ internal sealed class MigrationTarget(Store store, string source)
         for (var left = new Queue<SourceRow>(rows); left.Count > 0;)
         {
             var request = Request.Of("JOURNAL.IMPORT", rows.Key.Key, Claim);
-            while (request.Length < Appender.CommandBytes && left.TryDequeue(out var row))
-                request.Add(row.Id).Add(row.Time).Add(row.Number).Add(row.Tags.Length).Add(Request.Of(row.Tags)).Add(row.Bytes);
+            while (request.Length < Appender.CommandBytes && left.TryDequeue(out var row)) row.AddTo(request);
             await rows.Key.CallAsync(request);
         }
     }));

@@ -40,11 +40,12 @@ internal sealed class RestoreReview(IfDifferent choice, bool isDryRun, Listing<P
     public long this[Presence presence] => listing[presence];
 
     /// <param name="item">Its kind and name, such as `key user:7`.</param>
-    public void Note(Presence presence, string item, string? reason = null)
+    /// <param name="count">More than one if the line stands for a range.</param>
+    public void Note(Presence presence, string item, string? reason = null, long count = 1)
     {
-        listing.Count(presence);
         bool isKept = presence == Presence.Different && choice == IfDifferent.Keep;
-        bool isRefused = presence == Presence.Different && choice == IfDifferent.Refuse && listing[presence] <= RefusedShownMax;
+        bool isRefused = presence == Presence.Different && choice == IfDifferent.Refuse && listing[presence] < RefusedShownMax;
+        listing.Count(presence, count);
         if (isDryRun || isKept || isRefused) listing.Show(presence, item, reason);
     }
 
@@ -58,10 +59,10 @@ internal sealed class RestoreReview(IfDifferent choice, bool isDryRun, Listing<P
     }
 
     /// <summary>The application has written a missing item since the comparison. That write stays.</summary>
-    public void NoteOvertaken(string item)
+    public void NoteOvertaken(string item, long count = 1)
     {
-        listing.Count(Presence.Missing, -1);
-        listing.Count(Presence.Different);
+        listing.Count(Presence.Missing, -count);
+        listing.Count(Presence.Different, count);
         listing.Show(Presence.Different, item, "it was written during the restore, and stays");
     }
 

@@ -38,9 +38,10 @@ internal sealed record UndoJob(
 {
     /// <summary>In a real run, call it after the write, when the effect is known.</summary>
     /// <param name="item">Its kind and name, such as `key user:7`.</param>
-    public void Note(UndoEffect effect, string item, string? reason = null)
+    /// <param name="count">More than one if the line stands for a range.</param>
+    public void Note(UndoEffect effect, string item, string? reason = null, long count = 1)
     {
-        Listing.Count(effect);
+        Listing.Count(effect, count);
         if (IsDryRun || effect == UndoEffect.Conflict) Listing.Show(effect, item, reason);
     }
 

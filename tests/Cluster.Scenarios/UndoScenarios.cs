@@ -48,8 +48,8 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
         var past = await Orders.ToListAsync();
         string[] restore = [.. Source, "--time", Now(), "--bucket", "shop", "--collection", nameof(Order)];
 
-        // Two transactions have the documents, and the third has the rules of the index.
-        (string, int)[] steps = [("/status", 2), ("/index", 1), ("/transaction", 1), ("/transaction", 2), ("/transaction", 3)];
+        // The first transaction asks for the next id. Two have the documents, and the last has the rules of the index.
+        (string, int)[] steps = [("/status", 2), ("/index", 1), ("/transaction", 2), ("/transaction", 3), ("/transaction", 4)];
         foreach (bool killsLeader in new[] { false, true })
         {
             foreach (var (text, times) in steps)
@@ -108,8 +108,9 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
         await Orders.ReplaceAsync(new(4, "a", 2, default));
         await Orders.InsertAsync(new(0, "b", 2, default));
         string text = await RunAsync(1, [.. into, "--bucket", "shop", "--collection", nameof(Order), "--only-missing"]);
-        Assert.Matches("(?s)1 documents of Order .*; 1 exist.*document 1 of Order was not .*document 2 of Order was not", text);
-        Assert.Contains("document 2 of Order", await RunAsync(1, [.. into, "--bucket", "shop", "--collection", nameof(Order)]));
+        Assert.Matches("(?s)document 1 of Order: it was not .*document 2 of Order: it was not.*1 documents of Order .*; 1 differ", text);
+        text = await RunAsync(1, [.. into, "--bucket", "shop", "--collection", nameof(Order), "--replace"]);
+        Assert.Contains("document 2 of Order", text);
         Assert.Equal(["1a", "3c", "4d", "5b"], (await Orders.OrderBy(order => order.Id).ToListAsync()).Select(own => own.Id + own.Mail));
 
         await SucceedsAsync([.. into, "--bucket", "older", "--as", "copy"]);
@@ -122,7 +123,7 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
         Assert.Contains("4", await SucceedsAsync("bucket", "count", In("shop.db"), "--collection", nameof(Order)));
         Assert.Contains("has no bucket", await RunAsync(2, [.. into, "--bucket", "sho"]));
 
-        Assert.Contains("written by an application", await RunAsync(2, [.. into, "--journal", "diary"]));
+        Assert.Contains("0 events and 0 snapshots were written", await SucceedsAsync([.. into, "--journal", "diary"]));
         Assert.Contains("has no journal", await RunAsync(2, [.. into, "--journal", "diar"]));
         string[] asCopy = ["--journal", "diary", "--as", "copy"];
         using (var relay = new TrippingRelay(node.HttpAddress.Port - 1, "JOURNAL.SAVE", 1))

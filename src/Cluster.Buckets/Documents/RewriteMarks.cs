@@ -10,7 +10,7 @@ namespace Cluster.Buckets.Documents;
 /// </summary>
 internal readonly struct RewriteMarks(MetaPage meta)
 {
-    /// <summary>Where they begin in <see cref="MetaPage.Catalog"/>. Definitions of indexes that reach so far leave no room for them.</summary>
+    /// <summary>Where they begin in <see cref="MetaPage.Catalog"/>. Definitions that reach so far leave no room for them.</summary>
     public const int Offset = MetaPage.CatalogSize - HeaderSize - RangesMax * RangeSize;
 
     private const int HeaderSize = sizeof(long) + sizeof(int), RangeSize = sizeof(uint) + 2 * sizeof(long), RangesMax = 100;
@@ -35,7 +35,10 @@ internal readonly struct RewriteMarks(MetaPage meta)
         var ranges = Ranges;
         int nearest = -1;
         for (int i = 0; i < ranges.Length; i++)
-            if (ranges[i].Collection == name && (nearest < 0 || ranges[i].DistanceTo(record) < ranges[nearest].DistanceTo(record))) nearest = i;
+        {
+            if (ranges[i].Collection != name) continue;
+            if (nearest < 0 || ranges[i].DistanceTo(record) < ranges[nearest].DistanceTo(record)) nearest = i;
+        }
 
         if (nearest >= 0 && (ranges[nearest].DistanceTo(record) <= 1 || Count >= SharedRangesMax))
         {
@@ -57,10 +60,12 @@ internal readonly struct RewriteMarks(MetaPage meta)
     {
         if (Sequence != meta.Commit.Sequence) return [];
         uint name = HashOf(collection);
-        return [.. Ranges.ToArray().Where(one => one.Collection == name || one.Collection == AnyCollection).Select(one => (one.First, one.Last))];
+        var ranges = Ranges.ToArray().Where(one => one.Collection == name || one.Collection == AnyCollection);
+        return [.. ranges.Select(one => (one.First, one.Last))];
     }
 
-    private static uint HashOf(string? collection) => collection is null ? NoCollection : Crc32C.Compute(CollectionList.KeyOf(collection)) | 1;
+    private static uint HashOf(string? collection) =>
+        collection is null ? NoCollection : Crc32C.Compute(CollectionList.KeyOf(collection)) | 1;
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct RecordRange(uint Collection, long First, long Last)

@@ -163,8 +163,13 @@ internal ref struct Series(Keyspace keys)
         int bytes = _path.Length - node;
         if (bytes < 2 * (height == 1 ? LeafBytes : BranchBytes)) return null;
         SeriesEntry? cut = null;
-        for (int at = node; at < node + bytes / 2 && SeriesEntry.At(_path.Span, at) is var entry && entry.End < _path.Length; at = entry.End)
-            cut = entry;
+        for (int at = node; at < node + bytes / 2;)
+        {
+            var entry = SeriesEntry.At(_path.Span, at);
+            if (entry.End < _path.Length) cut = entry;
+            at = entry.End;
+        }
+
         return cut;
     }
 

@@ -27,7 +27,8 @@ internal static class EveryWrite
         JOURNAL.APPEND j 0 cart 3 1 0 one 2 2 red blue two 3 0 three | JOURNAL.DELETE j cart 1 | JOURNAL.APPEND j 0 other 2 1 0 a 2 0 b
         JOURNAL.TRIM j other 1 | JOURNAL.SAVE j cart 3 7 1000 0 1 state | JOURNAL.DROP j cart 3 7 | JOURNAL.LEASE j name holder 1000
         JOURNAL.CLOSE a 1 j | JOURNAL.CLAIM k  m1 | JOURNAL.IMPORT k m1 old 5000 1 0 imported | JOURNAL.FORGET k none 1 m1
-        JOURNAL.CLAIM k m1 d1 | JOURNAL.ERASE 0 k
+        JOURNAL.CLAIM k m1 d1 | JOURNAL.ERASE 0 k | JOURNAL.AMEND j OLDEST 2 other 5000 1 0 back
+        JOURNAL.SAVENX j cart 3 8 1000 0 1 state 3
         """);
 
     public static readonly string[] OnKeys = Lines($$"""

@@ -43,7 +43,7 @@ public sealed class FeedClientTests(RunningNode node) : MoveFixture(node)
         using var feed = await CreateAsync();
         await ReadAsync(feed, FeedRange.FromNow);
         Assert.Empty(await EveryWrite.RunAsync(Port, 0, "", EveryWrite.OnJournals));
-        string[] kept = ["addevent j cart 2 red blue two", "addevent j cart 3 three", "addevent j other 2 b"];
+        string[] kept = ["addevent j cart 2 red blue two", "addevent j cart 3 three", "addevent j other 1 back", "addevent j other 2 b"];
         string[] passing =
         [
             "addevent j cart 1 one", "deleteevents j cart 1 1", "addevent j other 1 a", "deleteevents j other 1 1",

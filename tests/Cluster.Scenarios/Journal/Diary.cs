@@ -27,11 +27,22 @@ internal sealed class Diary(TestCluster cluster, string journal) : IAsyncDisposa
         await writer.GracefulStop(Poll.Patience);
     }
 
+    /// <summary>An actor that has recovered and keeps running. The function lets it persist.</summary>
+    public async Task<Func<string[], Task>> StartAsync(string id)
+    {
+        var writer = _system.ActorOf(Props.Create(() => new Writer(id)));
+        await writer.Ask(true, Poll.Patience);
+        return events => writer.Ask(events, Poll.Patience);
+    }
+
+    /// <summary>The id, its highest number, and what it has recovered.</summary>
+    public Task<string> RecoverAsync(string id) => _system.ActorOf(Props.Create(() => new Writer(id))).Ask<string>(true, Poll.Patience);
+
     /// <summary>What each id recovers, then all events and those with the tag even, with their offsets.</summary>
     public async Task<List<string>> DescribeAsync(params string[] ids)
     {
         var lines = new List<string>();
-        foreach (string id in ids) lines.Add(await _system.ActorOf(Props.Create(() => new Writer(id))).Ask<string>(true, Poll.Patience));
+        foreach (string id in ids) lines.Add(await RecoverAsync(id));
         var queries = _system.ReadJournalFor<ReplicatedReadJournal>(ReplicatedReadJournal.Identifier);
         foreach (var query in new[] { queries.CurrentAllEvents(Offset.NoOffset()), queries.CurrentEventsByTag("even", Offset.NoOffset()) })
         {
@@ -57,6 +68,7 @@ internal sealed class Diary(TestCluster cluster, string journal) : IAsyncDisposa
             Command<bool>(_ => Sender.Tell($"{id} {LastSequenceNr} {string.Join(',', _recovered)}"));
             Command<string[]>(texts =>
             {
+                _asker = Sender;
                 PersistAll(texts.Select(object (text, i) => i % 2 == 0 ? new Tagged(text, ["even"]) : text), _ => { });
                 DeferAsync(true, done => Sender.Tell(done));
             });
@@ -68,6 +80,8 @@ internal sealed class Diary(TestCluster cluster, string journal) : IAsyncDisposa
         }
 
         public override string PersistenceId { get; }
+
+        protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => _asker.Tell(new Status.Failure(cause));
 
         private void Begin(Action work)
         {

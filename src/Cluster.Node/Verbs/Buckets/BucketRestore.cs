@@ -66,6 +66,7 @@ internal static class BucketRestore
         if (named.Collection is null) return past.Own.Collections.IsPublished ? past.Collections : [past.Own];
         return past.Collections.Find(one => one.Name == named.Collection && one.DocumentRoot != 0) is { } found
             ? [found]
-            : throw new NodeRefusedException($"{named.Bucket} had no collection {named.Collection} at {moment.Request}; nothing was changed");
+            : throw new NodeRefusedException(
+                $"{named.Bucket} had no collection {named.Collection} at {moment.Request}; nothing was changed");
     }
 }

@@ -25,8 +25,8 @@ internal static class BucketUndo
             using var rehearsal = new FileChannel(present.Bucket, ownsBucket: false);
             if (!job.IsDryRun && past.Own.Mapping != present.Bucket.RecordedMapping && mistakes.Exists(mistake => !mistake.IsDroppedLater))
                 await live.TakeMappingAsync(past.Own, cancellation);
-            foreach (var mistake in mistakes)
-                await new CollectionUndo(job, mistake, past, new(job.IsDryRun ? rehearsal : live.Channel, mistake.Name, cancellation)).RunAsync();
+            var target = job.IsDryRun ? rehearsal : live.Channel;
+            foreach (var one in mistakes) await new CollectionUndo(job, one, past, new(target, one.Name, cancellation)).RunAsync();
             return job.Finish();
         }
         catch (BucketException e)
@@ -50,7 +50,8 @@ internal static class BucketUndo
                     + "began; nothing was changed. Restore it under another name: `cluster archive restore --as`");
             }
 
-            mistakes = [.. NamesOf(named, past, left).Select(name => new CollectionMistake(name, past, left, now)).Where(one => !one.IsEmpty)];
+            mistakes = NamesOf(named, past, left).ConvertAll(name => new CollectionMistake(name, past, left, now));
+            mistakes.RemoveAll(mistake => mistake.IsEmpty);
         }
 
         using var later = new LaterTransactions(named.Bucket, after, mistakes);
@@ -63,10 +64,11 @@ internal static class BucketUndo
     {
         if (before.Own.Sequence == 0 && after.Own.Sequence == 0)
             throw new NodeRefusedException($"the archive has no bucket {named.Bucket} at --since or at --until; nothing was changed");
-        List<string?> all = [.. before.Collections.Concat(after.Collections).Select(one => one.Name).Distinct().Order(StringComparer.Ordinal)];
+        List<string?> all = [.. before.Collections.Concat(after.Collections).Select(one => one.Name).Distinct()];
         if (named.Collection is null) return [null, .. all];
         return all.Contains(named.Collection)
             ? [named.Collection]
-            : throw new NodeRefusedException($"{named.Bucket} had no collection {named.Collection} at --since or at --until; nothing was changed");
+            : throw new NodeRefusedException(
+                $"{named.Bucket} had no collection {named.Collection} at --since or at --until; nothing was changed");
     }
 }

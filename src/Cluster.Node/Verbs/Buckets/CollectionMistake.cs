@@ -81,7 +81,8 @@ internal sealed class CollectionMistake
 
     public bool HasLaterInserts { get; private set; }
 
-    public static BucketIndex? IndexOf(Catalog catalog, string name) => Array.Find(catalog.Indexes, index => index.Name == name)?.Describe();
+    public static BucketIndex? IndexOf(Catalog catalog, string name) =>
+        Array.Find(catalog.Indexes, index => index.Name == name)?.Describe();
 
     public bool IsIndexChangedLater(string name) => _laterIndexes.Contains(name);
 
@@ -110,7 +111,8 @@ internal sealed class CollectionMistake
         foreach (var document in Documents.Where(one => !one.IsWrittenLater))
         {
             StoredDocument? was = previous.Find(old, document.Id), stored = next.Find(now, document.Id);
-            if (was?.Record != stored?.Record || !(was?.Bson).AsSpan().SequenceEqual(stored?.Bson)) NoteChange(document, stored is null, time);
+            if (was?.Record != stored?.Record || !(was?.Bson).AsSpan().SequenceEqual(stored?.Bson))
+                NoteChange(document, stored is null, time);
         }
 
         // An expiry that the mistake has caused belongs to the mistake, although it deletes later.

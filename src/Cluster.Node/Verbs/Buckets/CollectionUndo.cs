@@ -33,6 +33,8 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
     private static UndoEffect EffectOf(bool existed, bool exists) =>
         !existed ? UndoEffect.Removed : exists ? UndoEffect.Reverted : UndoEffect.Restored;
 
+    private static int BytesOf(TouchedDocument document) => document.Wanted?.Bytes ?? TargetCollection.KeyOf(document.Id).Length;
+
     private bool HasLostRules(StoredIndex index) => StoredIndex.Find(mistake.After.Indexes, index.Name)?.LoadRules is null;
 
     /// <summary>False if documents violate it, and it is not yet noted.</summary>
@@ -102,8 +104,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         }
 
         var handover = new KeyHandover(due);
-        foreach (var some in TargetCollection.InRequests(handover.Singly, one => one.Wanted?.Bytes ?? TargetCollection.KeyOf(one.Id).Length))
-            await target.WriteAsync(some, StepOf, Note);
+        foreach (var some in TargetCollection.InRequests(handover.Singly, BytesOf)) await target.WriteAsync(some, StepOf, Note);
         foreach (var group in handover.Together) await WriteTogetherAsync(group);
     }
 
@@ -129,7 +130,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         _ => target.Replace(WantedOf(document), document.FoundVersion),
     };
 
-    /// <summary>All give up their keys before any takes one. A document that is refused stays, and the others try again without it.</summary>
+    /// <summary>All give up their keys before any takes one. One that is refused stays, and the others try again without it.</summary>
     private async Task WriteTogetherAsync(List<TouchedDocument> group)
     {
         while (group.Count > 0)

@@ -83,12 +83,15 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
         static string NameOf(BucketIndex index) => index.Fields;
     }
 
+    private BsonDocument StepOf(StoredDocument document) =>
+        review.Replaces ? target.Replace(document, version: null) : target.Insert(document);
+
     private async Task<List<(long Record, string Reason)>> WriteAsync(IEnumerable<StoredDocument> documents)
     {
         List<(long, string)> refused = [];
         foreach (var some in InRequests(documents))
         {
-            await target.WriteAsync(some, one => review.Replaces ? target.Replace(one, version: null) : target.Insert(one), (one, refusal) =>
+            await target.WriteAsync(some, StepOf, (one, refusal) =>
             {
                 if (refusal is null) Written++;
                 else refused.Add((one.Record, TargetCollection.ReasonOf(refusal)));

@@ -96,7 +96,8 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
     public BsonDocument Step(string command, BsonDocument arguments) => In(arguments).Add("command", command);
 
     /// <summary>It fails if the id is taken.</summary>
-    public BsonDocument Insert(StoredDocument document) => Step("insert", new("documents", new BsonArray { RawBson.Decode(document.Bson) }));
+    public BsonDocument Insert(StoredDocument document) =>
+        Step("insert", new("documents", new BsonArray { RawBson.Decode(document.Bson) }));
 
     /// <param name="version">That of the document which it may replace; null for any, or none.</param>
     public BsonDocument Replace(StoredDocument document, string? version) => Step("replace", new()
@@ -113,10 +114,11 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
     public IEnumerable<BsonDocument> Ensure(BucketIndex index)
     {
         yield return Step("index", new() { ["fields"] = index.Fields, ["unique"] = index.Unique, ["sparse"] = index.Sparse });
-        if (index.ExpireAfterSeconds is { } seconds) yield return Step("set-expiry", new() { ["field"] = index.Fields, ["seconds"] = seconds });
+        if (index.ExpireAfterSeconds is { } seconds)
+            yield return Step("set-expiry", new() { ["field"] = index.Fields, ["seconds"] = seconds });
     }
 
-    /// <summary>Returns the result of each step. A single index goes as its own command, which may take longer than a transaction.</summary>
+    /// <summary>Returns the result of each step. A single index goes as its own command, which has a longer timeout.</summary>
     public async Task<BsonArray> CommitAsync(IEnumerable<BsonDocument> steps)
     {
         BsonArray commands = [.. steps];

@@ -87,7 +87,8 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
         byte[]? id = actor is null ? null : Request.Utf8.GetBytes(actor);
         return key =>
         {
-            if (!SystemKeys.Contains(key) || JournalKeys.Split(key, out var partition, out var owner) is not (> 0 and var kind)) return false;
+            if (!SystemKeys.Contains(key)) return false;
+            if (JournalKeys.Split(key, out var partition, out var owner) is not (> 0 and var kind)) return false;
             if (id is not null && kind is not (JournalKeys.Ids or JournalKeys.State) && !owner.SequenceEqual(id)) return false;
             foreach (byte[] name in names)
                 if (partition.SequenceEqual(name)) return true;
@@ -134,7 +135,8 @@ internal sealed class ArchivedJournal(ArchivedKeys keys, string[] partitions) : 
         }
     }
 
-    private bool HasState(byte state) => partitions.Any(one => keys.Get(KeyOf(one, JournalKeys.State)) is [var first, ..] && first == state);
+    private bool HasState(byte state) =>
+        partitions.Any(one => keys.Get(KeyOf(one, JournalKeys.State)) is [var first, ..] && first == state);
 
     /// <param name="owner">The id that chooses the partition.</param>
     private byte[] KeyOf(string owner, byte kind, string name) =>

@@ -19,10 +19,12 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
 
     private readonly ActorComparison _found = new(before, live);
     private readonly long _highestAfter = after?.HighestOf(live.Id) ?? 0;
-    private readonly long _oldestAfter = after?.EventsFrom(live.Id, first: 1).FirstOrDefault()?.Number ?? (after?.HighestOf(live.Id) ?? 0) + 1;
+    private readonly SourceRow? _firstAfter = after?.EventsFrom(live.Id, first: 1).FirstOrDefault();
     private bool _hasReturned, _hasRetracted;
 
     private string Id => live.Id;
+
+    private long OldestAfter => _firstAfter?.Number ?? _highestAfter + 1;
 
     public static Task<int> RunAsync(UndoJob job, NamedData.Events named, CancellationToken cancellation)
     {
@@ -36,7 +38,7 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
             if (before.IsClosed || after is { IsClosed: true, IsBeingDropped: false })
                 throw new NodeRefusedException($"{named.Journal} was being dropped or migrated at --since or --until; widen the span");
             if ((await before.IdsAsync()).Count + (await after.IdsAsync()).Count == 0)
-                throw new NodeRefusedException($"the archive has no actor {id} in {named.Journal} at --since or at --until; nothing was changed");
+                throw new NodeRefusedException($"the archive has no actor {id} in {named.Journal} at --since or at --until");
             return await new EventUndo(job, before, after.IsBeingDropped ? null : after, new(store, id)).RunAsync(store);
         });
     }
@@ -70,7 +72,8 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
         foreach (var row in after?.EventsFrom(Id, _found.PastHighest + 1) ?? [])
         {
             while (hasStored && stored.Current.Number < row.Number) hasStored = await stored.MoveNextAsync();
-            if (hasStored && stored.Current.Number == row.Number && row.IsSameAs(stored.Current)) added.Events.Add(row.Number, row.Bytes.Length);
+            bool isStored = hasStored && stored.Current.Number == row.Number && row.IsSameAs(stored.Current);
+            if (isStored) added.Events.Add(row.Number, row.Bytes.Length);
             else added.GoneEvents.Add(row.Number);
         }
 
@@ -83,7 +86,8 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
             else if (!earlier.Contains(snapshot.Number)) added.Snapshots.Add(snapshot);
         }
 
-        added.GoneSnapshots.AddRange((after?.SnapshotNumbersOf(Id) ?? []).Except(earlier).Except(added.Snapshots.Select(one => one.Number)));
+        var saved = (after?.SnapshotNumbersOf(Id) ?? []).Except(earlier);
+        added.GoneSnapshots.AddRange(saved.Except(added.Snapshots.Select(snapshot => snapshot.Number)));
         return added;
     }
 
@@ -116,10 +120,10 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     private async Task<bool> ReturnEventsAsync(string? obstacle, bool isFollowed)
     {
         // A deletion takes the oldest events, and a drop takes all. So the mistake has removed those before the first that it has left.
-        bool hasKeptAny = after?.EventsFrom(Id, first: 1).FirstOrDefault() is { } kept
+        bool hasKeptAny = _firstAfter is { } kept
             && before.EventsFrom(Id, kept.Number).FirstOrDefault() is { } old && (old.Number, old.Time) == (kept.Number, kept.Time);
-        long removedThrough = hasKeptAny ? _oldestAfter - 1 : _found.PastHighest;
-        string? earlierObstacle = obstacle ?? (_found.Oldest > _oldestAfter ? DeletedLater
+        long removedThrough = hasKeptAny ? OldestAfter - 1 : _found.PastHighest;
+        string? earlierObstacle = obstacle ?? (_found.Oldest > OldestAfter ? DeletedLater
             : isFollowed && _found.Oldest > _found.PastHighest + 1 ? ActorComparison.WouldLeaveHole
             : null);
         var (earlier, later) = (_found.Earlier.Steps, _found.Later.Steps);

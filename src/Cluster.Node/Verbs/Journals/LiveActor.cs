@@ -59,7 +59,7 @@ internal sealed class LiveActor(Store store, string id)
 
     private SourceRow Unused(long number) => new(id, number, Time: 0, [], []);
 
-    /// <summary>A command whose reply was lost is repeated, and then fails its condition. The stored events show what has happened.</summary>
+    /// <summary>A command whose reply was lost is repeated, and then fails its condition. The stored events then tell.</summary>
     private async Task<bool> AddAsync(string condition, long seen, List<SourceRow> events) =>
         await AmendAsync(condition, seen, events) || await EventsAsync(events[^1].Number, events[^1].Number).AnyAsync(events[^1].IsSameAs);
 

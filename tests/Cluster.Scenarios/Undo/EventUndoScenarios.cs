@@ -1,0 +1,116 @@
+using Akka.Persistence.Replicated;
+using Cluster.Scenarios.Journal;
+using Xunit;
+using static Cluster.Scenarios.Undo.ArchivedNode;
+
+namespace Cluster.Scenarios.Undo;
+
+[Trait("Tier", "2")]
+public sealed class EventUndoScenarios(ArchivedNode node) : IClassFixture<ArchivedNode>
+{
+    private int ClientPort => node.Node.HttpAddress.Port - 1;
+
+    /// <summary>
+    /// A seed's bits say whether its mistake deletes, whether it persists, and whether the actor persists later. A twin of each actor
+    /// has the same writes without the mistake.
+    /// </summary>
+    [Fact]
+    public async Task An_interrupted_undo_gives_the_run_without_the_mistake_unless_later_events_follow_it()
+    {
+        await using Diary diary = new(node.Cluster, "seeded"), twins = new(node.Cluster, "twins");
+        int[] seeds = [1, 2, 3, 5, 6, 7];
+        var randoms = seeds.ToDictionary(seed => seed, seed => new Random(seed));
+        await BothAsync(seed => [Texts("old", randoms[seed].Next(300, 500)), (long)randoms[seed].Next(20)]);
+        await diary.WriteAsync("other", [Texts("other", 3)]);
+        string[] undo = await UndoOfAsync(async () =>
+        {
+            await diary.WriteAsync("other", [Texts("other", 2), 1L]);
+            foreach (int seed in seeds)
+            {
+                if ((seed & 2) != 0) await diary.WriteAsync($"a{seed}", Texts("wrong", randoms[seed].Next(140, 300)), "wrong state");
+                if ((seed & 1) != 0) await diary.WriteAsync($"a{seed}", (long)randoms[seed].Next(200, 300));
+            }
+        });
+        await BothAsync(seed => (seed & 4) == 0 ? [] : [Texts("new", randoms[seed].Next(1, 9))]);
+        var other = await RecoveredAsync(diary, "other");
+        var stale = await diary.StartAsync("a2");
+
+        await Parallel.ForEachAsync(seeds, new ParallelOptions { MaxDegreeOfParallelism = 3 }, async (seed, _) =>
+        {
+            string id = $"a{seed}";
+            string[] words = [.. undo, "--journal", "seeded", "--actor", id];
+            var present = await RecoveredAsync(diary, id);
+            var dry = await node.RunAsync([.. words, "--dry-run"]);
+            Assert.Equal(present, await RecoveredAsync(diary, id));
+            if (seed != 6) await node.InterruptAsync(words, ClientPort, "JOURNAL.AMEND", times: 1);
+
+            bool isFollowed = (seed & 6) == 6;
+            (await node.RunAsync(words)).Is(isFollowed ? 1 : 0, dry.Conflicts);
+            Assert.Equal(isFollowed ? 2 : 0, dry.Conflicts.Length);
+            Assert.Equal(isFollowed ? present : await RecoveredAsync(twins, id), await RecoveredAsync(diary, id));
+        });
+
+        var (events, expected) = (await diary.DescribeAsync(), await twins.DescribeAsync());
+        Assert.Equal(Of(expected).Order(), Of(events).Order());
+        Assert.Equal(other, await RecoveredAsync(diary, "other"));
+        await Assert.ThrowsAsync<StaleWriterException>(() => stale(Texts("stale", 1)));
+        await diary.WriteAsync("a2", [Texts("fresh", 1)]);
+        Assert.EndsWith("fresh 0", await RecoveredAsync(diary, "a2"));
+
+        // Without offsets, and without the events that are conflicts.
+        static IEnumerable<string> Of(List<string> lines) =>
+            lines.Select(line => line.Split(' ')).Where(words => words[1] != "other" && !(words[1] is "a6" or "a7" && words[3] != "old"))
+                .Select(words => string.Join(' ', words[1..]));
+
+        async Task BothAsync(Func<int, object[]> ordersOf)
+        {
+            foreach (var (seed, orders) in seeds.Select(seed => (seed, ordersOf(seed))))
+                await Task.WhenAll(diary.WriteAsync($"a{seed}", orders), twins.WriteAsync($"a{seed}", orders));
+        }
+    }
+
+    [Fact]
+    public async Task One_actor_returns_after_a_drop_or_a_deletion_and_no_number_is_used_twice()
+    {
+        await using var diary = new Diary(node.Cluster, "diary");
+        await diary.WriteAsync("compacted", Texts("old", 5), "state", 5L, Texts("old", 300));
+        await diary.WriteAsync("reused", [Texts("old", 4)]);
+        await diary.WriteAsync("trimmed", [Texts("old", 6)]);
+        var past = await diary.DescribeAsync("compacted", "trimmed");
+        string[] restore = ["restore", "--time", Now(), "--journal", "diary"];
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string[] undo = await UndoOfAsync(async () =>
+            (await http.DeleteAsync(new Uri(node.Node.HttpAddress, "/api/journals?journal=diary"))).EnsureSuccessStatusCode());
+        await diary.WriteAsync("reused", [Texts("new", 2)]);
+
+        (await node.RunAsync([.. undo, "--journal", "diary", "--actor", "reused"]))
+            .Is(1, "conflict events 1 to 2 of reused", "conflict events 3 to 4 of reused");
+
+        // The reply to the first events is lost.
+        await node.InterruptAsync([.. undo, "--journal", "diary", "--actor", "compacted"], ClientPort, "JOURNAL.AMEND", 1,
+            () => Task.CompletedTask);
+        Assert.Equal(past[0], (await diary.DescribeAsync("compacted"))[0]);
+
+        string[] different = ["different events 1 to 2 of reused", "different events 3 to 4 of reused"];
+        string[] same = ["equal events 6 to 305 of compacted", "equal snapshot 5 of compacted"];
+        (await node.RunAsync([.. restore, "--dry-run"])).Is(1, [.. different, .. same, "missing events 1 to 6 of trimmed"]);
+        (await node.RunAsync(restore)).Is(1, different);
+        (await node.RunAsync([.. restore, "--replace"])).Is(2);
+        Assert.Equal("", await RecoveredAsync(diary, "trimmed"));
+        (await node.RunAsync([.. restore, "--only-missing"])).Is(0, different);
+        var present = await diary.DescribeAsync("compacted", "trimmed");
+        Assert.Equal(past.Where(line => !line.Contains("reused")), present.Where(line => !line.Contains("reused")));
+
+        var running = await diary.StartAsync("trimmed");
+        await diary.WriteAsync("trimmed", 3L);
+        (await node.RunAsync([.. restore, "--actor", "trimmed"])).Is(0);
+        await running(Texts("new", 1));
+        Assert.Equal("old 0,old 1,old 2,old 3,old 4,old 5,new 0", await RecoveredAsync(diary, "trimmed"));
+        Assert.Equal("new 0,new 1", await RecoveredAsync(diary, "reused"));
+    }
+
+    private static string[] Texts(string word, int count) => [.. Enumerable.Range(0, count).Select(i => $"{word} {i}")];
+
+    /// <summary>Without the highest number, which an undo raises.</summary>
+    private static async Task<string> RecoveredAsync(Diary diary, string id) => (await diary.RecoverAsync(id)).Split(' ', 3)[2];
+}

@@ -193,6 +193,8 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
         return 0;
     }
 
+    ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => ScanKeys(cursor, int.MaxValue, type: null, names);
+
     public PageOwner NewOwner() => new(1, _owners++);
 
     /// <summary>Throws to interrupt a command.</summary>

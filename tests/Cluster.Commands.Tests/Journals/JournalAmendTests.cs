@@ -17,7 +17,8 @@ public class JournalAmendTests
         foreach (long[] some in (descends ? Enumerable.Reverse(numbers) : numbers).Chunk(128)) Change(some, removes: false);
         Assert.InRange(_keys.Count, 10_000 * 300 / 2400, 10_000 * 300 / 500);
 
-        var (series, page) = (new Series(_keys.Keyspace), new ByteBuffer());
+        var series = new Series(_keys.Keyspace);
+        var page = new ByteBuffer();
         series.Open("p"u8, JournalKeys.All);
         series.Read(0, long.MaxValue, page, int.MaxValue);
         List<long> read = [];

@@ -66,7 +66,7 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         var (_, last) = await SqliteApi.WriteAsync([node], "REPLACE INTO t VALUES('b')");
         await CompactedAsync();
 
-        using (var refused = NodeProcess.Start(_log, ["sqlite", "import", "-replace", "-exact", "-timestamp", moment, url, url]))
+        using (var refused = NodeProcess.Start(_log, ["sqlite", "import", "-replace", "-timestamp", moment, url, url]))
         {
             Assert.Equal(1, await refused.ExitCodeAsync());
             Assert.Contains("cannot be restored exactly", string.Join('\n', refused.Errors));

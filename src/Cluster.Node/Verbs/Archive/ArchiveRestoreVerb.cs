@@ -5,7 +5,7 @@ using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.Recovery;
-using Cluster.Node.Verbs.Sqlite;
+using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;

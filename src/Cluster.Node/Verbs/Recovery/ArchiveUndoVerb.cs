@@ -3,7 +3,7 @@ using System.Globalization;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
-using Cluster.Node.Verbs.Sqlite;
+using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Restore;
 

@@ -1,8 +1,6 @@
 using System.CommandLine;
-using Cluster.Actors.PageLogs;
 using Cluster.Node.Configuration;
 using Cluster.Node.Verbs.Archive;
-using Cluster.Server.Sqlite;
 using Cluster.Sqlite;
 using Cluster.Storage.Archive.Restore;
 
@@ -13,7 +11,7 @@ internal sealed class ArchiveFallback
 {
     private readonly Option<string> _url = new("--archive")
     {
-        Description = "With -exact: the cluster's archive, for a moment that the cluster no longer has.", HelpName = "URL",
+        Description = "With -timestamp: the cluster's archive, for a moment that the cluster no longer has.", HelpName = "URL",
     };
 
     private readonly Option<string> _identity = new("--archive-identity")
@@ -33,7 +31,7 @@ internal sealed class ArchiveFallback
         bool isGiven = parsed.GetValue(_url) is not null;
         if (!isGiven && parsed.GetValue(_identity) is not null) throw new SettingsException("-archive-identity needs -archive");
         return isGiven && !(at.IsExact && HttpPageLog.IsUrl(source))
-            ? throw new SettingsException("-archive needs -exact, -timestamp and a source of the form cluster://HOST:PORT/NAME")
+            ? throw new SettingsException("-archive needs -timestamp without -nearest, and a source of the form cluster://HOST:PORT/NAME")
             : isGiven;
     }
 
@@ -60,13 +58,7 @@ internal sealed class ArchiveFallback
         async Task<int> RestoreFromAsync(OpenArchive archive, CancellationToken token)
         {
             var moment = new ArchivedMoment(archive, request, parsed.InvocationConfiguration.Error);
-            using var keys = await ArchivedKeys.ReadAsync(moment, ArchivedKeys.OfPageLog($"sqlite/{name}"), token).ConfigureAwait(false);
-            var log = new PageLog(keys, $"sqlite/{name}");
-            if ((await log.ReadHeadAsync(token).ConfigureAwait(false)).Position == 0)
-                throw new SettingsException($"the archive has no database {name} at {request}; nothing was changed");
-            var store = new PageLogStore(log);
-            var latest = at with { Timestamp = null, IsExact = false };
-            plan = await SqliteRestore.RestoreAsync(store, path, latest, token).ConfigureAwait(false);
+            plan = (await ArchivedDatabase.RestoreAsync(moment, name, path, token).ConfigureAwait(false)).Plan;
             return ExitCode.Ok;
         }
     }

@@ -19,7 +19,7 @@ internal static class FileVerbs
     private static Command Import()
     {
         var command = new Command("import", "Copies a SQLite file, or a state of a replica, into a database of the cluster.");
-        var (state, source) = (new StateOptions(command, "Imports"), new ReplicaArgument(command));
+        var (state, source) = (new StateOptions(command, "Imports", IfCompacted.FailUnlessNearest), new ReplicaArgument(command));
         var url = new Argument<string>("url") { Description = UrlHelp + " A missing database is created." };
         var replace = new Option<bool>("--replace") { Description = "Replaces all that the database holds, in one transaction." };
         command.Arguments[0].Description = "A SQLite file, a replica's folder or URL (s3, abs, gs), or cluster://HOST:PORT/NAME.";
@@ -66,7 +66,7 @@ internal static class FileVerbs
         var url = new Argument<string>("url") { Description = UrlHelp };
         var file = new Argument<string>("file") { Description = "The file to create." };
         var command = new Command("export", "Copies a database of the cluster into a file, as it is or as it was.") { url, file };
-        var (state, archive) = (new StateOptions(command, "Exports"), new ArchiveFallback(command));
+        var (state, archive) = (new StateOptions(command, "Exports", IfCompacted.FailUnlessNearest), new ArchiveFallback(command));
         SetAction(command, async (parsed, cancellation) =>
         {
             await using IReplicaStore store = new PageLogStore(new HttpPageLog(parsed.GetRequiredValue(url)));
@@ -109,6 +109,11 @@ internal static class FileVerbs
         catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NoBackup && store is PageLogStore log)
         {
             throw ReplicaArgument.NoSuchDatabase(log);
+        }
+        catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NotAvailable && at.IsExact)
+        {
+            string fromArchive = store is PageLogStore ? "-archive URL reads that state from the cluster's archive. " : "";
+            throw new SettingsException($"{e.Message}. Nothing was changed. {fromArchive}-nearest accepts an earlier state, if there is one");
         }
     }
 

@@ -26,7 +26,7 @@ internal static class SqliteQueryVerb
             Description = "How often -f polls the replica. Default: 1s.", HelpName = "DURATION",
         };
         var command = new Command("query", "Queries a replica at its latest state, a TXID or a time, without a restore.");
-        var (state, source) = (new StateOptions(command, "Queries", offersExact: false), new ReplicaArgument(command));
+        var (state, source) = (new StateOptions(command, "Queries", IfCompacted.Nearest), new ReplicaArgument(command));
         command.Add(sql);
         Array.ForEach<Option>([json, stats, trust, follow, interval], command.Add);
         command.SetAction(async (parsed, cancellation) =>

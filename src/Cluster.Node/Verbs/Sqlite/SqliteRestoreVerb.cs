@@ -21,7 +21,7 @@ internal sealed class SqliteRestoreVerb
     private SqliteRestoreVerb()
     {
         _output = Add<string>("-o", "The file to create. Default: the database's own path.", "PATH");
-        _state = new StateOptions(_command, "Restores");
+        _state = new StateOptions(_command, "Restores", IfCompacted.NearestUnlessExact);
         _dryRun = Add<bool>("--dry-run", "Prints the plan and writes nothing.");
         _integrity = Add<string>("--integrity-check", "Has SQLite check the result. Default: none.", "none|quick|full");
         _parallelism = Add<string>("--parallelism", "How many files are downloaded at once. Default: 8.", "N");

@@ -8,22 +8,45 @@ using Cluster.Storage.Sqlite;
 
 namespace Cluster.Node.Verbs.Sqlite;
 
+/// <summary>What a verb does with a time whose state the replica no longer has.</summary>
+internal enum IfCompacted
+{
+    /// <summary>It takes the nearest earlier state.</summary>
+    Nearest,
+
+    /// <summary>It takes the nearest earlier state, or fails with -exact.</summary>
+    NearestUnlessExact,
+
+    /// <summary>It fails, or takes the nearest earlier state with -nearest.</summary>
+    FailUnlessNearest,
+}
+
 /// <summary>The flags that choose a state of a replica.</summary>
 internal sealed partial class StateOptions
 {
     private readonly Option<string> _txId = new("--txid") { HelpName = "TXID" };
     private readonly Option<string> _timestamp = new("--timestamp") { HelpName = "TIME" };
-    private readonly Option<bool>? _exact;
-
-    public StateOptions(Command addTo, string verb, bool offersExact = true)
+    private readonly Option<bool> _exact = new("--exact")
     {
+        Description = "With -timestamp: fails if the state would lack a change from before that time.",
+    };
+    private readonly Option<bool> _nearest = new("--nearest")
+    {
+        Description = "With -timestamp: takes the nearest earlier state if the exact one is gone. It may lack changes.",
+    };
+    private readonly IfCompacted _rule;
+
+    public StateOptions(Command addTo, string verb, IfCompacted rule)
+    {
+        _rule = rule;
         _txId.Description = $"{verb} this TXID: 16 hexadecimal digits, as `sqlite ltx` prints them.";
         _timestamp.Description = $"{verb} the last state before this time, such as 2026-01-31T09:15:00Z.";
         addTo.Add(_txId);
         addTo.Add(_timestamp);
-        if (!offersExact) return;
-        _exact = new("--exact") { Description = "With -timestamp: fails if the state would lack a change from before that time." };
-        addTo.Add(_exact);
+        if (rule != IfCompacted.Nearest) addTo.Add(_exact);
+        if (rule != IfCompacted.FailUnlessNearest) return;
+        _exact.Description += " This is the default.";
+        addTo.Add(_nearest);
     }
 
     public static T? Read<T>(ParseResult parsed, Option<string> option, Func<string, T?> parse, string expected)
@@ -40,12 +63,15 @@ internal sealed partial class StateOptions
         {
             TxId = Read(parsed, _txId, ParseTxId, "16 hexadecimal digits above zero, such as 000000000000001a for 26"),
             Timestamp = Read(parsed, _timestamp, ParseTime, "a time with its zone, such as 2026-01-31T09:15:00Z"),
-            IsExact = _exact is not null && parsed.GetValue(_exact),
             Warning = text => parsed.InvocationConfiguration.Error.WriteLine($"cluster: warning: {text}"),
         };
         if (options is { TxId: not null, Timestamp: not null }) throw new SettingsException("cannot specify both -txid and -timestamp");
-        if (options is { IsExact: true, Timestamp: null }) throw new SettingsException("-exact needs -timestamp");
-        return options;
+        bool asksExact = parsed.GetValue(_exact);
+        bool asksNearest = parsed.GetValue(_nearest);
+        if (asksExact && asksNearest) throw new SettingsException("cannot specify both -exact and -nearest");
+        if (options.Timestamp is not null)
+            return options with { IsExact = asksExact || (_rule == IfCompacted.FailUnlessNearest && !asksNearest) };
+        return asksExact || asksNearest ? throw new SettingsException($"{(asksExact ? "-exact" : "-nearest")} needs -timestamp") : options;
     }
 
     private static TimeSpan? ParseInterval(string text) =>

@@ -15,7 +15,7 @@ internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Co
 
 /// <summary>
 /// Writes the outcomes of requests as Hrana's JSON. An outcome is a result, a description, a <see cref="StatementException"/>, the
-/// outcomes of a batch, the state of autocommit, or null.
+/// outcomes of a batch, a <see cref="RewriteResult"/>, the state of autocommit, or null.
 /// </summary>
 internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes, ResultBudget results)
 {
@@ -127,6 +127,11 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 json.WriteBoolean("is_explain", description.IsExplain);
                 json.WriteBoolean("is_readonly", description.IsReadOnly);
                 if (description.IsTransient) json.WriteBoolean("is_transient", true);
+                break;
+            case RewriteResult rewrite:
+                json.WriteNumber("done", rewrite.Done);
+                if (rewrite.Failed is { } failed) json.WriteNumber("failed", failed);
+                if (rewrite.Error is not null) Field("error", rewrite.Error);
                 break;
             case object?[] steps:
                 List("step_results", steps.Select(step => step as StatementResult), Value);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Cluster.Sqlite.Client;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -42,6 +43,7 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
         {
             "close" or "get_autocommit" or "import" => true,
             "upload" => request.Part is not null,
+            "rewrite" => request.SchemaVersion is not null && request.Groups?.All(group => group?.All(IsValid) == true) == true,
             "execute" => IsValid(request.Stmt),
             "batch" => request.Batch?.Steps.Index().All(step => IsValid(step.Item?.Stmt)
                 && (step.Item!.Condition is null || IsValid(step.Item.Condition, step.Index))) == true,
@@ -78,10 +80,12 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
                     "null" => null,
                     "integer" => long.Parse(Field("value"), CultureInfo.InvariantCulture),
                     "float" => double.Parse(Field("value"), NumberStyles.Float, CultureInfo.InvariantCulture),
+                    "text" when document.RootElement.TryGetProperty("base64", out var exact) && exact.ValueKind == JsonValueKind.String =>
+                        new RawText(Field("value"), FromBase64(Field("base64"))),
                     "text" => Field("value"),
                     "blob" when document.RootElement.TryGetProperty("base64", out var padded)
                         && padded.TryGetBytesFromBase64(out byte[]? bytes) => bytes,
-                    "blob" when Field("base64") is var text => Convert.FromBase64String(text.PadRight((text.Length + 3) & ~3, '=')),
+                    "blob" => FromBase64(Field("base64")),
                     var type => throw new FormatException($"'{type}' is no type of value"),
                 });
             }
@@ -89,6 +93,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
             {
                 throw new JsonException($$"""expected an argument such as {"type": "integer", "value": "1"}: {{e.Message}}""");
             }
+
+            static byte[] FromBase64(string text) => Convert.FromBase64String(text.PadRight((text.Length + 3) & ~3, '='));
 
             string Field(string name) =>
                 document.RootElement.TryGetProperty(name, out var found) && found.ValueKind is JsonValueKind.String or JsonValueKind.Number
@@ -108,14 +114,14 @@ internal sealed record HranaSession(
 
 internal sealed record HranaRequest(
     string Type, HranaStatement? Stmt = null, HranaBatch? Batch = null, string? Sql = null, int? SqlId = null, byte[]? Part = null,
-    bool Replaces = false);
+    bool Replaces = false, HranaStatement[][]? Groups = null, long? SchemaVersion = null);
 
 internal sealed record HranaStatement(
     string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null);
 
 internal sealed record HranaArgument(string Name, HranaValue Value);
 
-/// <param name="Content">Null, a long, a double, a string or bytes.</param>
+/// <param name="Content">Null, a long, a double, a string, a <see cref="RawText"/> or bytes.</param>
 internal readonly record struct HranaValue(object? Content);
 
 internal sealed record HranaBatch(HranaStep[] Steps);

@@ -119,6 +119,8 @@ internal sealed class PipelineRun(
                 case "import":
                     await ImportAsync(request.Replaces).ConfigureAwait(false);
                     return null;
+                case "rewrite":
+                    return await RewriteAsync(request.Groups!, request.SchemaVersion!.Value).ConfigureAwait(false);
                 default:
                     NeedsSync |= stream.HasTurn;
                     stream.Dispose();
@@ -247,6 +249,16 @@ internal sealed class PipelineRun(
         if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
         await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
         writer.Sql.RetireConnections();
+    }
+
+    /// <summary>Ends the stream.</summary>
+    private async ValueTask<RewriteResult> RewriteAsync(HranaStatement[][] groups, long schemaVersion)
+    {
+        using var ending = stream;
+        NeedsSync = true;
+        CheckRight();
+        var rewrite = new RowRewrite(stream, statement => ExecuteAsync(stream.TextOf(statement.Sql, statement.SqlId), statement));
+        return await rewrite.RunAsync(groups, schemaVersion).ConfigureAwait(false);
     }
 
     private SqlStatement Prepare(SqlText text, bool isOnly)

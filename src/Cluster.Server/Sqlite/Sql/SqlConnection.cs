@@ -205,6 +205,13 @@ internal sealed class SqlConnection : IDisposable
         return run.MayCommit() && Upload.TryCopy(source._db, _db);
     }
 
+    /// <summary>For a <see cref="RowRewrite"/>. The connection serves no other stream afterwards.</summary>
+    public void SwitchOffTriggersAndForeignKeys()
+    {
+        IsRetired = true;
+        RowRewrite.SwitchOffTriggersAndForeignKeys(_db);
+    }
+
     /// <summary>Rolls back.</summary>
     public void Dispose()
     {

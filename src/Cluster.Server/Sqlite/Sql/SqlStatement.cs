@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Client;
 using SQLitePCL;
 using static SQLitePCL.raw;
 
@@ -39,6 +40,19 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
 
     private bool IsExplain => sqlite3_stmt_isexplain(handle) != 0;
 
+    /// <summary>Returns SQLite's result code.</summary>
+    /// <param name="value">The content of a <see cref="HranaValue"/>.</param>
+    public static int Bind(sqlite3_stmt statement, int parameter, object? value) => value switch
+    {
+        long number => sqlite3_bind_int64(statement, parameter, number),
+        double number => sqlite3_bind_double(statement, parameter, number),
+        string text => sqlite3_bind_text(statement, parameter, text),
+        RawText { Bytes: [] } => sqlite3_bind_text(statement, parameter, ""),
+        RawText text => sqlite3_bind_text(statement, parameter, text.Bytes),
+        byte[] bytes => sqlite3_bind_blob(statement, parameter, bytes),
+        _ => sqlite3_bind_null(statement, parameter),
+    };
+
     public void Bind(HranaValue[] positional, HranaArgument[] named)
     {
         int count = sqlite3_bind_parameter_count(handle);
@@ -50,14 +64,7 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
             string? name = named is [] && i <= positional.Length ? null : NameOf(i);
             if (name is null || !(byName.TryGetValue(name, out var value) || byName.TryGetValue(name[1..], out value)))
                 value = i <= positional.Length ? positional[i - 1] : throw StatementException.Arguments($"{name ?? $"?{i}"} has no value");
-            int code = value.Content switch
-            {
-                long number => sqlite3_bind_int64(handle, i, number),
-                double number => sqlite3_bind_double(handle, i, number),
-                string text => sqlite3_bind_text(handle, i, text),
-                byte[] bytes => sqlite3_bind_blob(handle, i, bytes),
-                _ => sqlite3_bind_null(handle, i),
-            };
+            int code = Bind(handle, i, value.Content);
             if (code != SQLITE_OK) throw new StatementException(code, sqlite3_errstr(code).utf8_to_string());
         }
     }

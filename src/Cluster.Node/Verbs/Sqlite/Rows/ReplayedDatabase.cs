@@ -1,0 +1,166 @@
+using System.Buffers.Binary;
+using Cluster.Storage.Sqlite;
+using Microsoft.Win32.SafeHandles;
+
+namespace Cluster.Node.Verbs.Sqlite.Rows;
+
+/// <summary>A file that goes through the states of a database, sync by sync. It notes what a comparison of two states cannot show.</summary>
+internal sealed class ReplayedDatabase : IDisposable
+{
+    /// <summary>Offsets in SQLite's file header.</summary>
+    private const int FormatVersions = 18, ChangeCounter = 24, SchemaCookie = 40, TextEncoding = 56;
+
+    private const uint Utf8 = 1;
+
+    private readonly string _path;
+    private readonly SafeFileHandle _file;
+    private readonly HashSet<string> _renumbered = [];
+    private readonly Dictionary<string, long> _sequences = [];
+    private uint _syncs;
+
+    /// <param name="start">A database file that is not open.</param>
+    public ReplayedDatabase(string start, string path)
+    {
+        _path = path;
+        File.Copy(start, path);
+        _file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        MarkChanged();
+        State = new(path, isShared: true);
+    }
+
+    /// <summary>Valid until the next sync.</summary>
+    public LocalDatabase State { get; private set; }
+
+    /// <summary>If set, it is told of each further sync.</summary>
+    public LaterWrites? Watcher { get; set; }
+
+    /// <summary>Whether VACUUM or a copy of the table has given its rows other rowids.</summary>
+    public bool WasRenumbered(Table table) => _renumbered.Contains(Table.Fold(table.Name));
+
+    /// <summary>The highest value that the table's counter of AUTOINCREMENT has had, or 0.</summary>
+    public long SequenceOf(Table table)
+    {
+        NoteSequences();
+        return _sequences.GetValueOrDefault(Table.Fold(table.Name));
+    }
+
+    /// <summary>The database was deleted.</summary>
+    public void Clear() => ChangeSchema(() => RandomAccess.SetLength(_file, 0));
+
+    /// <param name="sync">An LTX file, at any position.</param>
+    public void Apply(Stream sync)
+    {
+        var (header, cookie) = Peek(sync);
+        bool keepsPages = header.Commit * (long)header.PageSize >= RandomAccess.GetLength(_file);
+        if (!keepsPages || (cookie is not null && cookie != ReadHeader(SchemaCookie)) || RandomAccess.GetLength(_file) == 0)
+        {
+            ChangeSchema(() => Write(sync, touched: null));
+            return;
+        }
+
+        var touched = Watcher?.BeginSync();
+        if (touched is not null) NoteOldPages(sync, touched);
+        Write(sync, touched);
+        if (touched is not null) Watcher!.EndSync(touched, State, ReadHeader(TextEncoding) == Utf8);
+    }
+
+    public void Dispose()
+    {
+        State.Dispose();
+        _file.Dispose();
+    }
+
+    private static LtxDecoder Decode(Stream sync)
+    {
+        sync.Position = 0;
+        return new(sync);
+    }
+
+    /// <summary>The cookie is null if the sync lacks the first page.</summary>
+    private static (LtxHeader Header, uint? Cookie) Peek(Stream sync)
+    {
+        using var pages = Decode(sync);
+        bool hasFirst = pages.MoveNext() && pages.PageNumber == 1;
+        return (pages.Header, hasFirst ? BinaryPrimitives.ReadUInt32BigEndian(pages.Page[SchemaCookie..]) : null);
+    }
+
+    private void NoteOldPages(Stream sync, TouchedKeys touched)
+    {
+        using var pages = Decode(sync);
+        int size = pages.Header.PageSize;
+        byte[] old = new byte[size];
+        while (pages.MoveNext())
+        {
+            if (RandomAccess.Read(_file, old, (pages.PageNumber - 1L) * size) == size) touched.NoteOld(pages.PageNumber, old, pages.Page);
+        }
+
+        foreach (uint number in touched.DetachedPages())
+        {
+            if (RandomAccess.Read(_file, old, (number - 1L) * size) == size) touched.NoteDetached(number, old);
+        }
+    }
+
+    private void Write(Stream sync, TouchedKeys? touched)
+    {
+        using var pages = Decode(sync);
+        int size = pages.Header.PageSize;
+        while (pages.MoveNext())
+        {
+            touched?.NoteNew(pages.PageNumber, pages.Page);
+            RandomAccess.Write(_file, pages.Page, (pages.PageNumber - 1L) * size);
+        }
+
+        RandomAccess.SetLength(_file, pages.Header.Commit * (long)size);
+        MarkChanged();
+    }
+
+    /// <summary>Any table may come, go or move.</summary>
+    private void ChangeSchema(Action write)
+    {
+        NoteSequences();
+        var before = ReadRowidRanges();
+        State.Dispose();
+        write();
+        State = new(_path, isShared: true);
+
+        // Rows that are copied get the rowids from 1 on, without a gap.
+        foreach (var (name, (count, highest)) in ReadRowidRanges())
+        {
+            if (count > 0 && count == highest && before.GetValueOrDefault(name).Highest > highest) _renumbered.Add(name);
+        }
+
+        Watcher?.CheckAll(State);
+    }
+
+    private Dictionary<string, (long Count, long Highest)> ReadRowidRanges()
+    {
+        var ranges = new Dictionary<string, (long, long)>();
+        foreach (var table in State.Tables.Where(table => table.Rowid is not null && table.KeyedFor(State).KeyKind == KeyKind.Rowid))
+        {
+            var range = State.First(new($"SELECT count(*), max({SqlValues.Quote(table.Rowid!)}) FROM {SqlValues.Quote(table.Name)}"));
+            if (range is [long count, long highest]) ranges.Add(Table.Fold(table.Name), (count, highest));
+        }
+
+        return ranges;
+    }
+
+    private void NoteSequences()
+    {
+        foreach (var (name, last) in State.ReadSequences()) _sequences[name] = Math.Max(last, _sequences.GetValueOrDefault(name));
+    }
+
+    private uint ReadHeader(int offset)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(uint)];
+        return RandomAccess.Read(_file, bytes, offset) == bytes.Length ? BinaryPrimitives.ReadUInt32BigEndian(bytes) : 0;
+    }
+
+    /// <summary>Without a WAL, SQLite drops its cache of pages when the counter in the header has changed.</summary>
+    private void MarkChanged()
+    {
+        Span<byte> counter = stackalloc byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32BigEndian(counter, ++_syncs);
+        RandomAccess.Write(_file, [1, 1], FormatVersions);
+        RandomAccess.Write(_file, counter, ChangeCounter);
+    }
+}

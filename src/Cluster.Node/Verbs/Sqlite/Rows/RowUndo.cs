@@ -1,0 +1,153 @@
+using Cluster.Node.Verbs.Recovery;
+using Cluster.Storage.Archive.Restore;
+
+namespace Cluster.Node.Verbs.Sqlite.Rows;
+
+/// <summary>`archive undo --sqlite NAME`: takes back what a span has done to rows (docs/design/row-recovery.md).</summary>
+/// <param name="copy">Of the running database, from after the last sync that <paramref name="later"/> has seen.</param>
+internal sealed class RowUndo(
+    UndoJob job, TableChoice chosen, RowMistake mistake, LaterWrites later, ReplayedDatabase history, LocalDatabase past, LocalDatabase copy)
+{
+    private const string WrittenLater = "it was written after the mistake";
+
+    public static Task<int> RunAsync(UndoJob job, NamedData.Rows named, CancellationToken cancellation) =>
+        RunningDatabase.ReportingAsync(job.Before.Errors, () => ReadAndUndoAsync(job, named, cancellation));
+
+    private static async Task<int> ReadAndUndoAsync(UndoJob job, NamedData.Rows named, CancellationToken cancellation)
+    {
+        using var target = new RunningDatabase(job.Address, named.Database);
+        await target.CheckAsync(cancellation).ConfigureAwait(false);
+        using var scratch = ScratchFolder.Create(job.Before.Scratch ?? Path.GetTempPath());
+        string folder = Directory.CreateDirectory(scratch.Content).FullName;
+        string pastPath = Path.Combine(folder, "past.db");
+        var archived = await ArchivedDatabase.RestoreAsync(job.Before, named.Database, pastPath, cancellation).ConfigureAwait(false);
+        using var history = new ReplayedDatabase(pastPath, Path.Combine(folder, "history.db"));
+        using var past = new LocalDatabase(pastPath);
+        using var syncs = await ArchivedSyncs.OpenAsync(job.Before, named.Database, archived.Head, history, folder, cancellation)
+            .ConfigureAwait(false);
+
+        await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
+        var chosen = new TableChoice(named.Tables);
+        chosen.Check(past.Tables.Concat(history.State.Tables), named.Database, "at --since or --until");
+        var mistake = new RowMistake(past, history.State, cancellation);
+        var later = new LaterWrites(mistake.Changes, history.State);
+        history.Watcher = later;
+        await syncs.AdvanceAsync(job.Present, cancellation).ConfigureAwait(false);
+
+        using var copy = await target.CopyAsync(Path.Combine(folder, "copy.db"), cancellation).ConfigureAwait(false);
+        var undo = new RowUndo(job, chosen, mistake, later, history, past, copy);
+        if (undo.ReturnsWhole()) await undo.FillAsync(target, pastPath, cancellation).ConfigureAwait(false);
+        else await undo.WriteAsync(job.IsDryRun ? null : target, cancellation).ConfigureAwait(false);
+        return job.Finish();
+    }
+
+    private static UndoEffect EffectOf(RowChange change) =>
+        !change.IsInLater ? UndoEffect.Restored : change.IsInPast ? UndoEffect.Reverted : UndoEffect.Removed;
+
+    /// <summary>The span has deleted or emptied the database, and it has had none of its tables since.</summary>
+    private bool ReturnsWhole() => chosen.IsAll && mistake is { LeftNothing: true, LostSchema.Count: > 0 } && copy.ReadSchema().Count == 0
+        && !mistake.Tables.Exists(table => later.WasDropped(table.Changes));
+
+    /// <summary>An import also brings back views, virtual tables and user_version.</summary>
+    private async Task FillAsync(RunningDatabase target, string pastPath, CancellationToken cancellation)
+    {
+        foreach (var table in past.Tables.Where(table => history.SequenceOf(table) > 0 && past.HasAutoIncrement(table)))
+            Array.ForEach(RowWriter.RaiseSequence(table.Name, history.SequenceOf(table)), query => past.First(query));
+        past.Dispose();
+        if (!job.IsDryRun) await target.FillAsync(pastPath, job.Before.Errors, cancellation).ConfigureAwait(false);
+        foreach (var table in mistake.Tables)
+        {
+            job.Note(UndoEffect.Restored, $"{table.Table}");
+            foreach (var change in table.Changes.Rows) job.Note(UndoEffect.Restored, $"{change}");
+        }
+    }
+
+    /// <param name="target">Null for a dry run.</param>
+    private async Task WriteAsync(RunningDatabase? target, CancellationToken cancellation)
+    {
+        var writer = new RowWriter(past, copy, target, cancellation)
+        {
+            Finished = (change, refusal) => job.Note(refusal is null ? EffectOf(change) : UndoEffect.Conflict, $"{change}", refusal?.Reason),
+        };
+        foreach (var table in mistake.Tables)
+        {
+            if (chosen.Has(table.Table.Name)) await PrepareAsync(table, writer).ConfigureAwait(false);
+            else LeaveAlone(table);
+        }
+
+        foreach (var table in mistake.Created.Where(table => chosen.Has(table.Name)))
+        {
+            if (copy.Find(table.Name) is null) job.Note(UndoEffect.Unchanged, $"{table}");
+            else job.Note(UndoEffect.Conflict, $"{table}", "the span has created or renamed it, and an undo drops no table");
+        }
+
+        foreach (var table in mistake.Changes) Classify(table.Past, table.Parents.Where(parent => parent.IsLost));
+        await writer.WriteAsync(mistake.Changes).ConfigureAwait(false);
+        foreach (var entry in mistake.LostSchema.Except(copy.ReadSchema()).Where(entry => chosen.Has(entry.Table)))
+            job.Listing.Say($"the span has dropped or altered the {entry}, and its definition is not taken back");
+    }
+
+    /// <summary>Creates a dropped table, and leaves pending the rows that may be written.</summary>
+    private async Task PrepareAsync(TableMistake touched, RowWriter writer)
+    {
+        var table = touched.Table;
+        bool isMissing = copy.Find(table.Name) is null;
+        string? obstacle = ObstacleOf(touched) ?? await writer.PrepareAsync(table, history.SequenceOf(table)).ConfigureAwait(false);
+        if (obstacle is not null)
+        {
+            bool isEqual = new TableComparison(table, past, copy).AreEqual();
+            foreach (var change in touched.Changes.Rows) change.State = isEqual ? ChangeState.Done : ChangeState.Blocked;
+            job.Note(isEqual ? UndoEffect.Unchanged : UndoEffect.Conflict, $"{table}", isEqual ? null : obstacle);
+            return;
+        }
+
+        if (touched.IsDropped) job.Note(isMissing ? UndoEffect.Restored : UndoEffect.Unchanged, $"{table}");
+        foreach (var change in touched.Changes.Rows)
+        {
+            var row = table.Find(copy, change.Key);
+            change.State = IsAsBefore(change, row) ? ChangeState.Done
+                : later.WasWritten(change) || !mistake.IsAsLeft(change, row) ? ChangeState.Blocked
+                : ChangeState.Pending;
+            if (change.State == ChangeState.Done) job.Note(UndoEffect.Unchanged, $"{change}");
+            if (change.State == ChangeState.Blocked) job.Note(UndoEffect.Conflict, $"{change}", WrittenLater);
+        }
+    }
+
+    private string? ObstacleOf(TableMistake touched)
+    {
+        var table = touched.Table;
+        var current = copy.Find(table.Name);
+        if ((touched.Obstacle ?? TableComparison.ObstacleOf(table, current)) is { } obstacle) return obstacle;
+        if (later.WasDropped(touched.Changes) || (current is null && !touched.IsDropped))
+            return "it was dropped, renamed or altered after the mistake";
+        if (table.KeyKind == KeyKind.Rowid && history.WasRenumbered(table)) return TableComparison.Renumbered;
+        return TableComparison.VirtualFollowerOf(table, current is null ? past : copy);
+    }
+
+    /// <summary>Its rows are not written, but a row of a named table needs to know whether its parent is back.</summary>
+    private void LeaveAlone(TableMistake touched)
+    {
+        var table = touched.Table;
+        Classify(table, touched.Changes.Rows);
+        var left = touched.Changes.Rows.FindAll(change => change.State == ChangeState.Blocked);
+        var now = new TableComparison(table, past, copy);
+        bool isBack = left.Count == 0 && !now.IsMissing && (touched.Obstacle is null || now.AreEqual());
+        if (isBack) return;
+        int removed = left.Count(change => !change.IsInLater);
+        string deed = touched.IsDropped ? "dropped"
+            : left.Count == 0 ? "changed"
+            : $"removed {removed} and written {left.Count - removed} rows of";
+        job.Listing.Say($"the span has also {deed} the {table}, perhaps by a cascade or a trigger. That stays unless --table names it");
+    }
+
+    /// <summary>For rows that are not written.</summary>
+    private void Classify(Table table, IEnumerable<RowChange> rows)
+    {
+        bool isComparable = copy.Find(table.Name)?.Holds(table) == true;
+        foreach (var change in rows)
+            change.State = isComparable && IsAsBefore(change, table.Find(copy, change.Key)) ? ChangeState.Done : ChangeState.Blocked;
+    }
+
+    private bool IsAsBefore(RowChange change, Row? row) =>
+        SqlValues.Comparer.Equals(change.Table.Past.Find(past, change.Key)?.Values, row?.Values);
+}

@@ -1,0 +1,131 @@
+using Cluster.Node.Verbs.Sqlite.Rows;
+using Cluster.Storage.Sqlite;
+using Cluster.TestSupport;
+using Xunit;
+using Folder = Cluster.Scenarios.Harness.Folder;
+
+namespace Cluster.Node.Tests.Verbs.Sqlite.Rows;
+
+public sealed class LaterWritesTests : IDisposable
+{
+    private const int PageBytes = 4096, Keys = 200;
+
+    private static readonly string[] Tables =
+    [
+        "(k INTEGER PRIMARY KEY, v)", "(k TEXT PRIMARY KEY COLLATE NOCASE, v)", "(v, k REAL, z DEFAULT -70000, PRIMARY KEY(z, k)) WITHOUT ROWID",
+        "(k TEXT PRIMARY KEY, v) WITHOUT ROWID",
+    ];
+
+    private readonly Folder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("UTF-8")]
+    [InlineData("UTF-16le")]
+    public void The_pages_of_the_syncs_show_exactly_the_rows_that_were_written_and_deleted(string encoding)
+    {
+        for (int seed = 0; seed < Loops.Of(40); seed++) Check(seed, encoding);
+    }
+
+    /// <summary>Few values of each size, so that rows return to earlier values and large ones are overwritten in place.</summary>
+    private static string NextWrite(Random random)
+    {
+        int table = random.Next(Tables.Length);
+        int number = random.Next(Keys);
+        string key = KeyOf(table, $"{number}");
+        string value = $"printf('%*s', {SizeOf($"{number}")}, '{random.Next(2)}')";
+        return random.Next(60) switch
+        {
+            0 => $"DELETE FROM t{table}",
+            1 => "VACUUM",
+            < 10 => $"DELETE FROM t{table} WHERE k IN (SELECT k FROM t{table} WHERE k >= {key} ORDER BY k LIMIT 9)",
+            < 30 => $"INSERT OR IGNORE INTO t{table}(k, v) VALUES({key}, {value})",
+            < 35 => $"REPLACE INTO t{table}(k, v) VALUES({key}, {value})",
+            _ => $"UPDATE t{table} SET v = {value} WHERE k = {key}",
+        };
+    }
+
+    private static string SizeOf(string number) => $"iif({number} % 5 = 0, 9000, 90)";
+
+    private static string KeyOf(int table, string number) => table switch
+    {
+        1 => $"'Key' || {number}",
+        2 => $"({number} - 50) / 2.0",
+        3 => $"printf('%*d', iif({number} % 7 = 0, 1500, 3), {number})",
+        _ => $"{number} - 50",
+    };
+
+    /// <summary>Only the pages that differ, which are fewer than SQLite writes.</summary>
+    private static MemoryStream SyncOf(byte[] old, byte[] content)
+    {
+        var sync = new MemoryStream();
+        var header = new LtxHeader { PageSize = PageBytes, Commit = (uint)(content.Length / PageBytes), MinTxId = new(2), MaxTxId = new(2) };
+        using var encoder = new LtxEncoder(sync, header);
+        for (int at = 0; at < content.Length; at += PageBytes)
+        {
+            var page = content.AsSpan(at, PageBytes);
+            if (at >= old.Length || !page.SequenceEqual(old.AsSpan(at, PageBytes))) encoder.WritePage((uint)(at / PageBytes + 1), page);
+        }
+
+        encoder.Finish();
+        return sync;
+    }
+
+    private static byte[] ContentOf(string path)
+    {
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        byte[] content = new byte[file.Length];
+        file.ReadExactly(content);
+        return content;
+    }
+
+    private void Check(int seed, string encoding)
+    {
+        var random = new Random(seed);
+        string path = Path.Combine(_folder.Path, $"{seed}.db");
+        using var source = new LocalDatabase(path);
+        source.Run($"PRAGMA encoding = '{encoding}'");
+        List<TableChanges> watched = [];
+        foreach (var (number, definition) in Tables.Index())
+        {
+            source.Run($"CREATE TABLE t{number}{definition}");
+            source.Run($"WITH n(i) AS (VALUES(0) UNION ALL SELECT i + 1 FROM n WHERE i < {Keys}) "
+                + $"INSERT INTO t{number}(k, v) SELECT {KeyOf(number, "i")}, printf('%*s', {SizeOf("i")}, '0') FROM n");
+            source.ForgetTables();
+            var changes = new TableChanges(source.Find($"t{number}")!);
+            foreach (var row in changes.Past.ReadRows(source)) changes.Add(row, row);
+            watched.Add(changes);
+            source.Run($"DELETE FROM t{number} WHERE k IN (SELECT k FROM t{number} ORDER BY k LIMIT 40 OFFSET 30)");
+        }
+
+        byte[] content = ContentOf(path);
+        File.WriteAllBytes($"{path}.start", content);
+        using var replayed = new ReplayedDatabase($"{path}.start", $"{path}.replayed");
+        var later = new LaterWrites(watched, replayed.State);
+        replayed.Watcher = later;
+        var rows = watched.SelectMany(table => table.Rows).ToDictionary(change => change, Read);
+        HashSet<RowChange> written = [], deleted = [];
+        for (int i = 0; i < 40; i++)
+        {
+            string sql = NextWrite(random);
+            source.Run(sql);
+            byte[] next = ContentOf(path);
+            replayed.Apply(SyncOf(content, next));
+            content = next;
+            foreach (var change in rows.Keys.Where(change => sql == "VACUUM" || sql.Contains($" {change.Table.Past.Name}")).ToList())
+            {
+                var row = Read(change);
+                if (SqlValues.Comparer.Equals(row, rows[change])) continue;
+                rows[change] = row;
+                written.Add(change);
+                if (row is null) deleted.Add(change);
+            }
+
+            bool isRight = written.SetEquals(rows.Keys.Where(later.WasWritten)) && deleted.SetEquals(rows.Keys.Where(row => row.IsLost));
+            Assert.True(isRight, $"seed {seed}, after {sql}");
+        }
+
+        object?[]? Read(RowChange change) => change.Table.Past.Find(source, change.Key) is { } row ? [row.Rowid, .. row.Values] : null;
+    }
+}

@@ -53,7 +53,7 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
-    public async Task An_exact_import_of_a_compacted_moment_is_refused_or_comes_from_the_archive()
+    public async Task An_import_of_a_compacted_moment_is_refused_or_comes_from_the_archive()
     {
         using var node = new Member(
             "one", Path.Combine(_folder.Path, "one"), 0, SqliteApi.Setting, "cluster.shards=2", $"cluster.archive.url={Archive}",
@@ -73,6 +73,10 @@ public sealed class SqliteRestoreScenarios(ITestOutputHelper output) : IDisposab
         }
 
         Assert.Equal("a,b", SqliteFile.Query(await SqliteApi.ReplicaAsync(node, last), Values));
+        string nearest = Path.Combine(_folder.Path, "nearest.db");
+        using var export = NodeProcess.Start(_log, ["sqlite", "export", "-nearest", "-timestamp", moment, url, nearest]);
+        Assert.True(await export.ExitCodeAsync() == 0, _log.Tail());
+        Assert.Equal("0", SqliteFile.Query(nearest, "SELECT count(*) || '' FROM t"));
         using var import = NodeProcess.Start(
             _log, ["sqlite", "import", "-replace", "-exact", "-timestamp", moment, "-archive", Archive, url, url]);
         Assert.True(await import.ExitCodeAsync() == 0, _log.Tail());

@@ -113,7 +113,7 @@ internal static class FileVerbs
         catch (SqliteRestoreException e) when (e.Problem == SqliteRestoreProblem.NotAvailable && at.IsExact)
         {
             string fromArchive = store is PageLogStore ? "-archive URL reads that state from the cluster's archive. " : "";
-            throw new SettingsException($"{e.Message}. Nothing was changed. {fromArchive}-nearest accepts an earlier state, if there is one");
+            throw new SettingsException($"{e.Message}. Nothing was changed. {fromArchive}-nearest accepts an earlier state, if any");
         }
     }
 

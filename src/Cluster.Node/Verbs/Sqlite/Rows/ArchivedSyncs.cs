@@ -101,8 +101,8 @@ internal sealed class ArchivedSyncs : IDisposable
                     var end = Lsn.Min(step.Through, through);
                     if (step.After > last || end <= last) continue;
                     await RangeReader.ReadAsync(
-                        archive.Store, archive.Root, step.Object, step.Range, archive.Identities, archive.Retries, () => Visit, cancellation)
-                        .ConfigureAwait(false);
+                        archive.Store, archive.Root, step.Object, step.Range, archive.Identities, archive.Retries, () => Visit,
+                        cancellation).ConfigureAwait(false);
 
                     // A transfer that is repeated begins with the first record again.
                     void Visit(in RecordView record)

@@ -33,8 +33,11 @@ internal sealed record ForeignKey(Table Child, string[] From, string Parent, str
         new($"SELECT {string.Join(", ", To.Select(Quote))} FROM {Quote(parent.Name)} AS p WHERE {parent.HasKey("p")}", key);
 
     /// <summary>Returns the key of the parent of a child.</summary>
-    public Query ParentOf(Table parent, Table child, object?[] key) => new(
-        $"SELECT {parent.KeyColumns("p")} FROM {Quote(child.Name)} AS c, {Quote(parent.Name)} AS p WHERE {child.HasKey("c")} AND {Joins}", key);
+    public Query ParentOf(Table parent, Table child, object?[] key)
+    {
+        string tables = $"{Quote(child.Name)} AS c, {Quote(parent.Name)} AS p";
+        return new($"SELECT {parent.KeyColumns("p")} FROM {tables} WHERE {child.HasKey("c")} AND {Joins}", key);
+    }
 
     /// <summary>Returns the key of the parent that has these values.</summary>
     public Query ParentWith(Table parent, object?[] values) =>

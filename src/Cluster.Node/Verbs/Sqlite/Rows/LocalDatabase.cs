@@ -63,7 +63,8 @@ internal sealed class LocalDatabase : IDisposable
     /// <summary>In the order of their creation, in which triggers fire.</summary>
     public List<SchemaEntry> ReadSchema()
     {
-        const string Sql = "SELECT type, name, tbl_name, sql FROM sqlite_master WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY rowid";
+        const string Sql = "SELECT type, name, tbl_name, sql FROM sqlite_master "
+            + "WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY rowid";
         return [.. Rows(new(Sql)).Select(row => new SchemaEntry(TextOf(row[0]), TextOf(row[1]), TextOf(row[2]), TextOf(row[3])))];
     }
 

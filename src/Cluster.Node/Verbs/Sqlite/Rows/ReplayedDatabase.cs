@@ -4,11 +4,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Sqlite.Rows;
 
-/// <summary>A file that goes through the states of a database, sync by sync. It notes what a comparison of two states cannot show.</summary>
+/// <summary>A file that goes through the states of a database, sync by sync. It notes what two states alone cannot show.</summary>
 internal sealed class ReplayedDatabase : IDisposable
 {
     /// <summary>Offsets in SQLite's file header.</summary>
-    private const int FormatVersions = 18, ChangeCounter = 24, SchemaCookie = 40, TextEncoding = 56;
+    private const int FormatVersions = 18, ChangeCounter = 24, FirstTrunk = 32, SchemaCookie = 40, TextEncoding = 56;
 
     private const uint Utf8 = 1;
 
@@ -59,9 +59,10 @@ internal sealed class ReplayedDatabase : IDisposable
         }
 
         var touched = Watcher?.BeginSync();
-        if (touched is not null) NoteOldPages(sync, touched);
         Write(sync, touched);
-        if (touched is not null) Watcher!.EndSync(touched, State, ReadHeader(TextEncoding) == Utf8);
+        if (touched is null) return;
+        touched.NoteFreed(ReadHeader(FirstTrunk), number => ReadPage(number, new byte[header.PageSize]));
+        Watcher!.EndSync(touched, State, ReadHeader(TextEncoding) == Utf8);
     }
 
     public void Dispose()
@@ -84,30 +85,26 @@ internal sealed class ReplayedDatabase : IDisposable
         return (pages.Header, hasFirst ? BinaryPrimitives.ReadUInt32BigEndian(pages.Page[SchemaCookie..]) : null);
     }
 
-    private void NoteOldPages(Stream sync, TouchedKeys touched)
+    /// <summary>A page beyond the end of the file is all zeros.</summary>
+    private byte[] ReadPage(uint number, byte[] page)
     {
-        using var pages = Decode(sync);
-        int size = pages.Header.PageSize;
-        byte[] old = new byte[size];
-        while (pages.MoveNext())
-        {
-            if (RandomAccess.Read(_file, old, (pages.PageNumber - 1L) * size) == size) touched.NoteOld(pages.PageNumber, old, pages.Page);
-        }
-
-        foreach (uint number in touched.DetachedPages())
-        {
-            if (RandomAccess.Read(_file, old, (number - 1L) * size) == size) touched.NoteDetached(number, old);
-        }
+        int length = RandomAccess.Read(_file, page, (number - 1L) * page.Length);
+        page.AsSpan(length).Clear();
+        return page;
     }
 
     private void Write(Stream sync, TouchedKeys? touched)
     {
         using var pages = Decode(sync);
         int size = pages.Header.PageSize;
+        long end = RandomAccess.GetLength(_file);
+        byte[] old = new byte[size];
         while (pages.MoveNext())
         {
+            long offset = (pages.PageNumber - 1L) * size;
+            if (offset < end) touched?.NoteOld(pages.PageNumber, ReadPage(pages.PageNumber, old), pages.Page);
             touched?.NoteNew(pages.PageNumber, pages.Page);
-            RandomAccess.Write(_file, pages.Page, (pages.PageNumber - 1L) * size);
+            RandomAccess.Write(_file, pages.Page, offset);
         }
 
         RandomAccess.SetLength(_file, pages.Header.Commit * (long)size);

@@ -51,7 +51,11 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
     {
         var relations = RelationsOf(edit.Change.Table);
         foreach (var key in relations.ToParents.Where(key => edit.Sets(key.From)))
-            yield return new(key.IsOrphan(edit.Table, edit.Change.Key), new($"its parent in table {SqlValues.ShowName(key.Parent)} is missing"));
+        {
+            var noParent = new Refusal($"its parent in table {SqlValues.ShowName(key.Parent)} is missing");
+            yield return new(key.IsOrphan(edit.Table, edit.Change.Key), noParent);
+        }
+
         foreach (var key in relations.ToChildren.Where(key => edit.Drops(key.To)))
             yield return new(key.HasOrphans(ValuesOf(edit, key)), new($"a row of {key.Child} refers to it"));
     }
@@ -88,7 +92,7 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
         if (past.First(key.ParentWith(parents.Past, values)) is { } other && parents.Find(other) is { } successor) yield return successor;
     }
 
-    /// <summary>The changes of the rows that have its unique values now. SQLite finds them, also by partial indexes and expressions.</summary>
+    /// <summary>The changes of the rows that have its unique values now. SQLite finds them, for any kind of index.</summary>
     private List<RowChange> RivalsOf(RowEdit edit)
     {
         List<RowChange> rivals = [];

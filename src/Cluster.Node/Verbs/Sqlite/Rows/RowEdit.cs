@@ -72,7 +72,8 @@ internal sealed class RowEdit
             arguments = [.. arguments, _wanted.Rowid];
         }
 
-        return new($"INSERT OR ABORT INTO {Quote(Table.Name)} ({string.Join(", ", columns)}) VALUES ({string.Join(", ", values)})", arguments);
+        string target = $"{Quote(Table.Name)} ({string.Join(", ", columns)})";
+        return new($"INSERT OR ABORT INTO {target} VALUES ({string.Join(", ", values)})", arguments);
     }
 
     /// <summary>Inserts the row and returns its key, or returns the key of a row that has one of its unique values.</summary>

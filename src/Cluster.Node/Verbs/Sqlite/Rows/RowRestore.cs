@@ -95,8 +95,9 @@ internal sealed class RowRestore(RestoreReview review, LocalDatabase past, Local
         }
 
         bool writes = comparison.IsMissing || changes.Rows.Count > 0;
-        if (writes && TableComparison.VirtualFollowerOf(table, comparison.IsMissing ? past : copy) is { } reason) _refused.Add((table, reason));
-        else _tables.Add(changes);
+        string? reason = writes ? TableComparison.VirtualFollowerOf(table, comparison.IsMissing ? past : copy) : null;
+        if (reason is null) _tables.Add(changes);
+        else _refused.Add((table, reason));
     }
 
     private async Task WriteAsync(RunningDatabase target)

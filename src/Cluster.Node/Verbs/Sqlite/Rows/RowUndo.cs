@@ -6,7 +6,8 @@ namespace Cluster.Node.Verbs.Sqlite.Rows;
 /// <summary>`archive undo --sqlite NAME`: takes back what a span has done to rows (docs/design/row-recovery.md).</summary>
 /// <param name="copy">Of the running database, from after the last sync that <paramref name="later"/> has seen.</param>
 internal sealed class RowUndo(
-    UndoJob job, TableChoice chosen, RowMistake mistake, LaterWrites later, ReplayedDatabase history, LocalDatabase past, LocalDatabase copy)
+    UndoJob job, TableChoice chosen, RowMistake mistake, LaterWrites later, ReplayedDatabase history, LocalDatabase past,
+    LocalDatabase copy)
 {
     private const string WrittenLater = "it was written after the mistake";
 
@@ -65,10 +66,7 @@ internal sealed class RowUndo(
     /// <param name="target">Null for a dry run.</param>
     private async Task WriteAsync(RunningDatabase? target, CancellationToken cancellation)
     {
-        var writer = new RowWriter(past, copy, target, cancellation)
-        {
-            Finished = (change, refusal) => job.Note(refusal is null ? EffectOf(change) : UndoEffect.Conflict, $"{change}", refusal?.Reason),
-        };
+        var writer = new RowWriter(past, copy, target, cancellation) { Finished = NoteOutcome };
         foreach (var table in mistake.Tables)
         {
             if (chosen.Has(table.Table.Name)) await PrepareAsync(table, writer).ConfigureAwait(false);
@@ -86,6 +84,9 @@ internal sealed class RowUndo(
         foreach (var entry in mistake.LostSchema.Except(copy.ReadSchema()).Where(entry => chosen.Has(entry.Table)))
             job.Listing.Say($"the span has dropped or altered the {entry}, and its definition is not taken back");
     }
+
+    private void NoteOutcome(RowChange change, Refusal? refusal) =>
+        job.Note(refusal is null ? EffectOf(change) : UndoEffect.Conflict, $"{change}", refusal?.Reason);
 
     /// <summary>Creates a dropped table, and leaves pending the rows that may be written.</summary>
     private async Task PrepareAsync(TableMistake touched, RowWriter writer)

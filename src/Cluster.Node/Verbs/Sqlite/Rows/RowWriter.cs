@@ -118,9 +118,10 @@ internal sealed class RowWriter(LocalDatabase past, LocalDatabase copy, RunningD
     {
         while (_batch.Count > 0)
         {
+            var groups = _batch.ConvertAll(group => group.Statements);
             var (done, refusal) = target is null
                 ? new(_batch.Count, Refusal: null)
-                : await target.RewriteAsync(_batch.ConvertAll(group => group.Statements), schemaVersion, cancellation).ConfigureAwait(false);
+                : await target.RewriteAsync(groups, schemaVersion, cancellation).ConfigureAwait(false);
             foreach (var group in _batch.Take(done)) Finish(group, refusal: null);
             if (refusal is not null) Finish(_batch[done], refusal);
 
@@ -135,7 +136,7 @@ internal sealed class RowWriter(LocalDatabase past, LocalDatabase copy, RunningD
     private void Finish(Group group, Refusal? refusal)
     {
         if (refusal is not null && group.Changes.Count > 1)
-            refusal = new($"it is one of {group.Changes.Count} rows that can only change together. Of one of them: {refusal.Reason}");
+            refusal = new($"it is one of {group.Changes.Count} rows that must change together, and one cannot ({refusal.Reason})");
         foreach (var change in group.Changes)
         {
             change.State = refusal is null ? ChangeState.Done : ChangeState.Blocked;
@@ -148,7 +149,8 @@ internal sealed class RowWriter(LocalDatabase past, LocalDatabase copy, RunningD
     {
         public bool IsPending => Changes[0].State == ChangeState.Pending;
 
-        public Refusal? Obstacle =>
-            LostParents.Find(parent => parent.State == ChangeState.Blocked) is { } lost ? new($"its parent, {lost}, does not return") : null;
+        public Refusal? Obstacle => LostParents.Find(parent => parent.State == ChangeState.Blocked) is { } lost
+            ? new($"its parent, {lost}, does not return")
+            : null;
     }
 }

@@ -66,7 +66,8 @@ internal sealed class RunningDatabase : IDisposable
     /// <summary>Copies its latest state, which takes no lock. A missing database gives an empty copy.</summary>
     public async Task<LocalDatabase> CopyAsync(string path, CancellationToken cancellation)
     {
-        await SqliteRestore.RestoreAsync(new PageLogStore(_log), path, new() { IfReplicaExists = true }, cancellation).ConfigureAwait(false);
+        var options = new SqliteRestoreOptions { IfReplicaExists = true };
+        await SqliteRestore.RestoreAsync(new PageLogStore(_log), path, options, cancellation).ConfigureAwait(false);
         return new(path);
     }
 
@@ -84,7 +85,7 @@ internal sealed class RunningDatabase : IDisposable
     /// <exception cref="IOException">It has failed as a whole, or its outcome is unknown.</exception>
     public async Task<RewriteOutcome> RewriteAsync(List<List<GroupStatement>> groups, long schemaVersion, CancellationToken cancellation)
     {
-        var statements = groups.Select(group => group.Select(one => new { sql = one.Query.Sql, args = one.Query.Arguments.Select(HranaOf) }));
+        var statements = groups.Select(group => group.Select(statement => HranaOf(statement.Query)));
         var request = new { type = "rewrite", schema_version = schemaVersion, groups = statements };
         var reply = (await PostAsync(new { requests = new[] { request } }, cancellation).ConfigureAwait(false)).GetProperty("results")[0];
         if (reply.TryGetProperty("error", out var failure)) throw new IOException($"{_url}: {failure.GetProperty("message")}");
@@ -100,7 +101,9 @@ internal sealed class RunningDatabase : IDisposable
         _client.Dispose();
     }
 
-    private static object HranaOf(object? value) => value switch
+    private static object HranaOf(Query query) => new { sql = query.Sql, args = query.Arguments.Select(HranaValueOf) };
+
+    private static object HranaValueOf(object? value) => value switch
     {
         long number => new { type = "integer", value = number.ToString(CultureInfo.InvariantCulture) },
         double number => new { type = "float", value = number.ToString("R", CultureInfo.InvariantCulture) },
@@ -118,7 +121,7 @@ internal sealed class RunningDatabase : IDisposable
             using var response = await _client.PostAsync(SqlCall.Pipeline, content, cancellation).ConfigureAwait(false);
             byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
             if (response.IsSuccessStatusCode) return JsonElement.Parse(body);
-            string hint = response.StatusCode == HttpStatusCode.BadRequest ? ". Its writer may run an older release: upgrade all nodes" : "";
+            string hint = response.StatusCode == HttpStatusCode.BadRequest ? ". If its writer has an older release, upgrade it" : "";
             throw new IOException($"{_url}: {ApiError.TextOf(body).TrimEnd('.')}{hint}");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException

@@ -33,7 +33,7 @@ internal sealed record KeyPart(string Column, string Collation);
 /// <param name="Values">Of the stored columns.</param>
 internal sealed record Row(object?[] Key, long? Rowid, object?[] Values);
 
-/// <summary>A table's definition, and the queries for its rows. They also work in any database whose table <see cref="Holds"/> it.</summary>
+/// <summary>A table's definition, and the queries for its rows. They also work on any table that <see cref="Holds"/> it.</summary>
 internal sealed class Table
 {
     private static readonly string[] RowidNames = ["rowid", "_rowid_", "oid"];

@@ -10,17 +10,17 @@ namespace Cluster.Node.Verbs.Sqlite.Rows;
 /// <param name="keyLengths">The numbers of leading columns of an index's records that are hashed.</param>
 internal sealed class TouchedKeys(IReadOnlySet<int> keyLengths)
 {
-    /// <summary>A record of up to so many bytes has no overflow page. With pages of 4,096 bytes, any cell holds this much of its record.</summary>
+    /// <summary>With the cluster's pages of 4,096 bytes, a cell holds at least this much of its record before any overflow page.</summary>
     public const int LocalBytes = 400;
 
     private const byte IndexInterior = 2, TableInterior = 5, IndexLeaf = 10, TableLeaf = 13;
     private const int FileHeaderBytes = 100;
 
     private readonly int _keyLengthMax = keyLengths.DefaultIfEmpty().Max();
-    private readonly Queue<uint> _oldChildren = [];
+    private readonly HashSet<uint> _written = [];
 
-    /// <summary>The pages that a new page points to, and those that were read as detached.</summary>
-    private readonly HashSet<uint> _accounted = [];
+    /// <summary>The pages to which the replaced and the freed pages have pointed.</summary>
+    private readonly Queue<uint> _oldChildren = [];
 
     public HashSet<long> Rowids { get; } = [];
 
@@ -41,22 +41,37 @@ internal sealed class TouchedKeys(IReadOnlySet<int> keyLengths)
     public void NoteOld(uint number, ReadOnlySpan<byte> old, ReadOnlySpan<byte> replacement)
     {
         // An overflow page begins with the number of the next one.
-        if (!Read(number, old, _oldChildren.Enqueue)) MayHaveOverwritten |= old[..sizeof(uint)].SequenceEqual(replacement[..sizeof(uint)]);
-        Read(number, replacement, child => _accounted.Add(child), readsKeys: false);
+        if (!Read(number, old, _oldChildren)) MayHaveOverwritten |= old[..sizeof(uint)].SequenceEqual(replacement[..sizeof(uint)]);
     }
 
-    public void NoteNew(uint number, ReadOnlySpan<byte> page) => Read(number, page, _ => { });
-
-    /// <summary>A DELETE without WHERE frees pages without writing them. Pass each to <see cref="NoteDetached"/>, which may add more.</summary>
-    public IEnumerable<uint> DetachedPages()
+    public void NoteNew(uint number, ReadOnlySpan<byte> page)
     {
-        while (_oldChildren.TryDequeue(out uint number))
+        _written.Add(number);
+        Read(number, page, children: null);
+    }
+
+    /// <summary>A DELETE without WHERE frees pages without writing them. Call after all other pages.</summary>
+    /// <param name="read">Gives a page of the file as it is after the sync.</param>
+    public void NoteFreed(uint firstTrunk, Func<uint, byte[]> read)
+    {
+        if (_oldChildren.Count == 0) return;
+
+        // SQLite lists a freed page in the first trunk of the freelist, or makes it a new first trunk. Both write that trunk.
+        HashSet<uint> free = [];
+        for (uint trunk = firstTrunk; _written.Remove(trunk);)
         {
-            if (number > 0 && _accounted.Add(number)) yield return number;
+            byte[] page = read(trunk);
+            uint NumberAt(int index) => BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(index * sizeof(uint)));
+            long count = Math.Min(NumberAt(1), page.Length / sizeof(uint) - 2);
+            for (int i = 0; i < count; i++) free.Add(NumberAt(2 + i));
+            trunk = NumberAt(0);
+        }
+
+        while (_oldChildren.TryDequeue(out uint child))
+        {
+            if (free.Remove(child)) Read(child, read(child), _oldChildren);
         }
     }
-
-    public void NoteDetached(uint number, ReadOnlySpan<byte> page) => Read(number, page, _oldChildren.Enqueue);
 
     private static int HashOfBytes(ReadOnlySpan<byte> bytes)
     {
@@ -100,13 +115,13 @@ internal sealed class TouchedKeys(IReadOnlySet<int> keyLengths)
     }
 
     /// <summary>False if it is no page of a tree.</summary>
-    private bool Read(uint number, ReadOnlySpan<byte> page, Action<uint> noteChild, bool readsKeys = true)
+    private bool Read(uint number, ReadOnlySpan<byte> page, Queue<uint>? children)
     {
         var header = page[(number == 1 ? FileHeaderBytes : 0)..];
         byte type = header[0];
         if (type is not (IndexInterior or TableInterior or IndexLeaf or TableLeaf)) return false;
         bool isInterior = type is IndexInterior or TableInterior;
-        if (isInterior) noteChild(BinaryPrimitives.ReadUInt32BigEndian(header[8..]));
+        if (isInterior) children?.Enqueue(BinaryPrimitives.ReadUInt32BigEndian(header[8..]));
         var pointers = header[(isInterior ? 12 : 8)..];
         int count = Math.Min(BinaryPrimitives.ReadUInt16BigEndian(header[3..]), pointers.Length / sizeof(ushort));
         for (int i = 0; i < count; i++)
@@ -114,8 +129,8 @@ internal sealed class TouchedKeys(IReadOnlySet<int> keyLengths)
             int offset = BinaryPrimitives.ReadUInt16BigEndian(pointers[(i * sizeof(ushort))..]);
             if (offset + sizeof(uint) > page.Length) continue;
             var cell = page[offset..];
-            if (isInterior) noteChild(BinaryPrimitives.ReadUInt32BigEndian(cell));
-            if (readsKeys && type != TableInterior) ReadCell(type, isInterior ? cell[sizeof(uint)..] : cell);
+            if (isInterior) children?.Enqueue(BinaryPrimitives.ReadUInt32BigEndian(cell));
+            if (type != TableInterior) ReadCell(type, isInterior ? cell[sizeof(uint)..] : cell);
         }
 
         return true;

@@ -111,7 +111,11 @@ public sealed class ArchivingNode : IAsyncLifetime
     {
         /// <summary>The items of the lines with that state.</summary>
         public string[] Items(string state) =>
-            [.. Output.Split('\n').Where(line => line.StartsWith(state + " ", StringComparison.Ordinal)).Select(line => line[11..].Split(": ")[0])];
+        [
+            .. from line in Output.Split('\n')
+            where line.StartsWith(state + " ", StringComparison.Ordinal)
+            select line[state.Length..].TrimStart().Split(": ")[0],
+        ];
 
         public Outcome Expect(int code, params string[] texts)
         {

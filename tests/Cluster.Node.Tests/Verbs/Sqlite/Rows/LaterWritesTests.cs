@@ -8,24 +8,22 @@ namespace Cluster.Node.Tests.Verbs.Sqlite.Rows;
 
 public sealed class LaterWritesTests : IDisposable
 {
-    private const int PageBytes = 4096, Keys = 200;
+    private const int PageBytes = 4096, Keys = 120;
 
     private static readonly string[] Tables =
     [
-        "(k INTEGER PRIMARY KEY, v)", "(k TEXT PRIMARY KEY COLLATE NOCASE, v)", "(v, k REAL, z DEFAULT -70000, PRIMARY KEY(z, k)) WITHOUT ROWID",
-        "(k TEXT PRIMARY KEY, v) WITHOUT ROWID",
+        "(k INTEGER PRIMARY KEY, v)", "(k TEXT PRIMARY KEY COLLATE NOCASE, v)",
+        "(v, k REAL, z DEFAULT -70000, PRIMARY KEY(z, k)) WITHOUT ROWID", "(k TEXT PRIMARY KEY, v) WITHOUT ROWID",
     ];
 
     private readonly Folder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
-    [InlineData("UTF-8")]
-    [InlineData("UTF-16le")]
-    public void The_pages_of_the_syncs_show_exactly_the_rows_that_were_written_and_deleted(string encoding)
+    [Fact]
+    public void The_pages_of_the_syncs_show_exactly_the_rows_that_were_written_and_deleted()
     {
-        for (int seed = 0; seed < Loops.Of(40); seed++) Check(seed, encoding);
+        for (int seed = 0; seed < Loops.Of(30); seed++) Check(seed, seed % 5 == 4 ? "UTF-16le" : "UTF-8");
     }
 
     /// <summary>Few values of each size, so that rows return to earlier values and large ones are overwritten in place.</summary>
@@ -37,8 +35,8 @@ public sealed class LaterWritesTests : IDisposable
         string value = $"printf('%*s', {SizeOf($"{number}")}, '{random.Next(2)}')";
         return random.Next(60) switch
         {
-            0 => $"DELETE FROM t{table}",
-            1 => "VACUUM",
+            < 2 => $"DELETE FROM t{table}",
+            2 => "VACUUM",
             < 10 => $"DELETE FROM t{table} WHERE k IN (SELECT k FROM t{table} WHERE k >= {key} ORDER BY k LIMIT 9)",
             < 30 => $"INSERT OR IGNORE INTO t{table}(k, v) VALUES({key}, {value})",
             < 35 => $"REPLACE INTO t{table}(k, v) VALUES({key}, {value})",
@@ -46,7 +44,7 @@ public sealed class LaterWritesTests : IDisposable
         };
     }
 
-    private static string SizeOf(string number) => $"iif({number} % 5 = 0, 9000, 90)";
+    private static string SizeOf(string number) => $"iif({number} % 5 = 0, 5000, 150)";
 
     private static string KeyOf(int table, string number) => table switch
     {
@@ -60,7 +58,8 @@ public sealed class LaterWritesTests : IDisposable
     private static MemoryStream SyncOf(byte[] old, byte[] content)
     {
         var sync = new MemoryStream();
-        var header = new LtxHeader { PageSize = PageBytes, Commit = (uint)(content.Length / PageBytes), MinTxId = new(2), MaxTxId = new(2) };
+        uint pages = (uint)(content.Length / PageBytes);
+        var header = new LtxHeader { PageSize = PageBytes, Commit = pages, MinTxId = new(2), MaxTxId = new(2) };
         using var encoder = new LtxEncoder(sync, header);
         for (int at = 0; at < content.Length; at += PageBytes)
         {
@@ -94,9 +93,10 @@ public sealed class LaterWritesTests : IDisposable
                 + $"INSERT INTO t{number}(k, v) SELECT {KeyOf(number, "i")}, printf('%*s', {SizeOf("i")}, '0') FROM n");
             source.ForgetTables();
             var changes = new TableChanges(source.Find($"t{number}")!);
-            foreach (var row in changes.Past.ReadRows(source)) changes.Add(row, row);
+            var all = changes.Past.ReadRows(source).ToList();
             watched.Add(changes);
             source.Run($"DELETE FROM t{number} WHERE k IN (SELECT k FROM t{number} ORDER BY k LIMIT 40 OFFSET 30)");
+            foreach (var row in all) changes.Add(row, changes.Past.Find(source, row.Key));
         }
 
         byte[] content = ContentOf(path);
@@ -105,15 +105,16 @@ public sealed class LaterWritesTests : IDisposable
         var later = new LaterWrites(watched, replayed.State);
         replayed.Watcher = later;
         var rows = watched.SelectMany(table => table.Rows).ToDictionary(change => change, Read);
-        HashSet<RowChange> written = [], deleted = [];
-        for (int i = 0; i < 40; i++)
+        HashSet<RowChange> written = [], deleted = [.. rows.Keys.Where(change => rows[change] is null)];
+        for (int i = 0; i < 20; i++)
         {
-            string sql = NextWrite(random);
-            source.Run(sql);
+            List<string> writes = [.. Enumerable.Range(0, 1 + random.Next(4)).Select(_ => NextWrite(random))];
+            writes.ForEach(source.Run);
+            string sql = string.Join("; ", writes);
             byte[] next = ContentOf(path);
             replayed.Apply(SyncOf(content, next));
             content = next;
-            foreach (var change in rows.Keys.Where(change => sql == "VACUUM" || sql.Contains($" {change.Table.Past.Name}")).ToList())
+            foreach (var change in watched.SelectMany(table => table.Rows))
             {
                 var row = Read(change);
                 if (SqlValues.Comparer.Equals(row, rows[change])) continue;

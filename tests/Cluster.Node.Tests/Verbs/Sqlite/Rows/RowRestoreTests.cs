@@ -17,7 +17,8 @@ public sealed class RowRestoreTests(ArchivingNode node) : IClassFixture<Archivin
             CREATE TABLE plain(v); INSERT INTO plain VALUES('x'), ('y');
             """);
         string time = await node.NowAsync();
-        await node.RunAsync("app", "DROP TABLE u; DELETE FROM t WHERE id IN (1, 5); UPDATE t SET v = 'B' WHERE id = 2; INSERT INTO t VALUES(4, 'd')");
+        await node.RunAsync("app", "DROP TABLE u; DELETE FROM t WHERE id IN (1, 5)");
+        await node.RunAsync("app", "UPDATE t SET v = 'B' WHERE id = 2; INSERT INTO t VALUES(4, 'd')");
 
         var dry = (await node.RestoreAsync("app", time, "--dry-run")).Expect(1, "nothing was changed");
         Assert.Equal(["row t(id=1)", "row t(id=5)", "table u", "row u(rowid=1)"], dry.Items("missing"));

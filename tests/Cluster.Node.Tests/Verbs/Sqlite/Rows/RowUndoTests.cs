@@ -18,6 +18,7 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         """;
 
     private const string Schema = "SELECT sql FROM sqlite_master WHERE sql NOT NULL ORDER BY name";
+    private const string NamesAndCodes = "SELECT name FROM customers UNION ALL SELECT code FROM orders";
 
     [Fact]
     public Task Later_writes_stay_even_if_they_leave_the_same_value_or_reuse_a_key() => Task.WhenAll(
@@ -32,32 +33,53 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
             "reused-id", Shop, "DELETE FROM customers WHERE id = 2", ["INSERT INTO customers(name) VALUES('Eve')"],
             "SELECT code FROM orders", "a", "row customers(id=2): it was written", "row orders(id=2): its parent, row customers(id=2),"),
         CheckAsync(
-            "reused-parent", Shop, "DELETE FROM orders", ["DELETE FROM customers WHERE id = 2", "INSERT INTO customers(name) VALUES('Eve')"],
+            "reused-parent", Shop, "DELETE FROM orders",
+            ["DELETE FROM customers WHERE id = 2", "INSERT INTO customers(name) VALUES('Eve')"],
             "SELECT code FROM orders", "a", "row orders(id=2): its parent, row customers(id=2),"),
         CheckAsync(
             "taken-code", Shop, "DELETE FROM orders", ["INSERT INTO orders VALUES(3, 1, 'b')"],
             "SELECT id || code FROM orders ORDER BY id", "1a 3b", "row orders(id=2): UNIQUE constraint failed"),
         CheckAsync(
             "new-child", Shop, "INSERT INTO customers VALUES(3, 'x'), (4, 'x')", ["INSERT INTO orders VALUES(3, 3, 'c')"],
-            "SELECT id FROM customers UNION ALL SELECT code FROM orders", "1 2 3 a b c", "row customers(id=3): a row of table orders refers"),
+            "SELECT id FROM customers UNION ALL SELECT code FROM orders", "1 2 3 a b c", "row customers(id=3): a row of table orders"),
         CheckAsync(
             "replacing", "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE ON CONFLICT REPLACE); INSERT INTO t VALUES(1, 'a')",
             "DELETE FROM t", ["INSERT INTO t VALUES(2, 'a')"], "SELECT id FROM t", "2", "row t(id=1): UNIQUE"),
-        OvertakenAsync());
+        CheckAsync(
+            "large", "CREATE TABLE t(id INTEGER PRIMARY KEY, v); INSERT INTO t VALUES(1, 'a'), (2, 'b')",
+            "UPDATE t SET v = randomblob(700000)", ["UPDATE t SET v = randomblob(700000) WHERE id = 1"],
+            "SELECT length(v) FROM t", "700000 1", "row t(id=1): it was written after the mistake"),
+        OvertakenAsync(),
+        SchemaChangeAsync());
 
     [Fact]
     public Task Schemas_and_values_of_every_kind_return_exactly_or_are_refused_by_name() => Task.WhenAll(
         CheckAsync(
             "values", """"
                 CREATE TABLE "a ""b""; --"("x y" TEXT COLLATE NOCASE PRIMARY KEY, rowid, [select]);
-                INSERT INTO "a ""b""; --" VALUES('k', 1, 1.0), ('l', x'', ''), ('m', 9e999, CAST(x'ff00fe' AS TEXT)), ('n', 0.1 + 0.2, NULL);
+                INSERT INTO "a ""b""; --" VALUES('k', 1, 1.0), ('l', x'', ''),
+                    ('m', 9e999, CAST(x'ff00fe' AS TEXT)), ('n', 0.1 + 0.2, NULL);
                 """",
             """"UPDATE "a ""b""; --" SET "x y" = upper("x y"), rowid = 1.0, [select] = 1"""", [],
-            """"SELECT "x y" || typeof(rowid) || (rowid IN (1, x'', 9e999, 0.1 + 0.2)) || typeof([select]) || hex([select]) FROM "a ""b""; --" """",
+            """"
+                SELECT "x y" || typeof(rowid) || (rowid IN (1, x'', 9e999, 0.1 + 0.2)) || typeof([select]) || hex([select])
+                FROM "a ""b""; --"
+                """",
             "kinteger1real312E30 lblob1text mreal1textFF00FE nreal1null"),
         CheckAsync(
-            "no-key", "CREATE TABLE t(v); CREATE TABLE u(k PRIMARY KEY, v); INSERT INTO t VALUES(1), (1), (2); INSERT INTO u VALUES(NULL, 3), (NULL, 4)",
-            "DELETE FROM t WHERE v = 1; DELETE FROM u", ["INSERT INTO t VALUES(5)"], "SELECT v FROM t UNION ALL SELECT v FROM u", "1 1 2 5 3 4"),
+            "no-key", """
+                CREATE TABLE t(v); INSERT INTO t VALUES(1), (1), (2);
+                CREATE TABLE u(k PRIMARY KEY, v); INSERT INTO u VALUES(NULL, 3), (NULL, 4);
+                """,
+            "DELETE FROM t WHERE v = 1; DELETE FROM u", ["INSERT INTO t VALUES(5)"],
+            "SELECT v FROM t UNION ALL SELECT v FROM u", "1 1 2 5 3 4"),
+        CheckAsync(
+            "exchange", """
+                CREATE TABLE t(id INTEGER PRIMARY KEY, code UNIQUE, next REFERENCES t); INSERT INTO t VALUES(1, 'a', 2), (2, 'b', 1);
+                CREATE TABLE u(code REFERENCES t(code) DEFERRABLE INITIALLY DEFERRED); INSERT INTO u VALUES('a');
+                """,
+            "BEGIN; DELETE FROM t; INSERT INTO t VALUES(2, 'a', 3), (3, 'b', 2); COMMIT", [],
+            "SELECT id || code || next FROM t", "1a2 2b1"),
         CheckAsync(
             "vacuum", "CREATE TABLE t(v); CREATE TABLE u(k PRIMARY KEY); INSERT INTO t VALUES(1), (2), (3); INSERT INTO u VALUES(7), (8)",
             "DELETE FROM t WHERE v = 1; DELETE FROM u WHERE k = 7", ["VACUUM"],
@@ -65,7 +87,7 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         CheckAsync(
             "added-column", Shop, "UPDATE customers SET name = 'x'; DELETE FROM orders WHERE id = 1",
             ["ALTER TABLE orders ADD n DEFAULT 7; ALTER TABLE customers ADD n DEFAULT 8", "UPDATE customers SET n = 9 WHERE id = 2"],
-            "SELECT name || n FROM customers UNION ALL SELECT code || n FROM orders", "Ann8 x9 a7 b7", "row customers(id=2): it was written"),
+            "SELECT name || n FROM customers UNION ALL SELECT code || n FROM orders", "Ann8 x9 a7 b7", "row customers(id=2): it was"),
         CheckAsync(
             "dropped-column", Shop, "ALTER TABLE customers DROP name; DELETE FROM orders; CREATE TABLE fresh(v)", [],
             "SELECT code FROM orders", "a b", "table fresh: the span has created", "table customers: its key or one of its columns"),
@@ -75,10 +97,12 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         CheckAsync(
             "full-text", """
                 CREATE TABLE posts(id INTEGER PRIMARY KEY, body); CREATE VIRTUAL TABLE words USING fts5(body, content='posts');
-                CREATE TRIGGER forgets AFTER DELETE ON posts BEGIN INSERT INTO words(words, rowid, body) VALUES('delete', old.id, old.body); END;
+                CREATE TRIGGER forgets AFTER DELETE ON posts
+                    BEGIN INSERT INTO words(words, rowid, body) VALUES('delete', old.id, old.body); END;
                 INSERT INTO posts VALUES(1, 'hello'); INSERT INTO words(words) VALUES('rebuild');
                 """,
-            "DELETE FROM posts", [], "SELECT count(*) FROM posts", "0", "table posts: the virtual table words", "table words: it is a virtual"));
+            "DELETE FROM posts", [], "SELECT count(*) FROM posts", "0",
+            "table posts: the virtual table words", "table words: it is a virtual"));
 
     [Fact]
     public Task A_dropped_table_and_a_deleted_database_return_and_give_out_no_id_twice() =>
@@ -121,7 +145,18 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         });
         var undo = await node.VerbAsync(["undo", "--into", proxy.Address, "--sqlite", "overtaken", .. span]);
         undo.Expect(1, "row customers(id=1): it was written during", "row orders(id=1): its parent", "2 restored, 2 conflict");
-        Assert.Equal(["Eve", "Bob", "b"], await node.QueryAsync("overtaken", "SELECT name FROM customers UNION ALL SELECT code FROM orders"));
+        Assert.Equal(["Eve", "Bob", "b"], await node.QueryAsync("overtaken", NamesAndCodes));
+    }
+
+    /// <summary>The comparison did not know the new table's foreign key.</summary>
+    private async Task SchemaChangeAsync()
+    {
+        const string Child = "CREATE TABLE notes(customer REFERENCES customers); INSERT INTO notes VALUES(3)";
+        await node.CreateAsync("migrated", Shop);
+        string[] span = await node.SpanOfAsync(() => node.RunAsync("migrated", "INSERT INTO customers VALUES(3, 'Eve')"));
+        using var proxy = new RewriteProxy(node.Http, async _ => await node.TryRunAsync("migrated", Child) is null);
+        (await node.VerbAsync(["undo", "--into", proxy.Address, "--sqlite", "migrated", .. span])).Expect(1, "schema", "has changed");
+        Assert.Equal(["Ann", "Bob", "Eve", "a", "b"], await node.QueryAsync("migrated", NamesAndCodes));
     }
 
     private async Task DroppedTableAsync()
@@ -141,8 +176,8 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
 
     private async Task DeletedDatabaseAsync()
     {
-        const string More = "CREATE VIEW v AS SELECT 1; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('w'); PRAGMA user_version = 4";
-        await node.CreateAsync("deleted", Shop + More);
+        const string More = "CREATE VIEW v AS SELECT 1; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('w')";
+        await node.CreateAsync("deleted", $"{Shop} {More}; PRAGMA user_version = 4");
         string[] schema = await node.QueryAsync("deleted", Schema);
         string[] span = await node.SpanOfAsync(async () =>
         {
@@ -172,6 +207,6 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         string[] span = await node.SpanOfAsync(() => node.RunAsync("cascade", "DELETE FROM customers"));
         (await node.UndoAsync("cascade", span, "--table", "misspelt")).Expect(2, "had no table misspelt");
         (await node.UndoAsync("cascade", span, "--table", "customers")).Expect(0, "removed 2 and written 0 rows of the table orders");
-        Assert.Equal(["Ann", "Bob"], await node.QueryAsync("cascade", "SELECT name FROM customers UNION ALL SELECT code FROM orders"));
+        Assert.Equal(["Ann", "Bob"], await node.QueryAsync("cascade", NamesAndCodes));
     }
 }

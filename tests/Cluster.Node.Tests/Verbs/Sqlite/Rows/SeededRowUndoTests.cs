@@ -16,9 +16,11 @@ public sealed class SeededRowUndoTests(ArchivingNode node) : IClassFixture<Archi
         CREATE TABLE customers(
             id INTEGER PRIMARY KEY, email TEXT COLLATE NOCASE UNIQUE, boss REFERENCES customers ON DELETE SET NULL, edits DEFAULT 0);
         CREATE TABLE orders(
-            id INTEGER PRIMARY KEY AUTOINCREMENT, customer NOT NULL REFERENCES customers ON DELETE CASCADE, total REAL, twice AS (2 * total));
+            id INTEGER PRIMARY KEY AUTOINCREMENT, customer NOT NULL REFERENCES customers ON DELETE CASCADE,
+            total REAL, twice AS (2 * total));
         CREATE TABLE tags(customer REFERENCES customers ON DELETE CASCADE, name TEXT, body, PRIMARY KEY(customer, name)) WITHOUT ROWID;
-        CREATE TABLE seats(code TEXT PRIMARY KEY, place INT, owner TEXT REFERENCES customers(email) ON UPDATE CASCADE ON DELETE CASCADE) STRICT;
+        CREATE TABLE seats(
+            code TEXT PRIMARY KEY, place INT, owner TEXT REFERENCES customers(email) ON UPDATE CASCADE ON DELETE CASCADE) STRICT;
         CREATE UNIQUE INDEX places ON seats(abs(place)) WHERE place NOT NULL;
         CREATE TRIGGER added AFTER INSERT ON orders BEGIN UPDATE customers SET edits = edits + 1 WHERE id = new.customer; END;
         CREATE TRIGGER removed AFTER DELETE ON orders BEGIN UPDATE customers SET edits = edits + 1 WHERE id = old.customer; END;
@@ -127,7 +129,8 @@ public sealed class SeededRowUndoTests(ArchivingNode node) : IClassFixture<Archi
         Assert.Empty(await node.QueryAsync(story.Name, "PRAGMA foreign_key_check"));
         Assert.Equal(["ok"], await node.QueryAsync(story.Name, "PRAGMA integrity_check"));
         Assert.Equal(conflicts, dry.Items("conflict").Order());
-        Assert.Equal(Differences(now, result).Order(), dry.Items("restored").Concat(dry.Items("reverted")).Concat(dry.Items("removed")).Order());
+        string[] announced = [.. dry.Items("restored"), .. dry.Items("reverted"), .. dry.Items("removed")];
+        Assert.Equal(Differences(now, result).Order(), announced.Order());
 
         // Each row of the mistake is as before it or is a conflict. No other row has changed, and no later write is lost.
         Assert.Equal(conflicts, story.Mistake.Intersect(Differences(story.Before, result)).Order());

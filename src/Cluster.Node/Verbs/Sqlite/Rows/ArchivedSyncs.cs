@@ -23,20 +23,22 @@ internal sealed class ArchivedSyncs : IDisposable
 
     private readonly string _name;
     private readonly byte[] _headKey;
-    private readonly RestorePlanSession _planning;
     private readonly ReplayedDatabase _database;
 
     /// <summary>The parts of the sync that is being appended.</summary>
     private readonly FileStream _parts;
     private PageLogHead _head;
-    private RestorePlan _reached = null!;
+    private RestorePlanSession _planning;
+    private RestorePlan _reached;
 
-    private ArchivedSyncs(string name, PageLogHead head, RestorePlanSession planning, ReplayedDatabase database, string folder)
+    private ArchivedSyncs(
+        string name, PageLogHead head, RestorePlanSession planning, RestorePlan start, ReplayedDatabase database, string folder)
     {
         _name = name;
         _headKey = PageLogFormat.HeadKey(ArchivedDatabase.LogOf(name));
         _head = head;
         _planning = planning;
+        _reached = start;
         _database = database;
         _parts = File.Create(Path.Combine(folder, "sync.ltx"));
     }
@@ -46,16 +48,16 @@ internal sealed class ArchivedSyncs : IDisposable
     public static async Task<ArchivedSyncs> OpenAsync(
         ArchivedMoment start, string name, PageLogHead head, ReplayedDatabase database, string folder, CancellationToken cancellation)
     {
-        var archive = start.Archive;
-        var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, cancellation).ConfigureAwait(false);
-        var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
+        var planning = await ListAsync(start.Archive, known: null, cancellation).ConfigureAwait(false);
         var plan = await PlanAsync(planning, start, cancellation).ConfigureAwait(false);
-        return new(name, head, planning, database, folder) { _reached = plan };
+        return new(name, head, planning, plan, database, folder);
     }
 
     /// <summary>Brings the database to a later moment.</summary>
     public async Task AdvanceAsync(ArchivedMoment moment, CancellationToken cancellation)
     {
+        // The last listing may be older than the moment, and a plan looks again only while the moment is recent.
+        _planning = await ListAsync(moment.Archive, _planning.Catalog, cancellation).ConfigureAwait(false);
         var plan = await PlanAsync(_planning, moment, cancellation).ConfigureAwait(false);
         foreach (int shard in ShardsUpTo(plan))
         {
@@ -72,6 +74,13 @@ internal sealed class ArchivedSyncs : IDisposable
     public void Dispose() => _parts.Dispose();
 
     private static Lsn? EndIn(RestorePlan plan, int shard) => plan.Shards.FirstOrDefault(one => one.Shard == shard)?.Through;
+
+    private static async Task<RestorePlanSession> ListAsync(OpenArchive archive, ArchiveCatalog? known, CancellationToken cancellation)
+    {
+        var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, known, cancellation)
+            .ConfigureAwait(false);
+        return new(archive.Store, catalog, archive.Identities, archive.Retries);
+    }
 
     private static async Task<RestorePlan> PlanAsync(RestorePlanSession planning, ArchivedMoment moment, CancellationToken cancellation)
     {

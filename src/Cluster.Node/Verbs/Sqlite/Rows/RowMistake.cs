@@ -58,13 +58,15 @@ internal sealed class RowMistake
     {
         var changes = new TableChanges(comparison.Table);
         if (comparison.Obstacle is { } obstacle) return new(changes, comparison.IsMissing, comparison.AreEqual() ? null : obstacle);
+        long unpaired = comparison.CountLaterRows();
         foreach (var (before, after) in comparison.Pairs())
         {
             cancellation.ThrowIfCancellationRequested();
+            if (after is not null) unpaired--;
             if (!SqlValues.Comparer.Equals(before.Values, after?.Values)) Add(before, after);
         }
 
-        foreach (var added in comparison.Added()) Add(before: null, added);
+        foreach (var added in unpaired > 0 ? comparison.Added() : []) Add(before: null, added);
         return new(changes, comparison.IsMissing, Obstacle: null);
 
         void Add(Row? before, Row? after)

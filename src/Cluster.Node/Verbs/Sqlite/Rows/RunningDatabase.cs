@@ -44,7 +44,7 @@ internal sealed class RunningDatabase : IDisposable
         catch (Exception e) when (e is IOException or InvalidDataException or PageLogException)
         {
             string cause = e.Message.ReplaceLineEndings(" ").TrimEnd('.');
-            await errors.WriteLineAsync($"cluster: {cause}. Rows written so far remain, and the same command writes the rest")
+            await errors.WriteLineAsync($"cluster: {cause}. Any rows written so far remain, and the same command writes the rest")
                 .ConfigureAwait(false);
             return ExitCode.Failed;
         }

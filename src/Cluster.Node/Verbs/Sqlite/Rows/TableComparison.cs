@@ -55,6 +55,8 @@ internal sealed class TableComparison
     /// <summary>The later rows whose keys the past lacks. Not for a table with an obstacle.</summary>
     public IEnumerable<Row> Added() => IsMissing ? [] : Table.ReadRows(_later).Where(row => Table.Find(_past, row.Key) is null);
 
+    public long CountLaterRows() => IsMissing ? 0 : (long)_later.First(new($"SELECT count(*) FROM {SqlValues.Quote(Table.Name)}"))![0]!;
+
     /// <summary>Whether a row of the past now has another rowid. Keeps a digest for each row that differs.</summary>
     public bool SeemsRenumbered()
     {

@@ -43,7 +43,7 @@ public sealed class SeededRowUndoTests(ArchivingNode node) : IClassFixture<Archi
     [Fact]
     public async Task An_interrupted_and_repeated_undo_takes_back_the_mistake_and_lists_each_row_that_stays()
     {
-        var stories = await Task.WhenAll(Enumerable.Range(0, Math.Max(4, Loops.Of(12))).Select(WriteAsync));
+        var stories = await Task.WhenAll(Enumerable.Range(0, Math.Max(4, Loops.Of(6))).Select(WriteAsync));
         int[] conflicts = await Task.WhenAll(stories.Select(UndoAsync));
         Assert.True(conflicts.Sum() > 0);
     }

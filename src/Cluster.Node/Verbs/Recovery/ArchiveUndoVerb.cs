@@ -5,7 +5,7 @@ using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.RedisKeys;
-using Cluster.Node.Verbs.Sqlite;
+using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
 using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Verify;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using Cluster.Bench.Buckets;
 using Cluster.Buckets;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
 using MongoDB.Bson;
 
 int count = 1_000_000;

@@ -1,8 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Storage;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
+using Cluster.Platform.Linux;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
+using Cluster.Storage.Threading;
 
 var folder = Directory.CreateDirectory(Path.Combine(Option("--folder") ?? ".", $"log-{Environment.ProcessId}")).FullName;
 var seconds = double.Parse(Option("--seconds") ?? "2", CultureInfo.InvariantCulture);

@@ -1,10 +1,7 @@
-using Cluster.Actors.Topology;
-
 namespace Cluster.Actors;
 
 /// <summary>Notifications from a node's actors to the hosting process. They run on actor threads and must not block.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface INodeHost
+internal interface INodeHost
 {
     /// <summary>The node cannot run, for example because its id or name is in use. The host prints the line and exits.</summary>
     void Refused(string line);

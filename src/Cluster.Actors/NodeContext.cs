@@ -8,20 +8,23 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Reports;
-using Cluster.Storage;
+using Cluster.Storage.Store;
 
 namespace Cluster.Actors;
 
 /// <summary>
 /// The node's state outside its actors. It lasts as long as the process, while the ActorSystem may be replaced. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeContext
+internal sealed class NodeContext
 {
     private volatile NodeShards? _shards;
     private volatile TopologySnapshot? _topology;
@@ -148,8 +151,7 @@ public sealed class NodeContext
 }
 
 /// <summary>A node's open stores, queues and published states. Created once and reused by each ActorSystem.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class NodeShards : IDisposable
+internal abstract class NodeShards : IDisposable
 {
     public abstract ShardDirectory Directory { get; }
 

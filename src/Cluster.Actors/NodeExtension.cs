@@ -5,8 +5,7 @@ namespace Cluster.Actors;
 /// <summary>
 /// Carries the node's context into actors that Akka creates by itself (the downing provider's). Set right after the system was created.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeExtension : IExtension
+internal sealed class NodeExtension : IExtension
 {
     private volatile NodeContext? _context;
 
@@ -18,8 +17,7 @@ public sealed class NodeExtension : IExtension
     public static NodeExtension Get(ActorSystem system) => system.WithExtension<NodeExtension, NodeExtensionProvider>();
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeExtensionProvider : ExtensionIdProvider<NodeExtension>
+internal sealed class NodeExtensionProvider : ExtensionIdProvider<NodeExtension>
 {
     public override NodeExtension CreateExtension(ExtendedActorSystem system) => new();
 }

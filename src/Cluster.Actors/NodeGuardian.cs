@@ -8,24 +8,24 @@ using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Moves;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Actors;
 
 /// <summary>
 /// Asks the guardian to transfer all leaderships before the node stops. The reply is <see cref="LeadershipsTransferred"/>. Local.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransferAllLeaderships
+internal sealed class TransferAllLeaderships
 {
     public static readonly TransferAllLeaderships Instance = new();
 }
 
 /// <summary>Every leadership that could be transferred has been.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeadershipsTransferred
+internal sealed class LeadershipsTransferred
 {
     public static readonly LeadershipsTransferred Instance = new();
 }
@@ -35,8 +35,7 @@ public sealed class LeadershipsTransferred
 /// shard actors and topology actor. A failed child is restarted and recovers from the disk and the network. A shard handles its own
 /// failures by fencing itself or stopping.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeGuardian : UntypedActor, IWithTimers
+internal sealed class NodeGuardian : UntypedActor, IWithTimers
 {
     public const string Name = "node";
 

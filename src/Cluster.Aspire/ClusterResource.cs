@@ -1,4 +1,4 @@
-using Cluster.Server.Redis.Steering;
+using ClusterConnections;
 
 namespace Aspire.Hosting.ApplicationModel;
 

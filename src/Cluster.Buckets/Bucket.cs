@@ -1,5 +1,5 @@
 using Cluster.Buckets.Replication;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
 namespace Cluster.Buckets;
 

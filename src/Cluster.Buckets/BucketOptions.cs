@@ -1,4 +1,5 @@
-using Cluster.Storage.Files;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 
 namespace Cluster.Buckets;
 
@@ -60,7 +61,7 @@ public sealed record BucketOptions
     /// <summary>Whether deltas copy bytes within a page. Only a cluster writes those.</summary>
     internal bool DeltaCopies { get; init; }
 
-    internal TimeProvider Time { get; init; } = Storage.Time.BootClock.Instance ?? TimeProvider.System;
+    internal TimeProvider Time { get; init; } = BootClock.Instance ?? TimeProvider.System;
 
     /// <summary>A node has one for all copies, which it opens and closes. Null: the bucket has its own.</summary>
     internal ExpiryClock? ExpiryClock { get; init; }

@@ -1,7 +1,7 @@
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
 using Akka.Persistence.Replicated;
-using Akka.Persistence.Replicated.Client;
+using ClusterConnections;
 
 namespace Cluster.Client;
 

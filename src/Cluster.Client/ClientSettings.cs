@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Cluster.Server.Redis.Steering;
 using Cluster.Sqlite.Client;
+using ClusterConnections;
 
 namespace Cluster.Client;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Authentication;
-using Cluster.Server.Redis.Steering;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 using StackExchange.Redis;
 

@@ -3,7 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using Cluster.Sqlite.Client;
+using ClusterConnections;
 
 namespace Cluster.Feed;
 

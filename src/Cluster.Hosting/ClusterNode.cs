@@ -1,13 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Actors.Topology;
 using Cluster.Feed;
-using Cluster.Node.Configuration;
 using Cluster.Server.Hosting;
-using Cluster.Server.Http;
 using Cluster.Server.Settings;
 using Cluster.Server.Start;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Topology;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

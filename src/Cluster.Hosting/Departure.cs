@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
 using Cluster.Server.Hosting;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 

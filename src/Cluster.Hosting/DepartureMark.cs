@@ -1,11 +1,9 @@
 using System.Text;
-using Cluster.Actors.Membership;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Server.Resources;
 using Cluster.Shards.Topology.Bootstrap;
-using Cluster.Storage;
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Sharing;
-using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
 namespace Cluster.Hosting;

@@ -3,7 +3,7 @@ using System.Net;
 using Akka.Actor;
 using Akka.Discovery;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Hosting;

@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Archive;
+namespace Cluster.ObjectStores;
 
 /// <summary>The base of non-seekable streams. Subclasses override reading or writing; everything else is unsupported.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class ForwardStream : Stream
+internal abstract class ForwardStream : Stream
 {
     public override bool CanRead => false;
 

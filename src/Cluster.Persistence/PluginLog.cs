@@ -1,4 +1,5 @@
 using Cluster.Persistence.Log;
+using Cluster.Platform.Threading;
 using Cluster.Storage;
 
 namespace Cluster.Persistence;

@@ -1,9 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Persistence.Log;
-using Cluster.Storage;
+using Cluster.Platform.Threading;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Persistence;
 

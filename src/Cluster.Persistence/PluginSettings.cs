@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Cluster.Storage;
 using Cluster.Storage.Log;
 
 namespace Cluster.Persistence;

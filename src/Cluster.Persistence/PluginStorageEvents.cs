@@ -1,6 +1,5 @@
 using Akka.Event;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 
 namespace Cluster.Persistence;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Replication;
 
 /// <summary>When a write is answered (R10). Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CommitPolicy : byte
+internal enum CommitPolicy : byte
 {
     /// <summary>What the node that evaluates the command has configured.</summary>
     Default = 0,
@@ -14,7 +13,7 @@ public enum CommitPolicy : byte
     Local = 2,
 
     /// <summary>
-    /// Durable at the leader and at n other voters. Whether it can be lost depends on n: <see cref="Core.WritePolicy.SurvivesFailover"/>.
+    /// Durable at the leader and at n other voters. Whether it can be lost depends on n: <see cref="WritePolicy.SurvivesFailover"/>.
     /// </summary>
     AckN = 3,
 

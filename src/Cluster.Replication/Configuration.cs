@@ -1,19 +1,17 @@
 using System.Collections.Immutable;
 
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// A replica of a shard: the node and the incarnation of its data there, 1 or more. Only messages with exactly this incarnation count.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Member(Guid Node, long Incarnation);
+internal readonly record struct Member(Guid Node, long Incarnation);
 
 /// <summary>
 /// The members of a shard, set by a record in the shard's own log (R9). A configuration takes effect when it is appended and is undone if
 /// its record is truncated. <see cref="Lsn"/> is the record's position, or none for the shard's first configuration.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Configuration
+internal sealed class Configuration
 {
     /// <param name="lsn">The record that holds it.</param>
     /// <param name="voters">At least one.</param>

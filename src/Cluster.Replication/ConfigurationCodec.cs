@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>The bytes are not a configuration record of a known version.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConfigurationFormatException(string message) : Exception(message);
+internal sealed class ConfigurationFormatException(string message) : Exception(message);
 
 /// <summary>
 /// Payload of a configuration record, little-endian:
@@ -20,8 +19,7 @@ public sealed class ConfigurationFormatException(string message) : Exception(mes
 /// </code>
 /// The LSN is the record's own and not repeated. Version 2 is written only where version 1 cannot say it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ConfigurationCodec
+internal static class ConfigurationCodec
 {
     private const int HeaderBytes = 8;
     private const int HeaderBytesV2 = 16;

@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-
 namespace Cluster.Replication;
 
 /// <summary>A FIFO queue that reuses its memory. Effects may be added while earlier ones are being executed.</summary>

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>What the owner of a core has to do. The fields named with each kind are set, the others are default.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum EffectKind : byte
+internal enum EffectKind : byte
 {
     None = 0,
 
@@ -91,8 +90,7 @@ public enum EffectKind : byte
 }
 
 /// <summary>Why a replica has stopped leading.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LeadershipLoss : byte
+internal enum LeadershipLoss : byte
 {
     None = 0,
 
@@ -117,8 +115,7 @@ public enum LeadershipLoss : byte
     Removed = 7,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ResyncCause : byte
+internal enum ResyncCause : byte
 {
     None = 0,
 
@@ -133,8 +130,7 @@ public enum ResyncCause : byte
 }
 
 /// <summary>One piece of work for the owner of a core. It is large, so it is passed by reference.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct Effect
+internal struct Effect
 {
     public EffectKind Kind;
     public ReplicaRole Role;

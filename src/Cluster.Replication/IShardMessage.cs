@@ -1,11 +1,10 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Replication;
 
 /// <summary>
 /// A message between two replicas of a shard. It may hold pooled or reference-counted bytes, so it has one owner at a time. The last owner
 /// calls <see cref="Release"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IShardMessage
+internal interface IShardMessage
 {
     void Release()
     {
@@ -13,8 +12,7 @@ public interface IShardMessage
 }
 
 /// <summary>Record bytes on their way to a replica: a slice of the log, a disk read, or part of a received frame.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class RecordBytes
+internal abstract class RecordBytes
 {
     public abstract int Length { get; }
 
@@ -26,8 +24,7 @@ public abstract class RecordBytes
 }
 
 /// <summary>Received record bytes: a range of the frame's own array, kept alive by the garbage collector.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReceivedBytes(ReadOnlyMemory<byte> bytes) : RecordBytes
+internal sealed class ReceivedBytes(ReadOnlyMemory<byte> bytes) : RecordBytes
 {
     public ReadOnlyMemory<byte> Bytes { get; } = bytes;
 

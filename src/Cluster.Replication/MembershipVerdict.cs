@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>The result of a request to change the members. Only Started changes anything.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MembershipVerdict : byte
+internal enum MembershipVerdict : byte
 {
     /// <summary>A configuration record is appended. ConfigurationCommitted follows, unless a failover undoes the change.</summary>
     Started = 0,

@@ -1,12 +1,11 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 // Messages between the replicas of a shard. They may be lost, duplicated and reordered. Record bytes travel beside a PullAnswer, and the
 // link identifies the sender. Fields are append-only on the wire. `Term` is the sender's current term, which is durable before the
 // message is sent (R1).
 
 /// <summary>Requests records from the leader (R4). It doubles as heartbeat and acknowledgement.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct Pull : IShardMessage
+internal record struct Pull : IShardMessage
 {
     /// <summary>The reply repeats it. The upper 32 bits identify the replica's run, and the lower bits count its pulls.</summary>
     public long Number { get; set; }
@@ -50,8 +49,7 @@ public record struct Pull : IShardMessage
 }
 
 /// <summary>Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PullOutcome : byte
+internal enum PullOutcome : byte
 {
     /// <summary>Records from After+1 to Last. With Last = After it is a heartbeat, a commit update or a part of a large record.</summary>
     Records = 0,
@@ -70,8 +68,7 @@ public enum PullOutcome : byte
 }
 
 /// <summary>The answer to one pull.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct PullAnswer
+internal record struct PullAnswer
 {
     /// <summary>Of the pull that this answers.</summary>
     public long Number { get; set; }
@@ -148,8 +145,7 @@ public record struct PullAnswer
 }
 
 /// <summary>A replica has made records durable. Monotonic per term and incarnation; the highest counts.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct Ack : IShardMessage
+internal record struct Ack : IShardMessage
 {
     public Term Term { get; set; }
 
@@ -166,8 +162,7 @@ public record struct Ack : IShardMessage
 }
 
 /// <summary>Requests a vote or a pre-vote.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct VoteRequest : IShardMessage
+internal record struct VoteRequest : IShardMessage
 {
     /// <summary>A pre-vote changes no state and does not increase the term.</summary>
     public bool PreVote { get; set; }
@@ -193,8 +188,7 @@ public record struct VoteRequest : IShardMessage
     internal long TransferVoidFrom { get; set; }
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct VoteReply : IShardMessage
+internal record struct VoteReply : IShardMessage
 {
     public bool PreVote { get; set; }
 
@@ -213,8 +207,7 @@ public record struct VoteReply : IShardMessage
 }
 
 /// <summary>Orders the target of a leadership transfer to start an election (R2). The sender has given up its lease.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct TimeoutNow : IShardMessage
+internal record struct TimeoutNow : IShardMessage
 {
     public Term Term { get; set; }
 
@@ -223,8 +216,7 @@ public record struct TimeoutNow : IShardMessage
 }
 
 /// <summary>Sent by a leader to members that are not pulling: after its election, at each heartbeat and when it resigns.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record struct LeaderNotice : IShardMessage
+internal record struct LeaderNotice : IShardMessage
 {
     public Term Term { get; set; }
 

@@ -1,14 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// Items that wait until their record meets a policy (R10). Each policy in use has a heap, so its items leave in LSN order. Call Advance
 /// before taking items. Otherwise the progress of an earlier configuration could release one.
 /// Costs O(log n) per item and O(policies × voters) per advance, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PolicyWaiters<T>
+internal sealed class PolicyWaiters<T>
 {
     private sealed class Lane(WritePolicy policy)
     {

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>How a leader proves to a read that it still leads (R7).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReadMode : byte
+internal enum ReadMode : byte
 {
     /// <summary>By a round trip to a majority that starts after the read's evaluation. Needs no clock.</summary>
     Quorum = 0,

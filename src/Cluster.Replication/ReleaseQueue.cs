@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// A leader's replies that wait for their dependencies. An entry waits for the commit LSN, the leader's flush, its policy and a leadership
@@ -8,8 +8,7 @@ namespace Cluster.Actors.Shards.Core;
 /// After each step of the core, call Advance, TryTakeImpossible, TicketTaken (if WantsTicket) and TryTakeReleased.
 /// Costs O(log n) per entry, without allocation once the arrays have grown. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReleaseQueue<T>
+internal sealed class ReleaseQueue<T>
 {
     private readonly record struct Entry(T Item, ReplyDependency Dependency, bool OnlyReads = false);
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// One replica of one shard: pull-based Raft as a state machine without I/O, clock or threads. The owner gives it one input at a time and
@@ -19,8 +19,7 @@ namespace Cluster.Actors.Shards.Core;
 ///     was in this term after the stamp was sent.
 /// Only the <see cref="ReplicaState"/> and the flushed log survive a crash.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicaCore
+internal sealed class ReplicaCore
 {
     private readonly LocalReplica _replica;
     private readonly ReplicaLog _log;

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>What a replica is at the moment. Only <see cref="Leader"/> may append; a learner never campaigns.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplicaRole : byte
+internal enum ReplicaRole : byte
 {
     Follower = 0,
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>Times are monotonic µs. The replicas of a shard may have different settings.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaSettings
+internal sealed record ReplicaSettings
 {
     /// <summary>
     /// Every replica grants no vote for at least this long after it has heard a leader or started (R21). No release permits a shorter

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>What a replica is started with: what its log and the node file hold after recovery.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaStart
+internal sealed record ReplicaStart
 {
     /// <summary>This node.</summary>
     public required Guid Node { get; init; }

@@ -1,12 +1,11 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// What a batch's replies wait for (R7, R10): the commit through Commit, the leader's flush through Flushed, Policy through Level, and
 /// finally a confirmation of Leadership. A command that read data needs that data committed and the leadership confirmed. The commit of
 /// its own later record proves both.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Leadership, Lsn Level = default, WritePolicy Policy = default)
+internal readonly record struct ReplyDependency(Lsn Commit, Lsn Flushed, bool Leadership, Lsn Level = default, WritePolicy Policy = default)
 {
     public static readonly ReplyDependency None;
 

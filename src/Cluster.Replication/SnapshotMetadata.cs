@@ -1,14 +1,12 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>The core's view of a snapshot (S8): its last LSN, which is committed, and the terms and configuration at that LSN.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotMetadata(Lsn Lsn, TermTable Terms, Configuration Configuration)
+internal sealed record SnapshotMetadata(Lsn Lsn, TermTable Terms, Configuration Configuration)
 {
     public Term Term => Terms.TermAt(Lsn);
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotVerdict : byte
+internal enum SnapshotVerdict : byte
 {
     /// <summary>InstallSnapshot is among the effects.</summary>
     Installs = 0,
@@ -27,8 +25,7 @@ public enum SnapshotVerdict : byte
 }
 
 /// <summary>The progress of a resync.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ResyncState : byte
+internal enum ResyncState : byte
 {
     None = 0,
 

@@ -1,4 +1,4 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>
 /// Makes a replica the only voter, in an unsafe recovery ordered by an operator. While the replica is offline, <see cref="State"/> is
@@ -9,8 +9,7 @@ namespace Cluster.Actors.Shards.Core;
 /// V3 The incarnation was never issued before, so no earlier acknowledgement or promise counts.
 /// The excluded nodes must be rejected by their recovery generation (ClusterLineage.L3). Otherwise there would be two leaders.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SoleVoter(ReplicaState State, Configuration Configuration)
+internal sealed record SoleVoter(ReplicaState State, Configuration Configuration)
 {
     /// <summary>The number of terms that the excluded voters may use before they learn of the recovery.</summary>
     public const long TermStep = 1L << 20;

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>Comparing the timelines of two logs of one shard. Two logs with the same term at an LSN are the same up to there.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Timeline
+internal static class Timeline
 {
     /// <summary>The last <paramref name="max"/> entries that begin at or before <paramref name="lsn"/>, in order.</summary>
     public static TermStart[] EntriesThrough(TermTable terms, Lsn lsn, int max)

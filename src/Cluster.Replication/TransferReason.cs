@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>The reason for a leadership transfer. It decides what follows a failure.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TransferReason : byte
+internal enum TransferReason : byte
 {
     /// <summary>An operator or the placement wants another leader. On failure this one continues.</summary>
     Requested = 0,
@@ -20,8 +19,7 @@ public enum TransferReason : byte
     ClockWrong = 4,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TransferVerdict : byte
+internal enum TransferVerdict : byte
 {
     Started = 0,
 

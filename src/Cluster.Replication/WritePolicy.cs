@@ -1,10 +1,7 @@
-using Cluster.Replication;
-
-namespace Cluster.Actors.Shards.Core;
+namespace Cluster.Replication;
 
 /// <summary>When a write is acknowledged (R10). docs/guarantees.md lists what each policy survives.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
+internal readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 {
     /// <summary>The upper limit of the count for ack-n and regions.</summary>
     public const int CountMax = 64;
@@ -68,8 +65,7 @@ public readonly record struct WritePolicy(CommitPolicy Kind, int Count)
 }
 
 /// <summary>The voters (all), other voters (ack-n) or regions that a policy needs, and those that there are.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PolicyShortage(CommitPolicy Kind, int Needed, int Available)
+internal readonly record struct PolicyShortage(CommitPolicy Kind, int Needed, int Available)
 {
     public static readonly PolicyShortage None;
 

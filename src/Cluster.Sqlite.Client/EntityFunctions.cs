@@ -7,7 +7,7 @@ using static SQLitePCL.raw;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// The functions and the collation that EF Core's SQL expects. The server compiles this file too, so the writer and a replica file answer
+/// The functions and the collation that EF Core's SQL expects. The server uses it too, so the writer and a replica file answer
 /// alike. Indexes may depend on the results, which therefore must not change. An exception that left a callback would end the process.
 /// </summary>
 internal static class EntityFunctions

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
+using ClusterConnections;
 using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;

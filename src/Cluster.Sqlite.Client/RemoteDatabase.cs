@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ClusterConnections;
 
 namespace Cluster.Sqlite.Client;
 

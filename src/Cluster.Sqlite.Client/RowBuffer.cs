@@ -6,7 +6,7 @@ internal sealed class RowBufferException(string folder, Exception cause)
     : IOException($"a large result needs a temporary file in {folder}: {cause.Message}", cause);
 
 /// <summary>
-/// Bytes that are written once and then read. What memory cannot hold goes to a temporary file. The server compiles this file too.
+/// Bytes that are written once and then read. What memory cannot hold goes to a temporary file. The server uses it too.
 /// </summary>
 /// <param name="folder">Null for the system's temporary folder.</param>
 /// <param name="mayHold">Whether that many bytes may be in memory.</param>

@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Sqlite.Client;
 
 /// <summary>What an <see cref="Operation"/> learns of a command.</summary>

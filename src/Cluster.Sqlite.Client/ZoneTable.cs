@@ -5,7 +5,7 @@ namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// A time zone as the list of its offsets (docs/formats/sql-session.md). A name would need the same zone files on both machines.
-/// The server compiles this file too.
+/// The server uses it too.
 /// </summary>
 internal static class ZoneTable
 {

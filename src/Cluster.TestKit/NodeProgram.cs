@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Cluster.Actors.Shards;
 using Cluster.Hosting;
+using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.TestKit;

@@ -1,5 +1,5 @@
-using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
+using ClusterConnections;
 
 namespace Cluster.TestKit;
 

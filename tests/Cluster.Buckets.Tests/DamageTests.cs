@@ -1,5 +1,6 @@
 using Cluster.Buckets.Pages;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Files;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 
@@ -33,7 +34,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
         for (int round = 0; round < Loops.Of(100); round++)
         {
             var copy = disk.Fork();
-            using var file = copy.Open(path, Storage.Files.FileOpening.Write);
+            using var file = copy.Open(path, FileOpening.Write);
             long at = random.NextInt64(1025, file.Length - 8);
             if (round % 2 == 0) file.Truncate(at);
             else file.Write(at, random.GetItems<byte>([1, 2, 254, 255], random.Next(8, 9000)));
@@ -106,7 +107,7 @@ public class DamageTests(Xunit.Abstractions.ITestOutputHelper output) : BucketTe
     public void A_WAL_that_has_lost_all_its_synced_frames_is_detected(int length)
     {
         var (disk, options) = Written(close: false);
-        using (var file = disk.Open("/b-wal", Storage.Files.FileOpening.Write)) file.Truncate(length);
+        using (var file = disk.Open("/b-wal", FileOpening.Write)) file.Truncate(length);
         Fails(BucketError.Corrupt, () => Verified(options));
     }
 

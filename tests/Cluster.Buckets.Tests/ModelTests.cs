@@ -1,7 +1,7 @@
 using Cluster.Buckets.Pages;
 using Cluster.Buckets.Tests.Support;
 using Cluster.Buckets.Trees;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 using Cluster.TestSupport;
 
 namespace Cluster.Buckets.Tests;

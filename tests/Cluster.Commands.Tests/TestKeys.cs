@@ -1,5 +1,8 @@
 using System.Text;
-using Cluster.Storage.Keys;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Table;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Commands.Tests;
 

@@ -7,7 +7,7 @@ namespace Cluster.Conventions.Tests;
 
 /// <summary>
 /// Holds the levels that ARCHITECTURE.md gives to the top-level folders of a project. A type belongs to the folder of its source file,
-/// because a released public type keeps its namespace.
+/// because one that HOCON files name keeps its namespace.
 /// </summary>
 public partial class FolderOrderTests
 {
@@ -83,7 +83,7 @@ public partial class FolderOrderTests
         foreach (var type in assembly.GetTypes())
         {
             string name = type.FullName!.Split('+', '`')[0];
-            if (IsGeneratedOrLinked(name)) continue;
+            if (IsGenerated(name)) continue;
             Assert.True(declared[name].DistinctBy(part => part.Folder).Count() == 1, $"{name} must be declared in exactly one folder");
             homes.Add(type, declared[name].First());
         }
@@ -91,9 +91,7 @@ public partial class FolderOrderTests
         return homes;
     }
 
-    /// <summary>The server compiles a few files of the SQL provider as its own.</summary>
-    private static bool IsGeneratedOrLinked(string name) =>
-        !name.StartsWith("Cluster.", StringComparison.Ordinal) || name.StartsWith("Cluster.Sqlite.Client.", StringComparison.Ordinal);
+    private static bool IsGenerated(string name) => !name.StartsWith("Cluster.", StringComparison.Ordinal);
 
     private static IEnumerable<Use> CompiledUses(Dictionary<Type, Source> homes) =>
         from user in homes

@@ -40,8 +40,9 @@ public partial class TidyTests
     [Fact]
     public void The_namespace_of_an_internal_type_is_its_project_and_folder()
     {
-        // Akka loads these by the names in the plugin's configuration, which users copy.
-        string configured = Repository.Text("src", "Cluster.Journal", "reference.conf");
+        // Akka loads these by the names in configuration files, which users copy.
+        string configured = Repository.Text("src", "Cluster.Journal", "reference.conf") + Repository.Text("hocon", "reference.conf")
+            + Repository.Text("tests", "fixtures", "configuration", "efd4fd4.conf");
         var strays =
             from file in Repository.Sources("src")
             let text = Repository.Text(file)
@@ -56,7 +57,9 @@ public partial class TidyTests
     public void No_line_exceeds_the_column_limit()
     {
         // A file without an extension counts only if it is a script. Others may be build products.
-        var files = Repository.Files().Where(file => Path.HasExtension(file) || File.ReadLines(file).FirstOrDefault() is ['#', '!', ..]);
+        var files = Repository.Files()
+            .Where(file => Path.HasExtension(file) || File.ReadLines(file).FirstOrDefault() is ['#', '!', ..])
+            .Where(file => !Path.GetFileName(file).StartsWith("PublicAPI.", StringComparison.Ordinal));
         var places = files.SelectMany(file => File.ReadLines(file).Index()
             .Where(line => line.Item.Length > ColumnsMax)
             .Select(line => $"{Name(file)}:{line.Index + 1}")).ToList();

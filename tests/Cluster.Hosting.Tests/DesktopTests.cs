@@ -9,10 +9,10 @@ using Akka.Persistence.Replicated;
 using Cluster.Actors.Dispatch;
 using Cluster.Buckets;
 using Cluster.Node.Tests.Support;
+using Cluster.ObjectStores.Stores;
 using Cluster.Persistence;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Client;
-using Cluster.Storage.Archive.Stores;
 using Xunit;
 using Xunit.Abstractions;
 

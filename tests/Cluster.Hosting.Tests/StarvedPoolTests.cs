@@ -6,7 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cluster.Node.Tests;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 using Xunit;
 
 namespace Cluster.Hosting.Tests;

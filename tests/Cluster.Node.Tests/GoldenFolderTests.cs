@@ -2,7 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using Cluster.Node.Tests.Support;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 using Cluster.Storage.Time;
 using Cluster.TestSupport;
 using Xunit;

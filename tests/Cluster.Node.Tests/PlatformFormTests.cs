@@ -1,5 +1,5 @@
 using Cluster.Node.Tests.Support;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 using Cluster.TestSupport;
 using Xunit;
 

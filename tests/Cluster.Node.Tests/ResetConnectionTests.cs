@@ -1,6 +1,6 @@
-using Cluster.Node.CommandLine;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Http.Documents;
+using Cluster.Server.Resources;
 using Cluster.Server.Tests.Support;
 using Cluster.Sqlite;
 using Cluster.TestSupport;

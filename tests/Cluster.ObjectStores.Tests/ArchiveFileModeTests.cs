@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Xunit;
 

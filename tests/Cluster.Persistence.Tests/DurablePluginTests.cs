@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Cluster.Persistence.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Errors;
 using Xunit;
 using TestKit = Akka.TestKit.Xunit2.TestKit;
 

@@ -1,8 +1,11 @@
 using Cluster.Persistence.Log;
 using Cluster.Persistence.Tests.Support;
+using Cluster.Platform.Threading;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Persistence.Tests;

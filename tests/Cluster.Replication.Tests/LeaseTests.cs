@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Replication.Tests;
@@ -157,7 +155,7 @@ public sealed class LeaseTests
     [Theory]
     [InlineData(ReadMode.Quorum, true, false)]
     [InlineData(ReadMode.Lease, false, true)]
-    public void A_leader_announces_which_lease_it_uses(ReadMode reads, bool none, bool isShort)
+    internal void A_leader_announces_which_lease_it_uses(ReadMode reads, bool none, bool isShort)
     {
         TestReplica leader = Leased(new ReplicaSettings { Reads = reads });
         PullAnswer answer = leader.Do(core => core.Receive(One, leader.Pull(1, 0), leader.Now)).CompleteLastAnswer(leader.Core.Last);

@@ -1,7 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Replication.Tests;

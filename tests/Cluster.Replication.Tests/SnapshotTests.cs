@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Replication.Tests;

@@ -1,6 +1,3 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
-
 namespace Cluster.Replication.Tests;
 
 /// <summary>Messages from the other replicas, in the term of the replica under test.</summary>

@@ -1,7 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
-
 namespace Cluster.Replication.Tests;
 
 /// <summary>A core without a real log. Effects complete at once, unless the test holds them.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Cluster.Commands.Collections;
 using Cluster.Scenarios.Harness;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using Cluster.Scenarios.Clients;
 using Cluster.Scenarios.Harness;
 using Xunit;

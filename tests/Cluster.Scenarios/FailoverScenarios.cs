@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Cluster.Commands.Collections;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Health;
 using Xunit;

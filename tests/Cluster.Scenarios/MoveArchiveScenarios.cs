@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using Cluster.Actors.Membership;
+using Cluster.Platform.Linux;
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Files;
+using Cluster.Shards.Topology.Bootstrap;
 using Xunit;
 using Xunit.Abstractions;
 

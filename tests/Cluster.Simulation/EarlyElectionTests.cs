@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.TestSupport;
@@ -17,7 +16,7 @@ public sealed class EarlyElectionTests
     [InlineData(3, ReadMode.Quorum, 27)]
     [InlineData(5, ReadMode.Quorum, 20)]
     [InlineData(3, ReadMode.Lease, 27)]
-    public void A_killed_leader_is_mostly_replaced_within_100_ms_unless_it_has_a_lease(int replicas, ReadMode reads, int min)
+    internal void A_killed_leader_is_mostly_replaced_within_100_ms_unless_it_has_a_lease(int replicas, ReadMode reads, int min)
     {
         int replaced = 0;
         long micros = 100_000 + (reads == ReadMode.Lease ? ReplicaSettings.PromiseMicros : 0);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Runs;
 using Cluster.Simulation.Scale;

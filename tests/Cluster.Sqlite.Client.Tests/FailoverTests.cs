@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Sqlite.Client.Tests;
 
 public sealed class FailoverTests

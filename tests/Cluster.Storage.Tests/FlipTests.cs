@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Support;
 using Cluster.TestSupport;

@@ -1,5 +1,3 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.State;

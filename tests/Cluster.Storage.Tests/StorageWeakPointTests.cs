@@ -1,4 +1,6 @@
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Segments;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

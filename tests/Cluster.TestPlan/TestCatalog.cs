@@ -7,6 +7,9 @@ namespace Cluster.TestPlan;
 /// <summary>Finds the tests in the solution's Release build, without running any of their code.</summary>
 internal static partial class TestCatalog
 {
+    /// <summary>A theory is internal if one of its parameters has an internal type.</summary>
+    private const BindingFlags AllMethods = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
+
     public static List<TestMethod> Read(string root) =>
     [
         .. TestProject().Matches(File.ReadAllText(Path.Combine(root, "Cluster.sln")))
@@ -33,7 +36,7 @@ internal static partial class TestCatalog
         {
             var ofClass = Lineage(type).SelectMany(ancestor => ancestor.GetCustomAttributesData()).ToList();
             var collection = ofClass.Find(attribute => attribute.AttributeType.Name == "CollectionAttribute");
-            foreach (var method in type.GetMethods(BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static).Where(IsTest))
+            foreach (var method in type.GetMethods(AllMethods).Where(IsTest))
             {
                 var traits = method.GetCustomAttributesData().Concat(ofClass)
                     .Where(attribute => attribute.AttributeType.Name == "TraitAttribute")

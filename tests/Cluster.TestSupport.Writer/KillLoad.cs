@@ -1,11 +1,13 @@
 using System.Buffers.Binary;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 
 namespace Cluster.TestSupport.Writer;
 
 /// <summary>Derives each record from its LSN and term, so that a test can verify any log that it finds.</summary>
-public static class KillLoad
+internal static class KillLoad
 {
     public const int Keys = 300;
 

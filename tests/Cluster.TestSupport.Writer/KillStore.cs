@@ -1,10 +1,13 @@
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 
 namespace Cluster.TestSupport.Writer;
 
 /// <summary>Opens the store in the same way for the killed writer and for the test.</summary>
-public static class KillStore
+internal static class KillStore
 {
     public static ShardStoreOptions Options(string folder, IStorageScheduler scheduler, ILogListener listener) => new()
     {
@@ -31,7 +34,7 @@ public static class KillStore
 }
 
 /// <summary>Prints a line for each LSN that may be acknowledged.</summary>
-public sealed class PrintingListener : ILogListener
+internal sealed class PrintingListener : ILogListener
 {
     private readonly StreamWriter _output = new(Console.OpenStandardOutput()) { AutoFlush = true };
 

@@ -1,8 +1,9 @@
-using Cluster.Storage;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 using Cluster.TestSupport.Writer;
 
 // Writes to the store in the given folder at full speed and prints every flushed LSN. Tests kill this process.
-using var pool = new Cluster.Storage.Log.WriterPool(1);
+using var pool = new Cluster.Storage.Threading.WriterPool(1);
 var listener = new PrintingListener();
 Console.WriteLine("opening");
 var store = ShardStore.Open(KillStore.Options(args[0], pool, listener));

@@ -1,4 +1,5 @@
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
+using Cluster.Platform.Linux;
 
 namespace Cluster.Bench.Storage.Data;
 

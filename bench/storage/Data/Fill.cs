@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Records;
 
 namespace Cluster.Bench.Storage.Data;
 

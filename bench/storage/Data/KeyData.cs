@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using Cluster.Storage;
-using Cluster.Storage.Log;
 
 namespace Cluster.Bench.Storage.Data;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
-using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
 
 namespace Cluster.Bench.Storage.Data;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
+using Cluster.Platform.Linux;
 
 namespace Cluster.Bench.Storage.Data;
 

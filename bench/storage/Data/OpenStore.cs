@@ -1,5 +1,7 @@
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Bench.Storage.Data;
 

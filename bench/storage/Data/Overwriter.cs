@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Cluster.Storage;
 
 namespace Cluster.Bench.Storage.Data;
 

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Cluster.Bench.Storage.Data;
 using Cluster.Bench.Storage.Rivals;
-using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Records;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Bench.Storage.Rows;
 

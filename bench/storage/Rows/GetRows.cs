@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using Cluster.Bench.Storage.Data;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Bench.Storage.Rows;
 

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Cluster.Bench.Storage.Data;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Records;
 
 namespace Cluster.Bench.Storage.Rows;
 
@@ -165,7 +167,7 @@ internal static class MergeRows
             var number = random.Next(keys);
             KeyData.WriteKey(key, number);
             var found = open.Store.FindCommitted(key);
-            if (!found.Found || open.Store.ReadFromDisk(found.Location, key, value) != Cluster.Storage.Keys.ValueReadOutcome.Copied
+            if (!found.Found || open.Store.ReadFromDisk(found.Location, key, value) != ValueReadOutcome.Copied
                 || BitConverter.ToInt32(value) != number)
                 throw new InvalidOperationException($"key {number} has lost its value");
         }

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Cluster.Bench.Storage.Data;
-using Cluster.Storage;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Records;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Bench.Storage.Rows;
 

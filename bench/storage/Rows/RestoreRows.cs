@@ -1,12 +1,16 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Bench.Storage.Rows;
 

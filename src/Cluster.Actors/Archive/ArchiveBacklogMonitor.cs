@@ -1,6 +1,6 @@
 using Akka.Event;
-using Cluster.Actors.Shards;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Archive;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
+using Cluster.Archive.Upload;
 using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Stores;
-using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Actors.Archive;
 
@@ -10,8 +10,7 @@ namespace Cluster.Actors.Archive;
 /// <param name="IsExcluded">Another process archives under this node's id.</param>
 /// <param name="Shards">The shards that this node leads.</param>
 /// <param name="Failures">The current failures, one line each.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveReport(
+internal sealed record ArchiveReport(
     string? Address, bool IsExcluded, IReadOnlyList<ShardArchiveStatus> Shards, IReadOnlyList<string> Failures)
 {
     public static readonly ArchiveReport None = new(null, false, [], []);
@@ -37,8 +36,7 @@ public sealed record ArchiveReport(
 }
 
 /// <summary>The archiving state that outlives an ActorSystem. The host creates and disposes it. Any thread may read it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
+internal sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings settings) : IAsyncDisposable
 {
     /// <summary>How long a graceful stop waits for the last upload.</summary>
     private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(5);

@@ -1,14 +1,15 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Archive.Upload;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Time;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Levels;
 
 namespace Cluster.Actors.Archive;
 
@@ -17,8 +18,7 @@ namespace Cluster.Actors.Archive;
 /// requests snapshots and logs stalls. It persists nothing. What is wanted is stored in the topology and in the archive, and whoever leads
 /// compares the archive with that. So the next leader finishes every order and repair.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
+internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
 {
     public const string Name = "archiver";
 

@@ -1,8 +1,7 @@
 namespace Cluster.Actors.Archive;
 
 /// <summary>What happens when the unarchived log reaches its size limit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum WhenBehind
+internal enum WhenBehind
 {
     /// <summary>The shard rejects client writes until the archive catches up, so the archive never has a gap.</summary>
     StopWrites,
@@ -12,8 +11,7 @@ public enum WhenBehind
 }
 
 /// <summary>The archiver's schedule and limits. The defaults match hocon/reference.conf.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveSettings
+internal sealed record ArchiveSettings
 {
     /// <summary>The recovery point objective: how far the archive may lag.</summary>
     public TimeSpan RpoTarget { get; init; } = TimeSpan.FromSeconds(1);

@@ -1,6 +1,6 @@
-using Cluster.Actors.Slots;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
+using Cluster.Shards.Slots;
+using Cluster.Storage.Records;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Archive;

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Time;
-using Cluster.Storage;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 
 namespace Cluster.Actors.Archive;
 

@@ -1,10 +1,10 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Archive.Layout;
+using Cluster.Archive.Upload;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Resharding;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Shards.Status;
+using Cluster.Storage.Records;
 
 namespace Cluster.Actors.Archive;
 

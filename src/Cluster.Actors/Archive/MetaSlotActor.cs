@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Archive;
 

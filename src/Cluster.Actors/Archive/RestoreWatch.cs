@@ -1,5 +1,5 @@
+using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Actors.Archive;
 

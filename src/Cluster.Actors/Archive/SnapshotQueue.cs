@@ -1,5 +1,6 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Upload;
+using Cluster.Commands.SortedSets;
 
 namespace Cluster.Actors.Archive;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Dispatch;
 using Cluster.Shards.Threads;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Dispatch;
 
@@ -9,8 +8,7 @@ namespace Cluster.Actors.Dispatch;
 /// Runs the turns of peer links and remoting. Each loop has its own <see cref="TurnQueue"/>, so links on different loops do not wait for
 /// each other. Other threads use the first. An actor has one turn at a time, so its mailbox keeps the order of its messages.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BatchingExecutor : ExecutorService
+internal sealed class BatchingExecutor : ExecutorService
 {
     /// <summary>The dispatcher that reference.conf puts on this executor. Nothing may block on it.</summary>
     public const string DispatcherId = "akka.remote.default-remote-dispatcher";

@@ -1,5 +1,7 @@
 using System.Diagnostics;
-using Cluster.Storage.Threading;
+using Cluster.Commands.SortedSets;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Dispatch;
 

@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Cluster.Platform;
+using Cluster.Platform.Linux;
 using Cluster.Shards.Threads;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Actors.Dispatch;
 
@@ -17,8 +18,7 @@ namespace Cluster.Actors.Dispatch;
 /// I2 One thread owns the loop. It can lose the loop only within a piece of work, and touches none of the owner's fields after that.
 /// I3 Clients cannot hold up other work, however many they are. A pass polls all sockets, and gives clients a bounded time.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EventLoop : WorkLoop, IDisposable
+internal sealed class EventLoop : WorkLoop, IDisposable
 {
     public const string ThreadName = "event-loop";
 

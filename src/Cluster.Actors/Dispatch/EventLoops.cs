@@ -1,10 +1,9 @@
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>The event loops of the process, for clients, peers and shards. They start on demand and end with their last user.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class EventLoops
+internal static class EventLoops
 {
     private static readonly Lock Gate = new();
     private static readonly HashSet<Lease> Leases = [];

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Actors.Dispatch;
 

@@ -9,8 +9,7 @@ namespace Cluster.Actors.Dispatch;
 /// thus spreads over their home loops, while a lone command wakes no thread. Disk threads and timers wake a shard on its home loop too,
 /// because replies and frames follow. Work that is too large for a loop wakes it in the shards' pool.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardExecutor(string id) : ExecutorService(id)
+internal sealed class ShardExecutor(string id) : ExecutorService(id)
 {
     public const string DispatcherId = "akka.actor.shard-dispatcher";
 

@@ -4,8 +4,7 @@ using Akka.Dispatch;
 namespace Cluster.Actors.Dispatch;
 
 /// <summary>The type that a dispatcher's <c>executor</c> names to get a <see cref="ShardExecutor"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites)
+internal sealed class ShardExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
     public override ExecutorService Produce(string id) => new ShardExecutor(id);

@@ -10,8 +10,7 @@ namespace Cluster.Actors.Dispatch;
 /// Akka's scheduler on one timer that is set for the next deadline. Akka's own wakes two threads a hundred times a second,
 /// which would be most of an idle node's processor time. Jobs run one at a time, in the order of their deadlines, and never early.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TicklessScheduler : SchedulerBase, IDisposable
+internal sealed class TicklessScheduler : SchedulerBase, IDisposable
 {
     private const int SweepAtMin = 256;
 

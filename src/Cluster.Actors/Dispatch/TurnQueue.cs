@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Akka.Dispatch;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Threads;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Actors.Dispatch;
 

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Host;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Membership;
 

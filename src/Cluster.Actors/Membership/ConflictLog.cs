@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Membership;
 

@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Remoting;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
 
@@ -19,8 +20,7 @@ namespace Cluster.Actors.Membership;
 /// Forming: also runs the bootstrap. Ends when a topology is on disk, and a <see cref="FullStop"/> may begin if one is needed.
 /// Settled: also handles the Akka join, announcements and newer topologies. Never ends.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiscoveryActor : UntypedActor, IWithTimers
+internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
     /// <summary>Other builds address this actor by its path, so the name must not change.</summary>
     public const string Name = "bootstrap";

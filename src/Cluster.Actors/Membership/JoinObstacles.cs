@@ -1,4 +1,5 @@
 using Cluster.Actors.Remoting;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Membership;
 

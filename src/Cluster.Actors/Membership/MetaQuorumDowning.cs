@@ -11,8 +11,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// Akka reports both ends of a cut link as unreachable, and a new ActorSystem would mend neither.
 /// Nor is one downed while it is in nobody's way. If it was only cut off, it returns with its ActorSystem.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MetaQuorumDowningProvider : IDowningProvider
+internal sealed class MetaQuorumDowningProvider : IDowningProvider
 {
     private readonly ActorSystem _system;
 

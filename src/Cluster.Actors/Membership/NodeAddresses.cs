@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Cluster.Actors.Topology;
 
 namespace Cluster.Actors.Membership;
 

@@ -1,6 +1,5 @@
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Wire;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Peers;
 

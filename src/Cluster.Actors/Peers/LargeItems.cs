@@ -1,4 +1,8 @@
-using Cluster.Actors.Shards;
+using Cluster.Commands.Collections;
+using Cluster.Replication;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Actors.Peers;
 

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
 
 namespace Cluster.Actors.Peers;
 

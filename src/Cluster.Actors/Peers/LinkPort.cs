@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Requests;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
 using Cluster.Shards.Threads;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Wire;

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Time;
 
 namespace Cluster.Actors.Peers;

@@ -6,8 +6,7 @@ namespace Cluster.Actors.Peers;
 /// <summary>
 /// Statistics of the links to one node over the life of the process. The link writes them, and any thread reads. Each value is atomic.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LinkStatus(Guid node)
+internal sealed class LinkStatus(Guid node)
 {
     private long _framesSent;
     private long _bytesSent;
@@ -91,8 +90,7 @@ public sealed class LinkStatus(Guid node)
 }
 
 /// <summary>The links of a node. Lives as long as the process; any thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LinkDirectory
+internal sealed class LinkDirectory
 {
     private readonly ConcurrentDictionary<Guid, LinkStatus> _links = new();
 

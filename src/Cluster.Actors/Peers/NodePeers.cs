@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Cluster.Actors.PubSub;
 using Cluster.Actors.Shards;
+using Cluster.Replication;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.PubSub;
 using Cluster.Shards.Replica.Parking;
 
 namespace Cluster.Actors.Peers;
 
 /// <summary>Connects the shards and links of one ActorSystem: shards send to nodes, and links deliver to shards. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPeers
+internal sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShardPeers
 {
     private readonly ConcurrentDictionary<Guid, LinkPort> _links = new();
     private readonly ConcurrentDictionary<int, IActorRef> _shards = new();

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers;
 
@@ -7,8 +7,7 @@ namespace Cluster.Actors.Peers;
 /// An encoded multi-shard message of a link (docs/formats/peer-frame.md). It holds no pooled memory, so remoting can drop it without a
 /// leak. Counters are cumulative per stream, so losing a frame loses only its items.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerFrame(byte[] bytes)
+internal sealed class PeerFrame(byte[] bytes)
 {
     public const byte FormatVersion = 2;
 
@@ -31,8 +30,8 @@ public sealed class PeerFrame(byte[] bytes)
 /// <param name="EchoBytes">SentBytes of the latest frame received on it. It acknowledges the peer's in-flight bytes.</param>
 /// <param name="Hlc">The sender's hybrid clock, µs.</param>
 /// <param name="Wall">The sender's wall clock, µs since 1970.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PeerFrameHeader(long Stream, long SentBytes, long EchoStream, long EchoBytes, long Hlc, long Wall, int Items)
+internal readonly record struct PeerFrameHeader(
+    long Stream, long SentBytes, long EchoStream, long EchoBytes, long Hlc, long Wall, int Items)
 {
     /// <summary>Writes exactly <see cref="PeerFrame.HeaderBytes"/>.</summary>
     public void WriteTo(Span<byte> to)

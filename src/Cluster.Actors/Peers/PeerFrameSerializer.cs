@@ -1,12 +1,11 @@
 using Akka.Actor;
 using Akka.Serialization;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers;
 
 /// <summary>Hands a frame's bytes to remoting and back without a copy; the link itself encodes and decodes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerFrameSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class PeerFrameSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public const int SerializerId = 101;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Peers;
 
@@ -9,8 +10,7 @@ namespace Cluster.Actors.Peers;
 /// The entry point for other nodes (/user/node/peers). It validates hellos and keeps one <see cref="PeerLink"/> per node of the topology.
 /// After a restart it reopens the links.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerGate : UntypedActor
+internal sealed class PeerGate : UntypedActor
 {
     public const string Name = "peers";
 

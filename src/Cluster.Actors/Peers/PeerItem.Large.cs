@@ -1,7 +1,8 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
 using Cluster.Shards.Batches;
-using Cluster.Storage;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Records;
 
 namespace Cluster.Actors.Peers;
 

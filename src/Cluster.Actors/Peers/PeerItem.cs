@@ -1,17 +1,20 @@
 using Cluster.Actors.Peers.Requests;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Execution.Blocking;
+using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.UnsafeRecovery;
-using Cluster.Storage;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Records;
 
 namespace Cluster.Actors.Peers;
 
 /// <summary>What an item of a peer frame is. On the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PeerItemKind : byte
+internal enum PeerItemKind : byte
 {
     Pull = 1,
     PullAnswer = 2,

@@ -4,10 +4,11 @@ using Akka.Remote;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Wire;
 using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;
 
 namespace Cluster.Actors.Peers;
@@ -28,8 +29,7 @@ namespace Cluster.Actors.Peers;
 /// P6 Those keys end with their secret. The link then shakes hands again while it stays up, and is lost if that fails.
 /// Links exist only within one lineage (ClusterLineage.L3), so messages need not carry it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerLink : UntypedActor, IWithTimers
+internal sealed class PeerLink : UntypedActor, IWithTimers
 {
     /// <summary>The maximum number of open challenges. An attacker can evict the peer's, which only makes the peer retry.</summary>
     private const int ChallengesMax = 8;

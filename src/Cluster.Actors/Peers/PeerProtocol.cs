@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Peers;
 
@@ -9,8 +8,7 @@ namespace Cluster.Actors.Peers;
 /// The handshake version. It is no longer raised for new messages: those use feature levels, which the handshake compares, so
 /// that nodes of different builds stay linked.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PeerProtocolVersion
+internal static class PeerProtocolVersion
 {
     public const int Current = 3;
 }
@@ -21,8 +19,7 @@ public static class PeerProtocolVersion
 /// <see cref="HelloChallenge"/> if there is a secret, or else <see cref="HelloAccepted"/>. Its gate may reply with
 /// <see cref="HelloRefused"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Hello(
+internal sealed record Hello(
     int Version,
     Guid ClusterId,
     long RecoveryGeneration,
@@ -43,23 +40,19 @@ public sealed record Hello(
 /// <summary>
 /// The peer's link wants a proof that the caller knows the shared secret (LinkTranscript). Answered with <see cref="HelloProof"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HelloChallenge(long ProcessId, long Attempt, Guid Nonce) : IControlMessage;
+internal sealed record HelloChallenge(long ProcessId, long Attempt, Guid Nonce) : IControlMessage;
 
 /// <param name="Proof">Hexadecimal.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HelloProof(long Attempt, string Proof) : IControlMessage;
+internal sealed record HelloProof(long Attempt, string Proof) : IControlMessage;
 
 /// <summary>Sent by the peer's link to accept the hello with this <see cref="Attempt"/>.</summary>
 /// <param name="Proof">The peer's proof in hexadecimal; empty without a shared secret.</param>
 /// <param name="Levels">The peer's feature levels. The caller checks them, because a build without levels accepts any link.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HelloAccepted(Guid FromNode, long ProcessId, long Attempt, string Proof = "", FeatureRange? Levels = null)
+internal sealed record HelloAccepted(Guid FromNode, long ProcessId, long Attempt, string Proof = "", FeatureRange? Levels = null)
     : IControlMessage;
 
 /// <summary>Why a peer rejects a link. The values are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum HelloRefusal : byte
+internal enum HelloRefusal : byte
 {
     /// <summary>The peer speaks another protocol version.</summary>
     Version = 1,
@@ -86,19 +79,15 @@ public enum HelloRefusal : byte
     Level = 8,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HelloRefused(HelloRefusal Reason, string Text, long Attempt) : IControlMessage;
+internal sealed record HelloRefused(HelloRefusal Reason, string Text, long Attempt) : IControlMessage;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerAddress(Guid Node, string Name, Address Remote);
+internal sealed record PeerAddress(Guid Node, string Name, Address Remote);
 
 /// <summary>Replaces the PeerGate's list of nodes to link to. Local.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeersChanged(IReadOnlyList<PeerAddress> Peers);
+internal sealed record PeersChanged(IReadOnlyList<PeerAddress> Peers);
 
 /// <summary>
 /// A link was lost to a timeout, a peer restart or a rejection. Messages in flight have an unknown outcome. Published on the local event
 /// stream.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerLost(Guid Node, string Reason);
+internal sealed record PeerLost(Guid Node, string Reason);

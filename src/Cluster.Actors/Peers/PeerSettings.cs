@@ -1,12 +1,10 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Peers;
 
 /// <summary>This node's identity toward its peers, and the limits of a link.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerSettings
+internal sealed record PeerSettings
 {
     /// <summary>Only nodes of the same lineage link (ClusterLineage.L3).</summary>
     public required ClusterLineage Lineage { get; init; }

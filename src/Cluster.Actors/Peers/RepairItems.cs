@@ -1,7 +1,7 @@
-using Cluster.Actors.Wire;
 using Cluster.Shards.Replica;
-using Cluster.Storage;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Records;
 
 namespace Cluster.Actors.Peers;
 

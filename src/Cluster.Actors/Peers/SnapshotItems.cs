@@ -1,5 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Actors.Peers;

@@ -3,7 +3,7 @@ using Akka.Configuration;
 namespace Cluster.Actors.Persistence;
 
 /// <summary>The journal under the class name that existing configurations give.</summary>
-public sealed class DurableJournal(Config config) : Cluster.Persistence.DurableJournal(config);
+internal sealed class DurableJournal(Config config) : Cluster.Persistence.DurableJournal(config);
 
 /// <summary>The snapshot store under the class name that existing configurations give.</summary>
-public sealed class DurableSnapshotStore(Config config) : Cluster.Persistence.DurableSnapshotStore(config);
+internal sealed class DurableSnapshotStore(Config config) : Cluster.Persistence.DurableSnapshotStore(config);

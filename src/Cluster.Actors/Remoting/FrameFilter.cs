@@ -1,5 +1,6 @@
 using Cluster.Actors.Peers;
 using Cluster.Actors.Wire;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Actors.Remoting;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Dispatch;
+using Cluster.Platform.Linux;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Remoting;

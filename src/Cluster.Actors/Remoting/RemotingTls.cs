@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
-using Cluster.Actors.Dispatch;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Remoting;
 
@@ -10,8 +10,7 @@ namespace Cluster.Actors.Remoting;
 /// TLS between nodes. A peer's certificate is valid if its chain ends at a trusted root and it has the DNS name of this node's own.
 /// </summary>
 /// <param name="certificate">Asked for each connection, so a renewal needs no restart.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) : Setup
+internal sealed class RemotingTls(Func<SslStreamCertificateContext> certificate) : Setup
 {
     /// <summary>Strangers that stall in their handshakes can hold only half of the threads.</summary>
     private static readonly WorkerPool Handshakes = new("tls-handshake", 2 * SocketTransport.GreetingsMax);

@@ -1,8 +1,7 @@
 namespace Cluster.Actors.Remoting;
 
 /// <summary>Lets a log line on one subject pass once in a period. Strangers can invent subjects, so their number is bounded.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RepeatFilter(TimeSpan period)
+internal sealed class RepeatFilter(TimeSpan period)
 {
     private const int SubjectsMax = 128;
 

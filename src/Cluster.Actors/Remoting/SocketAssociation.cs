@@ -4,6 +4,7 @@ using Akka.Dispatch;
 using Akka.Remote.Transport;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers;
+using Cluster.Shards.Threads;
 using Google.Protobuf;
 
 namespace Cluster.Actors.Remoting;

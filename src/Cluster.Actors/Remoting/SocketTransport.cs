@@ -17,8 +17,7 @@ namespace Cluster.Actors.Remoting;
 /// A failure ends its own connection and nothing else. Between its start and its stop it does not use the runtime's pool, so each wait
 /// begins in an <see cref="AwaitScope"/> and ends by an <see cref="AsyncSignal"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SocketTransport : Transport
+internal sealed class SocketTransport : Transport
 {
     /// <summary>Accepted connections that have not greeted yet. One more closes the oldest, so strangers cannot keep a node out.</summary>
     internal const int GreetingsMax = 128;

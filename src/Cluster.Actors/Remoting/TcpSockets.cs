@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Actors.Remoting;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Shards;
 

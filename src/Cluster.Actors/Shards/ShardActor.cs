@@ -1,17 +1,17 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Peers;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Host;
 using Cluster.Shards.Reads;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Slots;
 
 namespace Cluster.Actors.Shards;
 
 /// <summary>Runs a <see cref="ShardHost"/> on Akka: it supplies the mailbox, the logger, the event stream and reply addresses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardActor : UntypedActor
+internal sealed class ShardActor : UntypedActor
 {
     private readonly ShardHost _host;
     private readonly int _shard;

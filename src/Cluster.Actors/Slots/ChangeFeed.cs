@@ -1,19 +1,21 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
-using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
-using Cluster.Storage;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Status;
+using Cluster.Storage.Records;
 
-namespace Cluster.Actors.Slots.Changes;
+namespace Cluster.Actors.Slots;
 
 /// <summary>
 /// Streams a shard's committed records for a replication slot, in LSN order. A consumer can resume at its position on any
 /// node with a replica. Only one chunk is read ahead, so a slow consumer costs that chunk and the log its slot retains. Only a few
 /// consumers may hold a large chunk at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ChangeFeed(NodeContext node, SlotClient slots)
+internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
 {
     /// <summary>The chunk size. A larger record is returned whole.</summary>
     private const int PieceBytes = 256 << 10;

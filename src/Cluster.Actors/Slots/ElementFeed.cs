@@ -1,11 +1,14 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Actor;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Execution;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Reads;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
+using Cluster.Storage.Records;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Actors.Slots;

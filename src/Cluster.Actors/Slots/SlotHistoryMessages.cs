@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
 
 namespace Cluster.Actors.Slots;
 

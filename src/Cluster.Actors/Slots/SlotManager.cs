@@ -2,6 +2,8 @@ using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Retention;
 using Cluster.Shards.Slots;
 using Cluster.Storage.Slots;
@@ -14,8 +16,7 @@ namespace Cluster.Actors.Slots;
 /// slot, so a dead or slow manager can only retain too much.
 /// It starts its <see cref="SlotJournal"/> once there is something to read or store. Until then Akka.Persistence is not loaded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
+internal sealed class SlotManager : UntypedActor, IWithTimers, ISlotEffects
 {
     public const string Name = "slots";
     public const string JournalPlugin = "cluster.persistence.journal", SnapshotPlugin = "cluster.persistence.snapshot-store";

@@ -1,12 +1,12 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
 
 namespace Cluster.Actors.Slots;
 
 /// <summary>Asks the slot manager of this node, whichever ActorSystem it is in. Any thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotManagerClient(NodeContext node)
+internal sealed class SlotManagerClient(NodeContext node)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 

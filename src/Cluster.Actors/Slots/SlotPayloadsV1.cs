@@ -1,5 +1,8 @@
 using System.Text;
 using Cluster.Actors.Wire;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Slots;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Serialization;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Slots;
 
 /// <summary>The slot manager's events and snapshots as bytes (docs/formats/slot-manager.md).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class SlotSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>Stored with every payload.</summary>
     public const int SerializerId = 102;

@@ -1,14 +1,13 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Slots;
 
 /// <summary>What the slot manager needs of its node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policies, Func<int, IActorRef?> ShardActor)
+internal sealed record SlotServices(ShardDirectory Directory, SlotPolicies Policies, Func<int, IActorRef?> ShardActor)
 {
     /// <summary>The newest one that the node knows.</summary>
     public Func<TopologyContent?> Topology { get; init; } = static () => null;

@@ -1,6 +1,9 @@
 using System.Text;
 using Akka.Event;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Actors.Topology;
 

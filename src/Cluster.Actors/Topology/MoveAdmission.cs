@@ -1,6 +1,7 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Moves;
-using Cluster.Storage.Memory;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Topology;
 

@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Status;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Actors.Topology;
 

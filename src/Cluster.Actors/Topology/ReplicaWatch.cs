@@ -1,5 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Topology;
 

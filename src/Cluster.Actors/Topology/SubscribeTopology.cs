@@ -7,5 +7,4 @@ namespace Cluster.Actors.Topology;
 /// <summary>
 /// Asks the meta shard's actor to send <see cref="Subscriber"/> the latest committed Topology record and every later one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SubscribeTopology(IActorRef Subscriber);
+internal sealed record SubscribeTopology(IActorRef Subscriber);

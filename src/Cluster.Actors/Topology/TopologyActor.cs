@@ -6,15 +6,20 @@ using Cluster.Actors.Archive;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Placement;
 using Cluster.Shards.Topology.Reports;
-using Cluster.Storage;
-using Cluster.Storage.Memory;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Records;
 
 namespace Cluster.Actors.Topology;
 
@@ -30,8 +35,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 /// T3 A node publishes an administrative change before it replies OK to its client.
 /// A restart keeps only the published topology.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TopologyActor : UntypedActor, IWithTimers
+internal sealed class TopologyActor : UntypedActor, IWithTimers
 {
     public const string Name = "topology";
 
@@ -379,7 +383,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
 
     private void NextRecord()
     {
-        if (_proposing || _edits.Count == 0 || _recordLsn == Storage.Lsn.None || _recordIsOutdated) return;
+        if (_proposing || _edits.Count == 0 || _recordLsn == Lsn.None || _recordIsOutdated) return;
         var content = _content;
         var under = new List<PendingEdit>();
         foreach (var edit in _edits)
@@ -400,7 +404,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
     /// <summary>Pushes the topology to nodes without a meta replica. They would otherwise learn it only at their next contact.</summary>
     private void PushToOthers()
     {
-        var members = _node.Members[Shards.ShardId.Meta];
+        var members = _node.Members[ShardId.Meta];
         foreach (var node in _content.Nodes)
             if (node.Id != _node.Contact.Self.Id && !members.Voters.Contains(node.Id)) Push(node);
     }
@@ -422,7 +426,7 @@ public sealed class TopologyActor : UntypedActor, IWithTimers
         }
 
         int relocated = 0;
-        for (int shard = Shards.ShardId.Meta; shard < next.ShardCount; shard++)
+        for (int shard = ShardId.Meta; shard < next.ShardCount; shard++)
             if (!next.PlacementOf(shard).SequenceEqual(_content.PlacementOf(shard))) relocated++;
         if (relocated > 0) _log.Info("the placement of {Shards} shards has changed; CLUSTER PLACEMENT shows the progress", relocated);
     }

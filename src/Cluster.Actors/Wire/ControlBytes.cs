@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Wire;
 

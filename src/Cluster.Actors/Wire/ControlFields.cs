@@ -5,8 +5,7 @@ namespace Cluster.Actors.Wire;
 /// <see cref="Guid"/>, nested fields, or an array of Guids or values. This exposes fields that another version adds or lacks, and excludes
 /// all other types.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ControlFields(string[] names, object?[] values)
+internal sealed class ControlFields(string[] names, object?[] values)
 {
     public string[] Names { get; } = names;
 

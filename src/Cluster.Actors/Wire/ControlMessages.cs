@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
 using Cluster.Actors.Archive;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Wire;
 
@@ -11,8 +11,7 @@ namespace Cluster.Actors.Wire;
 /// The wire name and type of every control message. Append only. A new field needs a default: older nodes ignore it, and their messages get
 /// the default.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ControlMessages
+internal static class ControlMessages
 {
     private static readonly (string Name, Type Type)[] Table =
     [

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Serialization;
 using Cluster.Actors.Peers.Security;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Wire;
 
@@ -15,8 +16,7 @@ namespace Cluster.Actors.Wire;
 /// With a shared secret, a message ends with an HMAC of its name and bytes, and its manifest ends with '+'. An unauthenticated message is
 /// not parsed: the receiver gets an <see cref="UnauthenticatedMessage"/> instead.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ControlSerializer : SerializerWithStringManifest
+internal sealed class ControlSerializer : SerializerWithStringManifest
 {
     public const int SerializerId = 104;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.Serialization;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Wire;
 

@@ -9,8 +9,7 @@ namespace Cluster.Actors.Wire;
 /// Replaces Akka's default serializer, which instantiates any type that a message names. With it, anyone who reached the remoting port
 /// could send leader messages to shards and bypass link authentication. Nodes exchange only frames and control messages.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NoSerializer : Serializer
+internal sealed class NoSerializer : Serializer
 {
     /// <param name="settings">The settings of the replaced serializer. Because they exist, Akka requires this constructor.</param>
     public NoSerializer(ExtendedActorSystem system, Config settings) : base(system) => _ = settings;

@@ -1,8 +1,7 @@
 namespace Cluster.Actors.Wire;
 
 /// <summary>Why a control message failed authentication. The values are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SecretProblem : byte
+internal enum SecretProblem : byte
 {
     TheyDiffer = 0,
     SenderHasNone = 1,
@@ -10,9 +9,7 @@ public enum SecretProblem : byte
 }
 
 /// <summary>Delivered instead of a control message that failed authentication. It contains nothing from that message. Local.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record UnauthenticatedMessage(SecretProblem Problem);
+internal sealed record UnauthenticatedMessage(SecretProblem Problem);
 
 /// <summary>The reply to an unauthenticated message, and the only unsigned one. Its only effect is a log line about the secret.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SecretRefused(SecretProblem Problem) : IControlMessage;
+internal sealed record SecretRefused(SecretProblem Problem) : IControlMessage;

@@ -1,14 +1,11 @@
-using Cluster.Storage.Archive.Layout;
-
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>The part of an object that a chain uses.</summary>
 /// <param name="Range">The object's records of the shard.</param>
 /// <param name="After">The step starts after this LSN.</param>
 /// <param name="Through">The step's last record. It is a mark of both this object and the next.</param>
 /// <param name="DigestAfter">The digest after <paramref name="Through"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ChainStep(ArchiveObject Object, ArchiveRange Range, Lsn After, Lsn Through, ulong DigestAfter);
+internal sealed record ChainStep(ArchiveObject Object, ArchiveRange Range, Lsn After, Lsn Through, ulong DigestAfter);
 
 /// <summary>
 /// An unbroken sequence of records that starts at a snapshot or at the shard's first record. Invariant: each step starts at the LSN and
@@ -18,8 +15,7 @@ public sealed record ChainStep(ArchiveObject Object, ArchiveRange Range, Lsn Aft
 /// <param name="Start">The snapshot; null if the chain starts at the first record.</param>
 /// <param name="StartMark">Where it begins; (0, 0) without a snapshot.</param>
 /// <param name="Steps">In order. Empty if nothing follows the snapshot.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveChain(int Shard, ArchiveObject? Start, ArchiveMark StartMark, IReadOnlyList<ChainStep> Steps)
+internal sealed record ArchiveChain(int Shard, ArchiveObject? Start, ArchiveMark StartMark, IReadOnlyList<ChainStep> Steps)
 {
     public Lsn End => Steps.Count == 0 ? StartMark.Lsn : Steps[^1].Through;
 
@@ -44,11 +40,9 @@ public sealed record ArchiveChain(int Shard, ArchiveObject? Start, ArchiveMark S
 /// <param name="Before">The object that ends before it; null if there is none.</param>
 /// <param name="Behind">The object that follows the hole; null if only a head shows that records are missing.</param>
 /// <param name="Gap">The recorded gap that explains the hole, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveHole(int Shard, Lsn First, Lsn Last, ArchiveObject? Before, ArchiveObject? Behind, ArchiveObject? Gap);
+internal sealed record ArchiveHole(int Shard, Lsn First, Lsn Last, ArchiveObject? Before, ArchiveObject? Behind, ArchiveObject? Gap);
 
 /// <summary>Two objects with different digests for the same record, and hence different histories.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Lsn">The lowest mark at which they differ.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveFork(int Shard, Lsn Lsn, ArchiveObject One, ArchiveObject Other);
+internal sealed record ArchiveFork(int Shard, Lsn Lsn, ArchiveObject One, ArchiveObject Other);

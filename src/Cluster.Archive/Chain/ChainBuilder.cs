@@ -1,7 +1,4 @@
-using Cluster.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>
 /// Builds a shard's chains from its side objects and reports what is missing. A pure function, independent of input order.
@@ -12,8 +9,7 @@ namespace Cluster.Storage.Archive.Chain;
 /// I3 Adding objects never shortens a chain, unless they contradict each other, which is reported.
 /// I4 Objects and heads of different branches never meet. The result is that of the newest branch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ChainBuilder
+internal static class ChainBuilder
 {
     /// <param name="shard">-1 is the meta shard.</param>
     /// <param name="objects">All usable objects. Those of other shards are ignored.</param>

@@ -1,6 +1,3 @@
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-
 namespace Cluster.Archive.Chain;
 
 /// <summary>

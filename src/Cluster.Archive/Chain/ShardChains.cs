@@ -1,7 +1,6 @@
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>The result of <see cref="ChainBuilder"/> for one shard.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
@@ -9,8 +8,7 @@ namespace Cluster.Storage.Archive.Chain;
 /// <param name="Holes">Ascending.</param>
 /// <param name="Forks">Where two objects contradict each other.</param>
 /// <param name="Unreached">Objects that no chain reaches, because they precede the oldest snapshot or follow a hole.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardChains(
+internal sealed record ShardChains(
     int Shard,
     IReadOnlyList<ArchiveChain> Chains,
     IReadOnlyList<ArchiveHole> Holes,

@@ -1,28 +1,22 @@
-using Cluster.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-
-namespace Cluster.Storage.Archive.Chain;
+namespace Cluster.Archive.Chain;
 
 /// <summary>
 /// A log position: the last record up to <paramref name="Through"/> with a timestamp at or before <paramref name="Stamp"/>, but at least
 /// <paramref name="After"/>. Without a timestamp the two LSNs are equal.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct TimeBoundary(Lsn After, Lsn Through, long? Stamp)
+internal readonly record struct TimeBoundary(Lsn After, Lsn Through, long? Stamp)
 {
     public static TimeBoundary At(Lsn lsn) => new(lsn, lsn, null);
 }
 
 /// <summary>Records with unreliable timestamps, written at some point between two times.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct UncertainSpan(Lsn First, Lsn Last, long From, long Through);
+internal readonly record struct UncertainSpan(Lsn First, Lsn Last, long From, long Through);
 
 /// <summary>
 /// Maps between a shard's records and true time, using only side objects. Timestamps are exact where the clock was correct; elsewhere there
 /// are lower and upper bounds (<see cref="ClockIncidents"/>). Times are µs since 1970. Immutable.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardTimes
+internal sealed class ShardTimes
 {
     private readonly List<TimePoint> _points;
     private readonly List<Lsn> _lsns;

@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive.Layout;
-
 namespace Cluster.Archive.Chain;
 
 /// <summary>Gathers the clock readings of a shard from its side objects, in the order of the log. Pure.</summary>

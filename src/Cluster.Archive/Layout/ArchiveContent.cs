@@ -1,11 +1,10 @@
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Lz4;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Lz4;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>Encodes archive content (compress, then encrypt) and decodes it again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveContent
+internal static class ArchiveContent
 {
     private const int CopyBytes = 256 << 10;
 
@@ -34,8 +33,7 @@ public static class ArchiveContent
 }
 
 /// <summary>A decoded stream. Disposing it frees the decoders and leaves the source open.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DecodedContent : IDisposable
+internal sealed class DecodedContent : IDisposable
 {
     private readonly AgeReader? _age;
     private readonly Lz4FrameReader? _lz4;

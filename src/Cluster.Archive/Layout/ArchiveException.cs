@@ -1,10 +1,9 @@
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>An archive object does not match its name or side object. The message names it. Nothing is repaired automatically.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveException(string name, string reason, Exception? inner = null)
+internal sealed class ArchiveException(string name, string reason, Exception? inner = null)
     : StorageException($"archive: {name}: {reason}", inner)
 {
     /// <summary>Relative to the archive root.</summary>

@@ -1,17 +1,15 @@
 using System.Text.Json;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>Hash slots of a shard, both ends included.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ArchivedHashSlots(int From, int To, int Shard);
+internal readonly record struct ArchivedHashSlots(int From, int To, int Shard);
 
 /// <summary>
 /// The cluster description that a restore needs: shard count, hash slot map and settings. A new one is written on every change, and the
 /// highest sequence number wins. Sessions and replication slots are in the shards' logs and snapshots.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveInfo
+internal sealed record ArchiveInfo
 {
     /// <summary>The key in <see cref="Settings"/> for the id of the cluster whose archive this one was restored from.</summary>
     internal const string RestoredFromKey = "restored-from";

@@ -1,10 +1,9 @@
-using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LeaseOutcome
+internal enum LeaseOutcome
 {
     /// <summary>This process holds the lease for <see cref="ArchiveLease.Duration"/> from the start of the call.</summary>
     Held,
@@ -29,8 +28,7 @@ public enum LeaseOutcome
 ///   and is either the same history or a fork that verification reports. The lease makes that rare; the layout makes it harmless.
 /// After a crash the node's next process waits for one duration, unless it knows that the holder has exited (<c>ended</c>).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveLease(
+internal sealed class ArchiveLease(
     IObjectStore store, string root, Guid node, Guid process, TimeProvider time, IReadOnlyList<Guid>? ended = null)
 {
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);

@@ -1,13 +1,12 @@
 using System.Text.Json;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>An archiver's permanent statement of how far a shard has been archived.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Lsn">The last record.</param>
 /// <param name="Digest">The rolling digest after that record.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest)
+internal readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest)
 {
     /// <inheritdoc cref="ArchiveRange.Branch"/>
     internal int Branch { get; init; }
@@ -17,8 +16,7 @@ public readonly record struct ArchiveHead(int Shard, Lsn Lsn, ulong Digest)
 /// The only mutable archive object: names the process that archives for a node, and its shards' heads. The process id distinguishes a node
 /// from one that runs on a copy of its folder. The heads reveal lost objects at the end of an archive, which would otherwise look complete.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveLeaseDocument
+internal sealed record ArchiveLeaseDocument
 {
     private const string Format = "cluster-archive-lease";
 

@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>
 /// Chooses the LSNs at which a side object lists the digest: both ends, and the first and last multiple of each power of two in the range.
@@ -9,8 +9,7 @@ namespace Cluster.Storage.Archive.Layout;
 /// Known snapshot ends in the range are marked too. A snapshot lists only its final digest, so its chain continues where an object lists
 /// the same one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveMarks
+internal static class ArchiveMarks
 {
     /// <summary>Returns distinct, ascending LSNs from <paramref name="before"/> to <paramref name="last"/>.</summary>
     /// <param name="before">The record before the first.</param>

@@ -1,11 +1,11 @@
 using System.Globalization;
-using Cluster.Storage.Log;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Log.Segments;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>The kind of an object according to its name.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ArchiveNameKind
+internal enum ArchiveNameKind
 {
     /// <summary>Not an archive object.</summary>
     Unknown,
@@ -28,8 +28,7 @@ public enum ArchiveNameKind
 /// Lower-case object names below the root <c>{prefix}/{cluster id}/{recovery generation}/</c> (docs/formats/archive.md). Each shard and
 /// term has its own folder, so a deposed leader cannot overwrite its successor's objects.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveNames
+internal static class ArchiveNames
 {
     public const string SideSuffix = ".side";
     public const string GapSuffix = ".gap";

@@ -1,9 +1,8 @@
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>How content is stored, as also shown by the name's suffixes. Compression precedes encryption.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ArchiveEncoding
+internal enum ArchiveEncoding
 {
     Plain = 0,
     Lz4 = 1,
@@ -11,8 +10,7 @@ public enum ArchiveEncoding
 }
 
 /// <summary>The values are part of the format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ArchiveObjectKind
+internal enum ArchiveObjectKind
 {
     /// <summary>A sealed segment file as it was on the disk of its uploader.</summary>
     Segment,
@@ -37,8 +35,7 @@ public enum ArchiveObjectKind
 ///   one without marks.
 /// A4 Its files are its own, except that a layered snapshot may list parts of earlier snapshots of its shard.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveObject
+internal sealed record ArchiveObject
 {
     public required ArchiveObjectKind Kind { get; init; }
 
@@ -98,8 +95,7 @@ public sealed record ArchiveObject
 /// <param name="Name">Relative to the archive root.</param>
 /// <param name="Bytes">The stored size.</param>
 /// <param name="Sha256">The hash of the stored bytes, as 64 lower-case hexadecimal digits.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
+internal sealed record ArchiveFile(string Name, long Bytes, string Sha256)
 {
     /// <summary>The hash of the decoded bytes, by which a later snapshot finds this part. Null unless its snapshot is layered.</summary>
     internal string? PlainSha256 { get; init; }
@@ -109,12 +105,10 @@ public sealed record ArchiveFile(string Name, long Bytes, string Sha256)
 }
 
 /// <summary>A shard's rolling digest after a record; (0, 0) for the empty log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ArchiveMark(Lsn Lsn, ulong Digest);
+internal readonly record struct ArchiveMark(Lsn Lsn, ulong Digest);
 
 /// <summary>Records of one shard in an object.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveRange
+internal sealed record ArchiveRange
 {
     public required int Shard { get; init; }
 

@@ -1,12 +1,12 @@
 using System.Text.Json;
-using Cluster.Storage.Archive.Stores;
+using Cluster.ObjectStores.Stores;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>Encodes, decodes and validates side objects and gaps (docs/formats/archive.md).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveObjectCodec
+internal static class ArchiveObjectCodec
 {
     private const string Format = "cluster-archive-side";
 

@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive.Layout;
-
 namespace Cluster.Archive.Layout;
 
 /// <summary>No record after <paramref name="Last"/> was written until <paramref name="Through"/>, on the clock that stamped it.</summary>

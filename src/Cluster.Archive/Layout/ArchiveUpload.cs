@@ -1,9 +1,10 @@
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Errors;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum UploadOutcome
+internal enum UploadOutcome
 {
     Stored,
 
@@ -16,8 +17,7 @@ public enum UploadOutcome
 /// content, which is not part of the archive and which the next attempt finds. Never overwrites: if a name already holds different bytes,
 /// the upload fails.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveUpload
+internal static class ArchiveUpload
 {
     /// <param name="root">Ends with a slash.</param>
     /// <param name="value">The side object.</param>

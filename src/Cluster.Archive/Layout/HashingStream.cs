@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
 
 namespace Cluster.Archive.Layout;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Archive.Layout;

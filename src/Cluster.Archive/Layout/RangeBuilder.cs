@@ -1,5 +1,4 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Time;
 
 namespace Cluster.Archive.Layout;

@@ -1,20 +1,16 @@
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Log.Segments;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>Receives every record of a scan, in order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public delegate void ArchivedRecordVisitor(in RecordView record);
+internal delegate void ArchivedRecordVisitor(in RecordView record);
 
 /// <summary>
 /// Reads a whole file in segment format and computes its side object metadata. Used both to create and to verify side objects. Validates
 /// checksums, LSNs, terms and digests. Trailing bytes are damage, because archived files have no padding.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RangeScan
+internal static class RangeScan
 {
     /// <param name="plain">Positioned at the start of the file. Read exactly to the file's end.</param>
     /// <param name="bytes">The file's length.</param>

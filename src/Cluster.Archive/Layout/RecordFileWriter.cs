@@ -1,15 +1,15 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Log.Segments;
 
-namespace Cluster.Storage.Archive.Layout;
+namespace Cluster.Archive.Layout;
 
 /// <summary>
 /// Writes encoded, committed records as a file in segment format, for a tail or a restore. The record bytes and hence the digests are
 /// preserved; batches, checksums and the segment id are new. Buffers one batch, which <see cref="Finish"/> writes. Blocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RecordFileWriter : IDisposable
+internal sealed class RecordFileWriter : IDisposable
 {
     /// <summary>The size at which a batch is closed. Its last record may exceed it.</summary>
     private const int BatchBytes = 256 << 10;

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Archive.Layout;
 

@@ -1,5 +1,6 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Archive.Layout;
 

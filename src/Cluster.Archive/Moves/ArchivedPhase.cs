@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Archive.Moves;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Archive.Moves;
 

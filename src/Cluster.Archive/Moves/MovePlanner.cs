@@ -1,7 +1,4 @@
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Chain;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Archive.Moves;

@@ -1,4 +1,7 @@
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Archive.Moves;
 

@@ -1,15 +1,11 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
-
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Restores an archive into a data folder, on which the first node of a new cluster can start. Plans first, then restores shards in
 /// parallel. Verifies every file hash, every record and the digest chain. Bypasses damaged objects if the archive has an alternative, and
 /// fails otherwise. An interrupted restore can be resumed (<see cref="RestoreFolder"/>).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveRestore
+internal static class ArchiveRestore
 {
     /// <exception cref="RestoreRefusedException">The target cannot be restored. The message gives the possible range.</exception>
     /// <exception cref="RestoreFolderException">The folder holds something else.</exception>

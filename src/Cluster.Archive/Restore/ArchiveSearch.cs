@@ -1,16 +1,14 @@
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ArchivedChangeKind
+internal enum ArchivedChangeKind
 {
     Set,
     Delete,
@@ -33,8 +31,7 @@ public enum ArchivedChangeKind
 /// <param name="Time">µs since 1970. If a wrong clock stamped it, the latest moment at which it can have been written.</param>
 /// <param name="ValueBytes">Length of a value that was set.</param>
 /// <param name="ExpiresAt">µs since 1970, 0 for never.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
+internal readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, ArchivedChangeKind Kind, int ValueBytes, long ExpiresAt)
 {
     /// <summary>0 for a string of any size, and otherwise the tag of a collection.</summary>
     public byte Tag { get; init; }
@@ -57,15 +54,13 @@ public readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Arch
 
 /// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
 /// <param name="Last">None if nothing is known of the shard.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct UnsearchedRecords(int Shard, Lsn First, Lsn Last);
+internal readonly record struct UnsearchedRecords(int Shard, Lsn First, Lsn Last);
 
 /// <summary>
 /// Searches archived records, oldest first, for changes to a key or flushes of a shard. History that survives only in a snapshot cannot be
 /// searched.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
+internal sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
     /// <summary>The start of the search period, in µs.</summary>
     public long From { get; init; } = long.MinValue;

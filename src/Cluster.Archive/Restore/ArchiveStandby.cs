@@ -1,14 +1,10 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
-
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The result of one standby round.</summary>
 /// <param name="Records">The number of new records in all shards.</param>
 /// <param name="Through">Every shard is complete up to this moment, µs; 0 if a shard has nothing.</param>
 /// <param name="Problems">Complete sentences that explain why a shard cannot advance.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems)
+internal sealed record StandbyRound(long Records, long Through, IReadOnlyList<string> Problems)
 {
     /// <summary>Every shard has all that was archived. Problems then name only damage that was bypassed.</summary>
     public bool IsComplete { get; init; }
@@ -20,8 +16,7 @@ public sealed record StandbyRound(long Records, long Through, IReadOnlyList<stri
 /// Invariant: the mark names shards that together have every key. It passes from a move's parents to its children once all of those are
 /// ready and durable, and never back. Only then are the parents deleted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveStandby : IDisposable
+internal sealed class ArchiveStandby : IDisposable
 {
     private const string Request = "follow";
 

@@ -1,8 +1,7 @@
 using System.Buffers;
 using Cluster.Archive.Upload;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Archive.Restore;

@@ -1,5 +1,6 @@
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Archive.Restore;
 

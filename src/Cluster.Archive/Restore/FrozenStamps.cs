@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive.Layout;
-
 namespace Cluster.Archive.Restore;
 
 /// <summary>

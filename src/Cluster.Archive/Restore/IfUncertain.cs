@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>How a restore treats writes that, because of a wrong clock, may be before or after the target time.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum IfUncertain
+internal enum IfUncertain
 {
     Refuse,
 

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Time;
 
 namespace Cluster.Archive.Restore;

@@ -1,8 +1,7 @@
 using System.Security.Cryptography;
 using Cluster.ObjectStores;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Archive.Restore;
 

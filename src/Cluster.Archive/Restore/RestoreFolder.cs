@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Keys;
 using Cluster.Storage.State;
 

@@ -1,5 +1,4 @@
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RestoreFolderException(string message) : StorageException(message);
+internal sealed class RestoreFolderException(string message) : StorageException(message);

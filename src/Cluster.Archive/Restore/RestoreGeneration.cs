@@ -1,17 +1,14 @@
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Finds the recovery generation that a moment belongs to. A later one may reach back to the moment too, but without the writes that
 /// its unsafe recovery lost.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RestoreGeneration
+internal static class RestoreGeneration
 {
     private const long SkewMicros = 500_000;
 

@@ -1,12 +1,12 @@
 using System.Text.Json;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Errors;
 using Cluster.Storage.State;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RestorePhase
+internal enum RestorePhase
 {
     /// <summary>Records are being restored.</summary>
     Filling,
@@ -22,8 +22,7 @@ public enum RestorePhase
 /// The file <c>restore.state</c>, which marks an unfinished restore (docs/formats/state-files.md). It is written first and removed last.
 /// While it exists no node starts on the folder, and the same restore can resume.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreMark
+internal sealed record RestoreMark
 {
     public const string FileName = "restore.state";
 
@@ -94,7 +93,7 @@ public sealed record RestoreMark
                 + "or delete the folder");
     }
 
-    public void Write(IFileLayer files, string folder, Log.ICrashPoints? crashPoints = null) =>
+    public void Write(IFileLayer files, string folder, ICrashPoints? crashPoints = null) =>
         StateFile.Write(
             files, Path.Combine(folder, FileName), Magic, Cluster.History is null ? Version : MovedVersion, Encode(), crashPoints);
 
@@ -192,5 +191,4 @@ public sealed record RestoreMark
 }
 
 /// <summary>A data folder holds an unfinished restore. The message says what to do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class UnfinishedRestoreException(string message) : StorageException(message);
+internal sealed class UnfinishedRestoreException(string message) : StorageException(message);

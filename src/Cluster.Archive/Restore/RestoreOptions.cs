@@ -1,15 +1,13 @@
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
+using Cluster.Storage.Store;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The destination of a restore.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public record RestoredFolderOptions
+internal record RestoredFolderOptions
 {
     /// <summary>Missing, empty, or what an interrupted run of the same restore has left.</summary>
     public required string Folder { get; init; }
@@ -28,8 +26,7 @@ public record RestoredFolderOptions
     public Action<ShardStore, long, Action<ReadOnlySpan<byte>, ReadOnlySpan<KeyOperation>>>? PersistFields { get; init; }
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreOptions : RestoredFolderOptions
+internal sealed record RestoreOptions : RestoredFolderOptions
 {
     public required IObjectStore Store { get; init; }
 
@@ -79,16 +76,14 @@ public sealed record RestoreOptions : RestoredFolderOptions
 /// <param name="Shards">Each shard's last record and, if it was looked up, its time in µs.</param>
 /// <param name="Damage">Damaged objects that were bypassed.</param>
 /// <param name="StoredBytes">The stored size of the objects used.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreReport(
+internal sealed record RestoreReport(
     RestoredCluster Cluster, IReadOnlyList<RestoredShard> Shards, IReadOnlyList<ArchiveFinding> Damage, long StoredBytes)
 {
     /// <summary>The accepted losses and uncertainties.</summary>
     public IReadOnlyList<ArchiveFinding> Lacking { get; init; } = [];
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RestoredShard(int Shard, Lsn Last)
+internal readonly record struct RestoredShard(int Shard, Lsn Last)
 {
     /// <summary>The restored moment on the clock that stamped the last record, µs.</summary>
     public long Moment { get; init; }

@@ -1,11 +1,8 @@
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Chain;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RestoreObstacle
+internal enum RestoreObstacle
 {
     /// <summary>The shard has nothing to start from.</summary>
     NoStart,
@@ -30,8 +27,7 @@ public enum RestoreObstacle
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Text">A complete sentence that includes the restorable range.</param>
 /// <param name="Hole">Set if the obstacle is a hole.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreProblem(RestoreObstacle Kind, int Shard, string Text, ArchiveHole? Hole = null);
+internal sealed record RestoreProblem(RestoreObstacle Kind, int Shard, string Text, ArchiveHole? Hole = null);
 
 /// <summary>What to read for one shard.</summary>
 /// <param name="Shard">-1 is the meta shard.</param>
@@ -41,8 +37,7 @@ public sealed record RestoreProblem(RestoreObstacle Kind, int Shard, string Text
 /// The last record to restore. Null if it must be found by searching the last step for <paramref name="Time"/>.
 /// </param>
 /// <param name="Time">The moment on the clock that stamped the last record, µs; null if it is not known or not asked for.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyList<ChainStep> Steps, Lsn? Through, long? Time)
+internal sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyList<ChainStep> Steps, Lsn? Through, long? Time)
 {
     /// <summary>The timestamp of <see cref="Through"/> in µs; null until it is looked up.</summary>
     public long? ThroughTime { get; init; }
@@ -73,8 +68,7 @@ public sealed record ShardRestorePlan(int Shard, ArchiveChain Start, IReadOnlyLi
 /// <summary>A period to which all shards can be restored.</summary>
 /// <param name="From">The earliest time for which every shard has a state, in µs.</param>
 /// <param name="Through">The time up to which every shard is complete, in µs.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RestoreRange(long From, long Through)
+internal readonly record struct RestoreRange(long From, long Through)
 {
     public bool IsEmpty => Through < From;
 }
@@ -83,8 +77,7 @@ public readonly record struct RestoreRange(long From, long Through)
 /// <param name="Problems">Empty if the restore is possible.</param>
 /// <param name="Holes">All holes, including those that do not affect the target, for the operator's information.</param>
 /// <param name="Possible">The restorable period; null if a shard has no data at all.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestorePlan(
+internal sealed record RestorePlan(
     IReadOnlyList<ShardRestorePlan> Shards, IReadOnlyList<RestoreProblem> Problems, IReadOnlyList<ArchiveHole> Holes,
     RestoreRange? Possible)
 {

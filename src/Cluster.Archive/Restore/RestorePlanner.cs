@@ -1,8 +1,7 @@
 using System.Globalization;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Decides whether a restore is possible and what it must read. A pure function of the chains.
@@ -13,8 +12,7 @@ namespace Cluster.Storage.Archive.Restore;
 ///   is not known to be complete, and the time is out of range.
 /// P4 A target time is true time (<see cref="ShardTimes"/>). If that leaves a choice of records, the plan reads all of them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RestorePlanner
+internal static class RestorePlanner
 {
     public static RestorePlan Plan(IReadOnlyList<ShardChains> shards, RestoreTarget target) => Plan(shards, target, periods: null);
 

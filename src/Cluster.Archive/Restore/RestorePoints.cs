@@ -1,9 +1,7 @@
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The states that an archive can restore, according to its metadata alone.</summary>
 /// <param name="ShardCount">The number of data shards that serve; null if no object records it.</param>
@@ -11,8 +9,7 @@ namespace Cluster.Storage.Archive.Restore;
 /// <param name="Shards">Sorted by number, the meta shard first.</param>
 /// <param name="Snapshots">Sorted by time.</param>
 /// <param name="StoredBytes">The size of all objects.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestorePoints(
+internal sealed record RestorePoints(
     ArchiveRoot Root, int? ShardCount, RestoreRange? Possible, IReadOnlyList<ShardChains> Shards, IReadOnlyList<ArchiveObject> Snapshots,
     long StoredBytes)
 {

@@ -1,6 +1,3 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-
 namespace Cluster.Archive.Restore;
 
 /// <summary>Counts archived bytes, each object once, whichever shards use it. Any thread.</summary>

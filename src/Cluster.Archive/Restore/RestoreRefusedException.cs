@@ -1,12 +1,9 @@
-using Cluster.Storage.Archive.Verify;
-
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The archive cannot restore the requested target. The message says why, and what is possible.</summary>
 /// <param name="damage">Missing or damaged objects, and the records lost with them.</param>
 /// <param name="advice">What to do, if the problems do not say it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage,
+internal sealed class RestoreRefusedException(IReadOnlyList<RestoreProblem> problems, IReadOnlyList<ArchiveFinding> damage,
     string? advice = null) : StorageException(Describe(problems, damage, advice))
 {
     public IReadOnlyList<RestoreProblem> Problems { get; } = problems;

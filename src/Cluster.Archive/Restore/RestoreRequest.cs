@@ -1,11 +1,9 @@
 using System.Globalization;
-using Cluster.Storage.Archive.Layout;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The user's restore target, before <see cref="RestorePlanSession"/> has looked up a record's time.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreRequest
+internal sealed record RestoreRequest
 {
     private RestoreRequest()
     {

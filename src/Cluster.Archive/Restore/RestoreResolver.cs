@@ -1,17 +1,15 @@
+using Cluster.Archive.Chain;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Reads records to answer what side objects cannot: the record at a time, the time of a record, and whether records of uncertain time
 /// change any key.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
+internal sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
     /// <summary>Adds each shard's last record and timestamp to the plan, or the problems caused by an uncertain time.</summary>
     public async Task<RestorePlan> ResolveAsync(RestorePlan plan, CancellationToken cancellation = default)

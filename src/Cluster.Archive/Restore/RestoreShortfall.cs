@@ -1,8 +1,4 @@
 using Cluster.Archive.Upload;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Archive.Restore;
 

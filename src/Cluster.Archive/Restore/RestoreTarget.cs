@@ -1,10 +1,9 @@
-using Cluster.Storage.Archive.Chain;
+using Cluster.Archive.Chain;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>What to restore to.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoreTarget
+internal sealed record RestoreTarget
 {
     private RestoreTarget()
     {

@@ -1,14 +1,14 @@
 using Cluster.Storage.Log;
+using Cluster.Storage.Store;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>The new, independent cluster that a restored folder starts.</summary>
 /// <param name="Cluster">A new id, which keeps its nodes and its archive separate from the old cluster's.</param>
 /// <param name="Node">Its first node.</param>
 /// <param name="ShardCount">The same as in the old cluster, because it determines which shard holds a key.</param>
 /// <param name="Settings">The old cluster's archived settings.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IReadOnlyDictionary<string, string> Settings)
+internal sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IReadOnlyDictionary<string, string> Settings)
 {
     /// <summary>Its map, in which each shard serves or is gone. Null if the old cluster never moved keys.</summary>
     internal MoveHistory? History { get; init; }
@@ -20,8 +20,7 @@ public sealed record RestoredCluster(Guid Cluster, Guid Node, int ShardCount, IR
 }
 
 /// <summary>Assigns restored shards to their new cluster. Implemented above Storage, which knows neither members nor topologies.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IRestoredIdentity
+internal interface IRestoredIdentity
 {
     /// <summary>
     /// Appends the records that make the new node the shard's only member and drop the old cluster's replication slots. Skips what an

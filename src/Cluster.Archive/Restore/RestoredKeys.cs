@@ -1,6 +1,7 @@
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Archive.Restore;
 

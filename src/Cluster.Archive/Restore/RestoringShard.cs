@@ -1,5 +1,8 @@
 using System.Buffers;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
 
 namespace Cluster.Archive.Restore;
 

@@ -1,15 +1,14 @@
 using System.Diagnostics;
 using Cluster.ObjectStores;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
-namespace Cluster.Storage.Archive.Restore;
+namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// A folder for decrypted data that only its owner can enter. Disposal deletes it. If the process is killed, a shell that waits on a
 /// pipe deletes it. Without that shell, the next scratch folder of the same user in the same place does.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScratchFolder : IDisposable
+internal sealed class ScratchFolder : IDisposable
 {
     private const string Prefix = "cluster-restore-";
     private const string LockName = "scratch.lock";

@@ -1,9 +1,7 @@
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Checksums;
+using Cluster.Archive.Chain;
+using Cluster.ObjectStores.Age;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
 

@@ -1,6 +1,5 @@
-using Cluster.Storage.Archive;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores;
+using Cluster.ObjectStores.Age;
 
 namespace Cluster.Archive.Restore;
 

@@ -1,9 +1,9 @@
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Lz4;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;

@@ -1,11 +1,13 @@
+using Cluster.ObjectStores.Age;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Files;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Lz4;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 

@@ -1,7 +1,4 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Archive.Retention;
 

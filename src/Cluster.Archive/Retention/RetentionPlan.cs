@@ -1,15 +1,12 @@
 using System.Collections.Frozen;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Chain;
 
-namespace Cluster.Storage.Archive.Retention;
+namespace Cluster.Archive.Retention;
 
 /// <param name="Shard">-1 is the meta shard.</param>
 /// <param name="Oldest">The oldest snapshot to keep. Null if no snapshot qualifies, in which case nothing is deleted.</param>
 /// <param name="Snapshots">The number of snapshots to keep.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapshots);
+internal sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapshots);
 
 /// <summary>
 /// The objects that may be deleted from an archive. A pure function of its objects.
@@ -26,8 +23,7 @@ public sealed record ShardRetention(int Shard, ArchiveObject? Oldest, int Snapsh
 /// T8 A part stays while a remaining snapshot lists it, or may do so because its side object is unreadable.
 /// </summary>
 /// <param name="Deletions">Chain starts come first, so that an interruption leaves no hole (T5).</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
+internal sealed record RetentionPlan(IReadOnlyList<ArchiveObject> Deletions, IReadOnlyList<ShardRetention> Shards)
 {
     /// <summary>A tail this old is no longer managed by the process that uploaded it.</summary>
     private const long TailAgeMicros = 2 * 3_600_000_000L;

@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Archive.Retention;
+namespace Cluster.Archive.Retention;
 
 /// <summary>How far back an archive reaches.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RetentionPolicy
+internal sealed record RetentionPolicy
 {
     /// <summary>Every point within this period stays restorable: the newest older snapshot is kept, with everything after it.</summary>
     public required TimeSpan KeepFor { get; init; }

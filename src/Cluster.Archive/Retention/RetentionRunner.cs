@@ -1,17 +1,13 @@
-using Cluster.Archive.Retention;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Retention;
+namespace Cluster.Archive.Retention;
 
 /// <summary>
 /// Executes a <see cref="RetentionPlan"/>. Also deletes content that has had no side object for a day, left by abandoned snapshots or
 /// interrupted uploads. Content whose side object exists but is corrupt or from a newer version is kept. One call at a time per archive;
 /// concurrent runs delete the same objects.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryPolicy retries)
+internal sealed class RetentionRunner(IObjectStore store, ArchiveRoot root, RetryPolicy retries)
 {
     private static readonly TimeSpan OrphanAge = TimeSpan.FromDays(1);
 

@@ -1,8 +1,9 @@
-namespace Cluster.Storage.Archive.Upload;
+using Cluster.Platform.Diagnostics;
+
+namespace Cluster.Archive.Upload;
 
 /// <summary>Archiver counters since the start of the process. Any thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveCounters
+internal sealed class ArchiveCounters
 {
     private long _tails;
     private long _merged;
@@ -32,9 +33,9 @@ public sealed class ArchiveCounters
     public DurationHistogram Lags { get; } =
         new([100_000, 250_000, 500_000, 750_000, 1_000_000, 1_500_000, 2_000_000, 5_000_000, 10_000_000, 60_000_000]);
 
-    public void Stored(Layout.ArchiveObjectKind kind, long bytes, bool merged = false)
+    public void Stored(ArchiveObjectKind kind, long bytes, bool merged = false)
     {
-        Interlocked.Increment(ref kind == Layout.ArchiveObjectKind.Segment ? ref _segments : ref kind == Layout.ArchiveObjectKind.Snapshot
+        Interlocked.Increment(ref kind == ArchiveObjectKind.Segment ? ref _segments : ref kind == ArchiveObjectKind.Snapshot
             ? ref _snapshots
             : ref merged ? ref _merged : ref _tails);
         Interlocked.Add(ref _bytes, bytes);

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Archive.Upload;
 

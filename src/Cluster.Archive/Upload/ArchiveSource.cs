@@ -1,16 +1,16 @@
-using Cluster.Archive.Upload;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Log;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Store;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// The archiver's view of the committed log of a shard that this node leads. Invariant: nothing after <see cref="Committed"/> is archived,
 /// because it could still be truncated and the archive is permanent. Any thread. Reads may block on the disk, and throw a
 /// <see cref="StorageException"/> once the store is closed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveSource
+internal sealed class ArchiveSource
 {
     /// <summary>The replication slot that retains log until it is archived in whole segments.</summary>
     public const string SlotName = "archive";

@@ -1,7 +1,6 @@
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardArchiveState
+internal enum ShardArchiveState
 {
     /// <summary>The new leader is determining where the archive ends.</summary>
     Looking,
@@ -13,8 +12,7 @@ public enum ShardArchiveState
 }
 
 /// <summary>The archiving progress of a shard that this node leads.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardArchiveStatus
+internal sealed record ShardArchiveStatus
 {
     public required int Shard { get; init; }
 

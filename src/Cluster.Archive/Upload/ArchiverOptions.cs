@@ -1,15 +1,11 @@
-using Cluster.Archive.Layout;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
+using Cluster.Archive.Retention;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>The options of a node's archiver. The intervals belong to the caller that schedules its rounds.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiverOptions
+internal sealed record ArchiverOptions
 {
     /// <summary>Opens the store, which retries transient errors itself. Called until it succeeds.</summary>
     public required Func<CancellationToken, Task<IObjectStore>> Open { get; init; }

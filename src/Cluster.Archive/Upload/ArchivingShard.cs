@@ -1,3 +1,5 @@
+using Cluster.Storage.Errors;
+
 namespace Cluster.Archive.Upload;
 
 /// <summary>One snapshot is tried until a check finds the shard well, because a store may spoil every new one too.</summary>

@@ -1,4 +1,5 @@
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity.Checks;
 
 namespace Cluster.Archive.Upload;

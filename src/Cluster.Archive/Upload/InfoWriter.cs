@@ -1,5 +1,5 @@
 using System.Globalization;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Archive.Upload;

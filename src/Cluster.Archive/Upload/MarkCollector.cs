@@ -1,5 +1,4 @@
 using System.Numerics;
-using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Archive.Upload;
 

@@ -1,14 +1,11 @@
-using Cluster.Archive.Upload;
-using Cluster.Archive.Verify;
+using Cluster.Archive.Retention;
+using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Snapshots;
 
-namespace Cluster.Storage.Archive.Upload;
+namespace Cluster.Archive.Upload;
 
 /// <summary>
 /// Archives the shards that a node leads. The caller sets them with <see cref="Lead"/> and runs the rounds on threads that may block.
@@ -16,8 +13,7 @@ namespace Cluster.Storage.Archive.Upload;
 /// <see cref="StorageException"/> and should be retried later. The retry redoes the unfinished work and skips nothing. Meanwhile the status
 /// shows the lag.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeArchiver : IAsyncDisposable
+internal sealed class NodeArchiver : IAsyncDisposable
 {
     private readonly ArchiverOptions _options;
     private readonly Lock _lock = new();

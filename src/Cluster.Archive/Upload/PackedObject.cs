@@ -1,8 +1,8 @@
 using Cluster.ObjectStores;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
+using Cluster.Platform;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Archive.Upload;
 

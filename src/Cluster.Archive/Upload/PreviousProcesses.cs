@@ -1,5 +1,5 @@
 using Cluster.ObjectStores;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
 namespace Cluster.Archive.Upload;
 

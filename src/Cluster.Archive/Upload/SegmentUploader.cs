@@ -1,4 +1,3 @@
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Archive.Upload;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
 
 namespace Cluster.Archive.Upload;
 

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 
 namespace Cluster.Archive.Upload;
 

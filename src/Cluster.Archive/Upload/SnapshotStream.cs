@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Archive.Upload;

@@ -1,9 +1,8 @@
 using System.Security.Cryptography;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Snapshots;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Archive.Upload;
 

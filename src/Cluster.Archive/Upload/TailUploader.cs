@@ -1,6 +1,5 @@
-using Cluster.Storage.Archive.Layout;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Archive.Upload;
 

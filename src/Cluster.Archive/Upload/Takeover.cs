@@ -1,5 +1,4 @@
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
 
 namespace Cluster.Archive.Upload;
 

@@ -1,8 +1,5 @@
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Archive.Upload;
 

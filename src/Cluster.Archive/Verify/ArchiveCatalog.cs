@@ -1,19 +1,17 @@
 using System.Collections.Concurrent;
+using Cluster.Archive.Chain;
 using Cluster.Archive.Upload;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Keys;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>
 /// All metadata objects of an archive, read once and checked against the listing. Reads no content. Every inconsistency becomes a finding,
 /// and the affected object is excluded from the chains, so any resulting loss shows as a hole.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArchiveCatalog
+internal sealed class ArchiveCatalog
 {
     private const int ReadsAtOnce = 16;
     private const int ListingsMax = 4;

@@ -1,7 +1,6 @@
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ArchiveFindingKind
+internal enum ArchiveFindingKind
 {
     /// <summary>A side object names a file that is not there.</summary>
     Missing,
@@ -58,8 +57,7 @@ public enum ArchiveFindingKind
 /// <summary>A problem or notice about an archive, for the operator.</summary>
 /// <param name="Name">The object below the root, or the shard's folder.</param>
 /// <param name="Text">A complete sentence for display.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveFinding(ArchiveFindingKind Kind, string Name, string Text)
+internal sealed record ArchiveFinding(ArchiveFindingKind Kind, string Name, string Text)
 {
     /// <summary>Not a loss in itself: the object is unneeded, deliberate or still uploading. Any real loss has its own finding.</summary>
     public bool IsNotice => Kind is ArchiveFindingKind.Locked or ArchiveFindingKind.WithoutSide or ArchiveFindingKind.RecordedGap

@@ -1,12 +1,9 @@
-using Cluster.Storage.Archive.Layout;
-
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>Identifies one archive within a store.</summary>
 /// <param name="Prefix">Empty or any path.</param>
 /// <param name="Generation">Recovery generation: an operator's unsafe recovery begins a new history, in a folder of its own.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveRoot(string Prefix, Guid Cluster, long Generation)
+internal sealed record ArchiveRoot(string Prefix, Guid Cluster, long Generation)
 {
     /// <summary>Ends with a slash.</summary>
     public string Path { get; } = ArchiveNames.Root(Prefix, Cluster, Generation);

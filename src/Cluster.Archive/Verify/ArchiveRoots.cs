@@ -1,12 +1,10 @@
 using System.Globalization;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>Finds the archives under a prefix. Each cluster and recovery generation has its own folder.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveRoots
+internal static class ArchiveRoots
 {
     private const int ClusterDigits = 32;
     private const int GenerationDigits = 16;

@@ -1,14 +1,11 @@
 using System.Collections.Concurrent;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveVerifyOptions
+internal sealed record ArchiveVerifyOptions
 {
     public RetryPolicy Retries { get; init; } = new();
 
@@ -33,8 +30,7 @@ public sealed record ArchiveVerifyOptions
 /// <param name="Objects">The number of objects checked.</param>
 /// <param name="Bytes">The stored bytes read.</param>
 /// <param name="HashesOnly">The number of objects that were not decoded.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveVerification(
+internal sealed record ArchiveVerification(
     IReadOnlyList<ArchiveFinding> Findings, IReadOnlyList<ShardChains> Shards, int Objects, long Bytes, int HashesOnly)
 {
     /// <summary>No expected object is missing or modified.</summary>
@@ -45,8 +41,7 @@ public sealed record ArchiveVerification(
 /// Verifies an archive without changing it: every file hash, the digest chain, and all content that can be decoded. Anything that it does
 /// not report can be restored. The archive may be in use.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ArchiveVerifier
+internal static class ArchiveVerifier
 {
     private const int ListingsMax = 5;
 

@@ -1,6 +1,5 @@
-using Cluster.Storage.Archive.Layout;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Archive.Verify;
 

@@ -1,6 +1,3 @@
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
-
 namespace Cluster.Archive.Verify;
 
 /// <summary>

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Archive.Verify;

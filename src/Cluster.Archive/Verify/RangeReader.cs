@@ -1,13 +1,12 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Lz4;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Storage.Archive.Verify;
+namespace Cluster.Archive.Verify;
 
 /// <summary>Reads and verifies one shard's records from a stored object, in constant memory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RangeReader
+internal static class RangeReader
 {
     /// <param name="value">A segment or a tail.</param>
     /// <param name="range">One of its ranges.</param>

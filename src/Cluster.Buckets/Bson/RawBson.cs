@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
+using Cluster.Platform.Checksums;
 using MongoDB.Bson;
 using MongoDB.Bson.IO;
 using MongoDB.Bson.Serialization;
@@ -84,7 +85,7 @@ internal static class RawBson
             if (!Utf8.IsValid(element.Name) || !IsValidScalar(element)) throw RawValue.Malformed();
             if (element.IsContainer) ValidateContainer(element, depth + 1);
             if (container.Type == BsonType.Array || mayRepeat) continue;
-            uint hash = Storage.Checksums.Crc32C.Compute(element.Name);
+            uint hash = Crc32C.Compute(element.Name);
             mayRepeat = count == hashes.Length || hashes[..count].Contains(hash);
             if (!mayRepeat) hashes[count++] = hash;
         }

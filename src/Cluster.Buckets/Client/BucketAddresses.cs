@@ -1,4 +1,4 @@
-using Cluster.Sqlite.Client;
+using ClusterConnections;
 
 namespace Cluster.Buckets.Client;
 

@@ -1,6 +1,6 @@
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using MongoDB.Bson;
 using static Cluster.Buckets.Client.CommandArguments;
 

@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
-using Cluster.Sqlite.Client;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Client;

@@ -1,5 +1,4 @@
 using System.Linq.Expressions;
-using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;

@@ -5,7 +5,7 @@ using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Conversion;
 using Cluster.Buckets.Typed;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets;

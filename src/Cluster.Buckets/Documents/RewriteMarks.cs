@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Buckets.Documents;
 

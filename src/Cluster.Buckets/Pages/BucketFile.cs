@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Buckets.Pages;

@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
 
 namespace Cluster.Buckets.Pages;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
 
 namespace Cluster.Buckets.Pages;
 

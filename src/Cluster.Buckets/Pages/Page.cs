@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Buckets.Pages;
 

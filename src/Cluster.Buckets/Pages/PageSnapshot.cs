@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
+using Cluster.Platform;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Buckets.Pages;
 

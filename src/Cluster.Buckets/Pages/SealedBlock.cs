@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Files;
 
 namespace Cluster.Buckets.Pages;
 

@@ -1,5 +1,5 @@
 using Cluster.Buckets.Patterns;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Buckets.Queries;
 

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Memory;
 using K4os.Compression.LZ4;
 
 namespace Cluster.Buckets.Replication;

@@ -1,4 +1,4 @@
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Writes;

@@ -1,9 +1,10 @@
-namespace Cluster.Commands;
+using Cluster.Commands.SortedSets;
+
+namespace Cluster.Commands.Access;
 
 /// <summary>The ACL categories of Redis, in its order. In lower case their names are those of the rules.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum AclCategory
+internal enum AclCategory
 {
     None = 0,
     Keyspace = 1 << 0,
@@ -30,8 +31,7 @@ public enum AclCategory
 }
 
 /// <summary>Derives the categories of a command from its group and its traits.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class AclCategories
+internal static class AclCategories
 {
     public static readonly (AclCategory Category, string Name)[] All =
         [.. Enum.GetValues<AclCategory>().Skip(1).Select(category => (category, category.ToString().ToLowerInvariant()))];

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cluster.Commands.Keys;
+using Cluster.Commands.SortedSets;
 
 namespace Cluster.Commands.Access;
 

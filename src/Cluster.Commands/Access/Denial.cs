@@ -1,8 +1,7 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>In rising order of how far the check came.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DenialReason
+internal enum DenialReason
 {
     Command,
     Database,
@@ -16,8 +15,7 @@ public enum DenialReason
 /// <summary>Why a user may not run a command.</summary>
 /// <param name="Command">The subcommand, if there is one.</param>
 /// <param name="Argument">The index of the database (0 for the selected one), the key, the channel or the option of SORT.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Denial(DenialReason Reason, CommandInfo Command, int Argument)
+internal readonly record struct Denial(DenialReason Reason, CommandInfo Command, int Argument)
 {
     /// <summary>The text without an error code.</summary>
     /// <param name="namesObject">False leaves out the key or channel, which may be long or confidential.</param>

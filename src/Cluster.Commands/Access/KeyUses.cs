@@ -1,12 +1,11 @@
 using System.Collections.Frozen;
-using static Cluster.Commands.KeyUse;
+using static Cluster.Commands.Access.KeyUse;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>What a command does with a key: the flags of Redis's key specifications.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum KeyUse
+internal enum KeyUse
 {
     None = 0,
     ReadOnly = 1,
@@ -25,8 +24,7 @@ public enum KeyUse
 }
 
 /// <summary>A command that is not listed here needs the permission to read its keys, and to write them if it is a write.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyUses
+internal static class KeyUses
 {
     private const KeyUse Reads = ReadOnly | KeyUse.Access;
     private const KeyUse Replaces = Overwrite | Update;

@@ -1,11 +1,10 @@
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>What a user may do. A command runs if one selector allows it with all its keys and channels. Immutable.</summary>
 /// <param name="selectors">The first one holds the rules outside parentheses.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Permissions(string user, Selector[] selectors)
+internal sealed class Permissions(string user, Selector[] selectors)
 {
     public string User => user;
 

@@ -1,14 +1,12 @@
 using System.Text;
-using Cluster.Commands.Access;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Access;
 
 /// <summary>
 /// Commands, key patterns and channel patterns that are allowed together. Rules hold one character per byte (Latin-1). A selector does not
 /// change once it is part of <see cref="Permissions"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Selector
+internal sealed class Selector
 {
     public const string SyntaxError = "Syntax error";
     public const string UnknownName = "Unknown command or category name in ACL";

@@ -1,8 +1,8 @@
 using System.Numerics;
 using Cluster.Commands.Requests;
-using Cluster.Storage.Keys;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using Cluster.Storage.Keys.Operations;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.Bitmaps;
 

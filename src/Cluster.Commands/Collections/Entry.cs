@@ -1,14 +1,12 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using Cluster.Commands.Collections;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// A key and its value in a page. A large value has a page of its own, so that a change of its neighbours does not write it again.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct Entry
+internal readonly ref struct Entry
 {
     internal const int InlineValueBytesMax = 200;
 

@@ -1,19 +1,18 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
-using Cluster.Commands.Collections;
 using Cluster.Commands.Hashes;
-using Cluster.Storage.Keys;
+using Cluster.Commands.SortedSets;
+using Cluster.Storage.Keys.Hashing;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// An unordered map of a collection. A small one lies in the head, in the order of insertion. A larger one uses linear hashing with a
 /// page per bucket, so a change writes one bucket and growth never rewrites the table. Its hash has a secret seed.
 /// It shows no field that <see cref="FieldExpiries"/> hides, and no member that is in the <see cref="Trash"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HashTable
+internal sealed class HashTable
 {
     private const int InlineBytesMax = 1024;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Commands.Collections;
 

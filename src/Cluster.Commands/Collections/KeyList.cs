@@ -1,13 +1,12 @@
 using System.Numerics;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// Distinct keys in the order of their addition, each found by its hash code. Unlike a dictionary, it is cleared in time that grows with
 /// its keys and not with its capacity. A short command after a long one therefore stays short.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyList<TKey> where TKey : struct, IEquatable<TKey>
+internal sealed class KeyList<TKey> where TKey : struct, IEquatable<TKey>
 {
     /// <summary>So few keys are compared one by one, and have no slots.</summary>
     private const int ScannedMax = 8;

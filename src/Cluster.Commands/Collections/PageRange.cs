@@ -1,14 +1,14 @@
 using System.Buffers.Binary;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Records;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>All numbers that the pages of one collection can have. It suffices to copy or delete them.</summary>
 /// <param name="Limit">Allocated pages have numbers below it. Each may have a companion with <see cref="CountsFlag"/>.</param>
 /// <param name="Buckets">The buckets of the hash table are numbered from 0, with <see cref="BucketFlag"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PageRange(PageOwner Owner, uint Limit, uint Buckets)
+internal readonly record struct PageRange(PageOwner Owner, uint Limit, uint Buckets)
 {
     public const int Bytes = PageOwner.Bytes + 8;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Commands.Collections;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Hashes;
+using Cluster.Commands.SortedSets;
 
 namespace Cluster.Commands.Collections;
 

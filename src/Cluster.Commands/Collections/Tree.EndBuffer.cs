@@ -1,13 +1,11 @@
-using Cluster.Commands.Collections;
-
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 // The newest entries at one end of a list or stream lie in the head, so that most pushes read and write no page (C30).
 // Invariants:
 // I1 The sequence is the buffer followed by the leaves, or the leaves followed by the buffer. The branches count only the leaves.
 // I2 Entries in the order of their keys are buffered only at the last end.
 // I3 A read never spills the buffer.
-public sealed partial class Tree
+internal sealed partial class Tree
 {
     /// <summary>In the byte of the height: an end buffer follows the root.</summary>
     private const int BufferFlag = 0x80;

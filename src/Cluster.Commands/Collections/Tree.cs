@@ -1,16 +1,14 @@
 using System.Buffers.Binary;
-using Cluster.Commands.Collections;
 using Cluster.Commands.Lists;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Collections;
 
 /// <summary>
 /// A sequence of entries in a collection: a B+ tree that counts its elements, so that a rank is found as fast as a key.
 /// Use it either by key, in the order of the keys' bytes, or with <see cref="InsertAt"/> as a list.
 /// A tree of one leaf lies in the head. Small leaves are merged; a branch stays until it is empty.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class Tree
+internal sealed partial class Tree
 {
     private const int LeafBytesMax = 500;
 

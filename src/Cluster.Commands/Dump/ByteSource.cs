@@ -1,4 +1,4 @@
-using Cluster.Commands.Protocol;
+using ClusterConnections;
 
 namespace Cluster.Commands.Dump;
 

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 using static Cluster.Commands.Dump.DumpFormatException;
 
@@ -25,7 +27,7 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
     {
         _hasContent =  true;
         if (to.Type == KeyType.List) to.Tree.InsertAt(to.Tree.Count, element);
-        else if (_entries is not null) _entries.Append(Commands.Entry.Encode(keys, to.Pages, element, value));
+        else if (_entries is not null) _entries.Append(Cluster.Commands.Collections.Entry.Encode(keys, to.Pages, element, value));
         else if (to.Type == KeyType.SortedSet) ThrowUnless(_sorted.Add(element, BinaryPrimitives.ReadDoubleLittleEndian(value)));
         else ThrowUnless(to.Table.Set(element, value));
         if (_entries is not null && to.Type == KeyType.SortedSet)

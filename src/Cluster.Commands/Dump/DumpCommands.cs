@@ -1,6 +1,7 @@
+using Cluster.Commands.Collections;
 using Cluster.Storage.Keys.Usage;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.Dump;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.SortedSets;
+
 namespace Cluster.Commands.Dump;
 
 /// <summary>A type of Redis and its encoding. The low byte is what a payload or file has.</summary>

@@ -1,16 +1,15 @@
 using System.Buffers.Binary;
-using Cluster.Commands.Dump;
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Dump;
 
 /// <summary>Receives a payload, which is valid only during the call.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public delegate void DumpPartHandler(ReadOnlySpan<byte> payload);
+internal delegate void DumpPartHandler(ReadOnlySpan<byte> payload);
 
 /// <summary>Writes a stored key as a payload of DUMP.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DumpWriter
+internal sealed class DumpWriter
 {
     /// <summary>The cursor of a hash table is that of a scan, and in these low bits a place within the bucket.</summary>
     private const int BucketBits = 24;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
 using Cluster.Commands.Streams;
 
 namespace Cluster.Commands.Dump;

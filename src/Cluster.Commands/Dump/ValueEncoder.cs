@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Streams;
 
 namespace Cluster.Commands.Dump;

@@ -1,12 +1,11 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>
 /// What the handler of a command with <see cref="CommandTraits.Blocking"/> calls (docs/design/blocking.md). A handler never waits. If it
 /// takes nothing, it calls one of the Wait methods, which write the reply for the timeout: a nil array. The client's node holds that reply
 /// back, and runs the command again when a key has changed. In a transaction or script the reply is final.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class BlockingCalls
+internal static class BlockingCalls
 {
     private static ReadOnlySpan<byte> OutOfRange => "ERR timeout is out of range"u8;
 

@@ -1,13 +1,13 @@
 using System.Text;
+using Cluster.Commands.Collections;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>
 /// One execution of a <see cref="DataCommand"/>: its arguments, the keys and the reply. A method whose name begins with Try writes the
 /// error reply when it returns false.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct CommandCall
+internal ref struct CommandCall
 {
     public readonly CommandArguments Arguments;
     public readonly Keyspace Keys;

@@ -1,17 +1,15 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>
 /// The shard stops a command, to run it again from the start or to drop it. Nothing of it has taken effect. No handler may catch this.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandInterruptedException() : Exception("the command was interrupted");
+internal sealed class CommandInterruptedException() : Exception("the command was interrupted");
 
 /// <summary>
 /// A command has passed a limit, needs another shard, or was killed. The message is the client's error. It ends the whole transaction or
 /// script, and nothing of that takes effect.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandLimitException(string error) : Exception(error)
+internal sealed class CommandLimitException(string error) : Exception(error)
 {
     internal bool NeedsAnotherShard { get; private init; }
 

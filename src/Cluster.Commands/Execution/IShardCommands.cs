@@ -1,8 +1,7 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>Runs the commands that a script calls, as part of that script's record.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IShardCommands
+internal interface IShardCommands
 {
     /// <summary>Whether the script's user may run the command. <see cref="Run"/> checks that by itself.</summary>
     bool Allows(CommandInfo command, CommandArguments arguments);

@@ -1,14 +1,14 @@
-using Cluster.Storage.Keys;
+using Cluster.Commands.Placement;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>
 /// A shard's keys as one command, transaction or script sees them: with its own writes, which take effect together or not at all.
 /// Any member may throw <see cref="CommandInterruptedException"/> or <see cref="CommandLimitException"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStagedKeys
+internal interface IStagedKeys
 {
     /// <summary>The time of day in µs since 1970. It stands still within a transaction or script.</summary>
     long TimeOfDay { get; }

@@ -1,9 +1,10 @@
-namespace Cluster.Commands;
+using Cluster.Commands.SortedSets;
+
+namespace Cluster.Commands.Execution;
 
 /// <summary>The classes of keyspace notifications.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum KeyEvent
+internal enum KeyEvent
 {
     None = 0,
     Generic = 1,

@@ -1,10 +1,10 @@
 using System.Text;
+using Cluster.Commands.SortedSets;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>What a key holds. The values are stored in the tags of keys: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum KeyType : byte
+internal enum KeyType : byte
 {
     String = 0,
     Hash = 1,
@@ -15,8 +15,7 @@ public enum KeyType : byte
 }
 
 /// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyTags
+internal static class KeyTags
 {
     /// <summary>A hash in which fields expire. It always has pages.</summary>
     internal const byte ExpiringFields = 6 | PagesFlag;
@@ -54,8 +53,7 @@ public static class KeyTags
 /// <param name="Length">The bytes of a small string, or of a head. See <see cref="Keyspace.Measure"/>.</param>
 /// <param name="ExpiresAt">µs of cluster time; 0 for never.</param>
 /// <param name="Version">Differs from that of every other value in the store, with its pages. 0 for a value that is only staged.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt, long Version = 0)
+internal readonly record struct StoredKey(bool Exists, byte Tag, int Length, long ExpiresAt, long Version = 0)
 {
     public KeyType Type => KeyTags.TypeOf(Tag);
 }

@@ -4,15 +4,14 @@ using Cluster.Commands.Streams;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Pages;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>
 /// The keys of a shard as data commands use them (docs/design/collections.md). It opens collections, and stages their changes when the
 /// command ends. It is reused from command to command, by one thread at a time.
 /// Invariant: every page belongs to the head of exactly one key, or to a garbage marker.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Keyspace
+internal sealed class Keyspace
 {
     /// <summary>A step is about 100 ns of work.</summary>
     public const int StepsPerCheckpoint = 4096;

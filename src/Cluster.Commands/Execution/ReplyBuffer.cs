@@ -1,8 +1,7 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>The RESP bytes of a data command's reply. Their size is limited, and their growth counts as work.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplyBuffer(Keyspace keys) : ByteBuffer
+internal sealed class ReplyBuffer(Keyspace keys) : ByteBuffer
 {
     /// <summary>The limit for a command that writes. It holds the largest value.</summary>
     public const int BytesMax = 65 << 20;

@@ -1,8 +1,7 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Execution;
 
 /// <summary>How the waiters for one key depend on each other. Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum WaitKind : byte
+internal enum WaitKind : byte
 {
     /// <summary>Each takes elements. Any key of the type has one.</summary>
     Pop,
@@ -19,12 +18,10 @@ public enum WaitKind : byte
 
 /// <summary>What a blocking command waits for. Keys and group are given as indexes of its arguments.</summary>
 /// <param name="Count">The most elements that it takes from one key.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1);
+internal readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1);
 
 /// <summary>The order of the clients that wait at a shard's leader.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IWaitOrder
+internal interface IWaitOrder
 {
     /// <summary>False if the running command has to leave the key's elements to earlier waiters.</summary>
     /// <param name="spare">The elements that it would leave behind.</param>
@@ -35,8 +32,7 @@ public interface IWaitOrder
 }
 
 /// <summary>Collects what a handler says through <see cref="BlockingCalls"/>. Reusable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WaitRequest
+internal sealed class WaitRequest
 {
     /// <summary>Null: the command need not let other waiters go first.</summary>
     public IWaitOrder? Order { get; set; }

@@ -1,3 +1,5 @@
+using Cluster.Commands.SortedSets;
+
 namespace Cluster.Commands.Geo;
 
 /// <summary>How a command names its area.</summary>

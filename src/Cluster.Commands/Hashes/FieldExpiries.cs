@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Commands.Hashes;
 

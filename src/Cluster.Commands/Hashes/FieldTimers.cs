@@ -1,4 +1,5 @@
-using Cluster.Storage.Keys;
+using Cluster.Commands.Collections;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Commands.Hashes;

@@ -1,5 +1,5 @@
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.HyperLogLogs;
 

@@ -4,8 +4,9 @@ using Cluster.Commands.Journals;
 using Cluster.Commands.Requests;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Expiry;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using Cluster.Storage.Keys.Pages;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.Import;
 

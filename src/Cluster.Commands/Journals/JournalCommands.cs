@@ -1,4 +1,4 @@
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.KeyPositions;
 using static Cluster.Commands.Journals.PartitionState;
 
 namespace Cluster.Commands.Journals;

@@ -1,5 +1,6 @@
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using Cluster.Commands.Placement;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.Keys;
 

@@ -1,13 +1,12 @@
 using System.Buffers.Text;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>The arguments of SCAN.</summary>
 /// <param name="PatternAt">The index of the pattern; 0 if there is none.</param>
 /// <param name="IsUnknownType">TYPE names a type that no key can have.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, KeyType? Type, bool IsUnknownType)
+internal readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, KeyType? Type, bool IsUnknownType)
 {
     public const ulong CursorMax = (1UL << 53) - 1;
 

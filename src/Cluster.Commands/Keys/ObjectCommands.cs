@@ -1,12 +1,13 @@
-using Cluster.Storage.Keys;
+using Cluster.Commands.Collections;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>OBJECT and MEMORY USAGE: how a key is stored, in the terms of Redis.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ObjectCommands
+internal static class ObjectCommands
 {
     /// <summary>As `maxmemory` counts a key, apart from its name and value.</summary>
     private static readonly int EntryBytes = DataSize.EntryBytes + KeyOperationFormat.HeaderBytes(false);

@@ -1,4 +1,6 @@
-using static Cluster.Commands.CommandTraits;
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
+using static Cluster.Commands.Table.CommandTraits;
 
 namespace Cluster.Commands.Keys;
 

@@ -1,16 +1,15 @@
-using Cluster.Commands.Keys;
+using Cluster.Commands.Placement;
 using Cluster.Commands.Scripting;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Keys;
 
 /// <summary>
 /// The commands on all keys, as transactions and scripts run them. These see one shard, so it must have the whole database.
 /// Outside them a connection sends such a command to every shard of the database.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class WholeShardCommands
+internal static class WholeShardCommands
 {
     private const int KeysPerStep = 256;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Commands.Collections;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Commands.Lists;
 

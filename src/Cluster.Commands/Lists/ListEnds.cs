@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Commands.Lists;
 
 /// <summary>The commands that push and pop at the ends of lists.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Commands.Lists;
 
 /// <summary>The commands that look for an element in a list.</summary>

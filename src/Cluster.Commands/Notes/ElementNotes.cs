@@ -1,4 +1,6 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Dump;
+using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 
 namespace Cluster.Commands.Notes;

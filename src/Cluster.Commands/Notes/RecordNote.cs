@@ -1,5 +1,6 @@
 using Cluster.Commands.Scripting;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Commands.Notes;

@@ -1,15 +1,14 @@
 using System.Globalization;
 using Cluster.Commands.Keys;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Placement;
 
 /// <summary>The keys of one shard. They never change: a move puts other shards in its place (docs/design/moves.md).</summary>
 /// <param name="Whole">A bit for each database of which it has all keys.</param>
 /// <param name="Spread">
 /// A bit for each database of which it has the hash slots from <paramref name="First"/> to <paramref name="Last"/>.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyRange(ushort Whole, ushort Spread, int First, int Last)
+internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First, int Last)
 {
     internal const ushort AllDatabases = ushort.MaxValue;
 

@@ -1,10 +1,9 @@
 using System.Runtime.InteropServices;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>Builds the arguments of a command that no client has sent as such, like one that a script calls. Reusable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArgumentList
+internal sealed class ArgumentList
 {
     private readonly ByteBuffer _bytes = new();
     private readonly List<ArgumentRange> _ranges = [];

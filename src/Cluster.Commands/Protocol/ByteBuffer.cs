@@ -1,11 +1,10 @@
 using System.Buffers;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>Growing bytes that can be edited in the middle. It is meant to be reused, so that a command allocates nothing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public class ByteBuffer : IBufferWriter<byte>
+internal class ByteBuffer : IBufferWriter<byte>
 {
     /// <summary>An idle buffer keeps at most this much.</summary>
     private const int KeptBytesMax = 16 << 10;

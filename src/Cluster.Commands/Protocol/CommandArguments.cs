@@ -1,12 +1,10 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>The place of one argument among a command's bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ArgumentRange(int Start, int Length);
+internal readonly record struct ArgumentRange(int Start, int Length);
 
 /// <summary>One parsed command. Argument 0 is its name.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpan<ArgumentRange> ranges)
+internal readonly ref struct CommandArguments(ReadOnlySpan<byte> data, ReadOnlySpan<ArgumentRange> ranges)
 {
     private readonly ReadOnlySpan<byte> _data = data;
     private readonly ReadOnlySpan<ArgumentRange> _ranges = ranges;

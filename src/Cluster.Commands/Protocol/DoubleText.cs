@@ -2,11 +2,10 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>Floating-point numbers as Redis reads and writes them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DoubleText
+internal static class DoubleText
 {
     /// <summary>Longest text that <see cref="Format"/> writes, in bytes.</summary>
     public const int LengthMax = 32;

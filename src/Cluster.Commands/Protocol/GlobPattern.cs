@@ -1,14 +1,13 @@
 using System.Buffers;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>
 /// Patterns as Redis has them for keys: `*`, `?`, `[abc]`, `[^a-c]`, `\x`. Bytes, not characters.
 /// Stars divide a pattern into parts. The first and the last part are compared in place; each other one is searched for once.
 /// Time is linear in pattern plus text, except for a part between two stars that has `?` or a class: that costs up to part times text.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class GlobPattern
+internal static class GlobPattern
 {
     public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
     {

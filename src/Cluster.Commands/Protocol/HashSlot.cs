@@ -1,11 +1,10 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>
 /// A key's hash slot, 0 to 16383, as in Redis: CRC16/XMODEM of the key, or of the non-empty text between the first '{' and the next '}'.
 /// Hash slots map to shards in equal ranges.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HashSlot
+internal static class HashSlot
 {
     public const int Count = 16384;
 

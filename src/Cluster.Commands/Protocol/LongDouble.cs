@@ -3,14 +3,13 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>
 /// The 80-bit floating-point number in which Redis on x86 adds increments. Its 64 bits of precision and the 17 printed decimals make
 /// 0.1 + 0.2 read as 0.3. All results are rounded to the nearest, ties to even. Numbers of everyday size allocate nothing.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly struct LongDouble
+internal readonly struct LongDouble
 {
     private const int TextBytesMax = 5119;
     private const int Decimals = 17;

@@ -3,11 +3,10 @@ using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>Writes RESP2 or RESP3 replies. Output is buffered until <see cref="Flush"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct RespOutput
+internal ref struct RespOutput
 {
     private readonly IBufferWriter<byte> _to;
     private Span<byte> _span;

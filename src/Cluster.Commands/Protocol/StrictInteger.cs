@@ -1,12 +1,11 @@
 using System.Buffers.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>
 /// Parses 64-bit integers in Redis's canonical form (no spaces, '+', leading zeros or '-0'), so that values round-trip exactly.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StrictInteger
+internal static class StrictInteger
 {
     /// <summary>Longest text of one, in bytes.</summary>
     public const int LengthMax = 20;

@@ -3,11 +3,10 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Protocol;
 
 /// <summary>Unsigned numbers in 7 bits per byte, lowest first. Bit 7 is set in all bytes but the last.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Varint
+internal static class Varint
 {
     public static void AppendVarint(this ByteBuffer to, long value)
     {

@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using static Cluster.Commands.Requests.KeyOptions;
 using static Cluster.Commands.Requests.KeyReply;
 

@@ -1,6 +1,6 @@
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Requests.KeyOptions;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.KeyPositions;
 using static Cluster.Commands.Requests.KeyRequest;
 
 namespace Cluster.Commands.Requests;

@@ -3,8 +3,7 @@ using System.Collections.Concurrent;
 namespace Cluster.Commands.Scripting;
 
 /// <summary>What a <see cref="ScriptCache{T}"/> holds.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class CachedScript(ReadOnlySpan<byte> source)
+internal abstract class CachedScript(ReadOnlySpan<byte> source)
 {
     public byte[] Source { get; } = source.ToArray();
 
@@ -17,8 +16,7 @@ public abstract class CachedScript(ReadOnlySpan<byte> source)
 /// Scripts by hash and by source. When it is full, it evicts the oldest script that was not used again since eviction last passed it.
 /// A stream of one-off scripts therefore leaves the others in place. Thread-safe; a lookup neither locks nor allocates.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScriptCache<T>(int countMax, int bytesMax, Action<T>? evicted = null) where T : CachedScript
+internal sealed class ScriptCache<T>(int countMax, int bytesMax, Action<T>? evicted = null) where T : CachedScript
 {
     private readonly ConcurrentDictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>> _byHash = NewIndex();
     private readonly ConcurrentDictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>> _bySource = NewIndex();

@@ -1,12 +1,10 @@
 using System.Text;
-using Cluster.Commands.Table;
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 
 namespace Cluster.Commands.Scripting;
 
 /// <summary>The commands that run scripts and functions, and SCRIPT, as one shard carries them out (docs/redis/commands.md).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ScriptCommands
+internal static class ScriptCommands
 {
     private const string Arguments = "numkeys [key ...] [arg ...]";
     private const string Subcommand = "subcommand [argument ...]";

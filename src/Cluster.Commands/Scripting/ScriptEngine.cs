@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Commands.Scripting.Libraries;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Commands.Scripting;
 

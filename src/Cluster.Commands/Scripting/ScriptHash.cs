@@ -4,8 +4,7 @@ using System.Text;
 namespace Cluster.Commands.Scripting;
 
 /// <summary>The name of a script: the SHA-1 of its source, as 40 lower-case hexadecimal digits.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ScriptHash
+internal static class ScriptHash
 {
     public const int Length = 40;
 

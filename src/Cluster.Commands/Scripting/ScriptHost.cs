@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Commands.Scripting;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ScriptKind
+internal enum ScriptKind
 {
     None,
     Script,
@@ -12,15 +11,13 @@ public enum ScriptKind
 }
 
 /// <summary>A line that a script has written with redis.log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ScriptLogLine(bool IsWarning, string Text);
+internal readonly record struct ScriptLogLine(bool IsWarning, string Text);
 
 /// <summary>
 /// What one replica keeps for scripts between commands. Its actor and its worker share it, so a script that moves to the worker is not
 /// compiled again. A worker that the shard has given up may still hold the engine; the actor then gets a new one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScriptHost
+internal sealed class ScriptHost
 {
     /// <summary>Further lines are dropped until the shard has taken these.</summary>
     public const int LogLinesMax = 64;

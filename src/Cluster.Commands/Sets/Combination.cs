@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage;
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
+using Cluster.Storage.Records;
 
 namespace Cluster.Commands.Sets;
 

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Sets;
 
 /// <summary>Redis keeps a small set of integers in ascending order, and applications rely on it. Here it is sorted when read.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class IntegerSet
+internal static class IntegerSet
 {
     private const int CountMax = 512;
 

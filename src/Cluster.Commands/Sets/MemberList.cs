@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Commands.Sets;
 

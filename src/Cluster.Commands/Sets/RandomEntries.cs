@@ -1,3 +1,6 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
+
 namespace Cluster.Commands.Sets;
 
 /// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. Entries are distinct, unless the count is negative.</summary>

@@ -1,5 +1,6 @@
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using Cluster.Commands.Collections;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 using static Cluster.Commands.Sets.SetOperation;
 
 namespace Cluster.Commands.Sets;

@@ -1,4 +1,6 @@
 using System.Buffers.Text;
+using Cluster.Commands.Collections;
+using Cluster.Commands.SortedSets;
 
 namespace Cluster.Commands.Sets;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Commands.SortedSets;
 

@@ -1,14 +1,13 @@
 using System.Buffers.Binary;
-using Cluster.Commands.SortedSets;
+using Cluster.Commands.Collections;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.SortedSets;
 
 /// <summary>
 /// An open sorted set. The table of its collection maps each member to its score. The tree has a key per member: the score in bytes that
 /// sort like the numbers, and then the member. Invariant: both show the same elements. A score of -0 reads as 0.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly struct SortedSet(Keyspace keys, Collection collection)
+internal readonly struct SortedSet(Keyspace keys, Collection collection)
 {
     private const int ScoreBytes = sizeof(double);
     private const ulong SignBit = 1UL << 63;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Commands.Sets;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.SortedSets;
 

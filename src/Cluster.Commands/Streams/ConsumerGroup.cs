@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Commands.Streams;
 
 /// <summary>A reader in a group. Its times are ms since 1970.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Commands.Streams;
 
 /// <summary>Consecutive entries of a tree that several groups or consumers share. Each key begins with its owner's number.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Commands.Streams;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Commands.Streams;
 

@@ -1,4 +1,4 @@
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 
 namespace Cluster.Commands.Streams;
 

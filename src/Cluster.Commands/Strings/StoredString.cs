@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Pages;
 

@@ -2,11 +2,10 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>Finds commands by name, in any case, without allocating. It compares eight letters of a name in one step.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandIndex<T> where T : CommandInfo
+internal sealed class CommandIndex<T> where T : CommandInfo
 {
     private const int NameBytesMax = 32;
     private const ulong CaseBits = 0x2020_2020_2020_2020;

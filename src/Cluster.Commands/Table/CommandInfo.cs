@@ -1,13 +1,11 @@
 using System.Text;
-using Cluster.Commands.Table;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>One line of the command table, without the handler. Routing, COMMAND, ACL rules and the reference derive from it.</summary>
 /// <param name="arity">As Redis counts: the name included; negative = at least that many.</param>
 /// <param name="syntax">The arguments after the name, like `key [NX | XX] field value [field value ...]`.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class CommandInfo(string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary)
+internal abstract class CommandInfo(string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary)
 {
     public string Name { get; } = name;
 

@@ -1,9 +1,10 @@
-namespace Cluster.Commands;
+using Cluster.Commands.SortedSets;
+
+namespace Cluster.Commands.Table;
 
 /// <summary>The static properties of a command. COMMAND shows those that Redis has too.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CommandTraits
+internal enum CommandTraits
 {
     None = 0,
     Write = 1,
@@ -73,8 +74,7 @@ public enum CommandTraits
 }
 
 /// <summary>The section of the command reference that lists a command. Most are also ACL categories.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CommandGroup
+internal enum CommandGroup
 {
     Connection,
     Server,

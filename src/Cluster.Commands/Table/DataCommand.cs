@@ -1,14 +1,12 @@
 using Cluster.Commands.Requests;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>Carries out a command and writes exactly one reply. It checks its arguments and key types before it changes anything.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public delegate void DataHandler(ref CommandCall call);
+internal delegate void DataHandler(ref CommandCall call);
 
 /// <summary>A command that runs on a shard, against a <see cref="Keyspace"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DataCommand(
+internal sealed class DataCommand(
     string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary, DataHandler handler)
     : CommandInfo(name, arity, traits, keys, syntax, summary)
 {

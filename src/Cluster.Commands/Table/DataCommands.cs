@@ -12,11 +12,10 @@ using Cluster.Commands.Sets;
 using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>The data commands of all groups. Each group lists its commands beside their handlers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DataCommands
+internal static class DataCommands
 {
     public static readonly DataCommand[] All =
     [

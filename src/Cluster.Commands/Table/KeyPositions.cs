@@ -1,15 +1,13 @@
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>Adds the indexes of keys whose places depend on the arguments. It must tolerate malformed arguments.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public delegate void KeyFinder(CommandArguments arguments, List<int> keys);
+internal delegate void KeyFinder(CommandArguments arguments, List<int> keys);
 
 /// <summary>Which arguments of a command are keys.</summary>
 /// <param name="First">The first key with a fixed place; 0 if there is none.</param>
 /// <param name="Last">The last one. A negative index counts from the end: -1 is the last argument.</param>
 /// <param name="CountAt">The argument that gives the number of further keys, which follow it; 0 if there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record KeyPositions(int First, int Last, int Step = 1, int CountAt = 0, KeyFinder? Finder = null)
+internal sealed record KeyPositions(int First, int Last, int Step = 1, int CountAt = 0, KeyFinder? Finder = null)
 {
     public static readonly KeyPositions NoKey = new(0, 0, 0);
     public static readonly KeyPositions OneKey = new(1, 1);

@@ -1,20 +1,18 @@
 using System.Collections.Frozen;
 using System.Text;
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 
-namespace Cluster.Commands;
+namespace Cluster.Commands.Table;
 
 /// <summary>Named like `client|list`. Its arity counts both words. The handler of its command carries it out.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Subcommand(string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary)
+internal sealed class Subcommand(string name, int arity, CommandTraits traits, KeyPositions keys, string syntax, string summary)
     : CommandInfo(name, arity, traits, keys, syntax, summary)
 {
     public string Word { get; } = name[(name.IndexOf('|') + 1)..];
 }
 
 /// <summary>The part of the command table that lists subcommands. Each has its own arity, keys and ACL categories.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SubcommandTable
+internal static class SubcommandTable
 {
     private const string Flush = "[ASYNC | SYNC]";
 

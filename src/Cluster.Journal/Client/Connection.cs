@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Threading.Channels;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated.Client;
 

@@ -1,4 +1,5 @@
 using Akka.Persistence.Replicated.Queries;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated.Client;
 

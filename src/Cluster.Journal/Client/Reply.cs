@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Akka.Persistence.Replicated.Client;
 
 /// <summary>The reply to a journal command. The default is nil or OK.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using Akka.Configuration;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated.Client;
 

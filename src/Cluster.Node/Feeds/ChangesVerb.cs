@@ -7,6 +7,7 @@ using System.Text.Unicode;
 using Cluster.Feed;
 using Cluster.Node.Import;
 using Cluster.Node.Verbs;
+using Cluster.Platform;
 
 namespace Cluster.Node.Feeds;
 

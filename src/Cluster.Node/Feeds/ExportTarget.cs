@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Net;
 using System.Text;
 using Cluster.Node.Import;
+using ClusterConnections;
 
 namespace Cluster.Node.Feeds;
 

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using Cluster.Feed;
-using Cluster.Node.Verbs;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Status;
-using Cluster.Server.Http;
+using ClusterConnections;
 
 namespace Cluster.Node.Feeds;
 

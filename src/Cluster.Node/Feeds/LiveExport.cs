@@ -1,7 +1,6 @@
 using System.Globalization;
 using Cluster.Feed;
 using Cluster.Node.Import;
-using Cluster.Node.Verbs;
 
 namespace Cluster.Node.Feeds;
 

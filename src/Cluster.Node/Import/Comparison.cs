@@ -1,3 +1,4 @@
+using Cluster.Commands.Execution;
 using Cluster.Storage.Keys.Expiry;
 
 namespace Cluster.Node.Import;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Cluster.Node.Feeds;
 using Cluster.Node.Verbs;
+using Cluster.Platform;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.Import;

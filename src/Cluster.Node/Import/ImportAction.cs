@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Commands.Execution;
 using Cluster.Feed;
 
 namespace Cluster.Node.Import;

@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Streams;
 
 namespace Cluster.Node.Import;

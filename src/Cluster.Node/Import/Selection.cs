@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.SortedSets;
 
 namespace Cluster.Node.Import;
 

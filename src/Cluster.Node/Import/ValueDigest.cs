@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.HyperLogLogs;
 using Cluster.Commands.Streams;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Node.Import;
 

@@ -1,11 +1,9 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Node.Local;
+using Cluster.Platform;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Logging;
-using Cluster.Server.Resources;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
 using Microsoft.Extensions.Logging;

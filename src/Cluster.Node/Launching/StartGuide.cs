@@ -1,9 +1,8 @@
-using Cluster.Actors.Topology;
 using Cluster.Server.Api.Keys;
-using Cluster.Server.Resources;
 using Cluster.Server.Start;
-using static Cluster.Server.Http.HostAndPort;
-using static Cluster.Server.Redis.Steering.RecommendedConnection;
+using Cluster.Shards.Topology;
+using static ClusterConnections.HostAndPort;
+using static ClusterConnections.RecommendedConnection;
 
 namespace Cluster.Node.Launching;
 

@@ -1,5 +1,3 @@
-using Cluster.Node.Configuration;
-using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Launching;

@@ -1,3 +1,5 @@
+using Cluster.Commands.SortedSets;
+
 namespace Cluster.Node.Local;
 
 /// <summary>

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Cluster.Node.Configuration;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Node.Local;
 

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using Cluster.Actors.Membership;
-using Cluster.Node.Configuration;
 using Cluster.Node.Feeds;
 using Cluster.Node.Import;
 using Cluster.Node.Verbs.Archive;
@@ -9,7 +7,9 @@ using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.Keys;
 using Cluster.Node.Verbs.Offline;
 using Cluster.Node.Verbs.Sqlite;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Node.Verbs;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Akka.Actor;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Node.Verbs;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Cluster.Node.Launching;
 using Cluster.Node.Local;
-using Cluster.Server.Settings;
 using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs;

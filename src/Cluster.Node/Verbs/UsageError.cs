@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Server.Settings;
 
 namespace Cluster.Node.Verbs;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Cluster.Actors.Topology;
 using Cluster.Server;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Node.Verbs;
 

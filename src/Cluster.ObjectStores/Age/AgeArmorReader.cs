@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Text;
-using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Age;
 
 namespace Cluster.ObjectStores.Age;

@@ -1,14 +1,13 @@
 using System.Security.Cryptography;
-using Cluster.ObjectStores.Age;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// A secret key for decryption, written as <c>AGE-SECRET-KEY-1…</c>, or <c>AGE-SECRET-KEY-PQ-1…</c> if it is post-quantum.
 /// <see cref="object.ToString"/> shows only the recipient, so it is safe to log. Only <see cref="ToSecretText"/> reveals the secret.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AgeIdentity
+internal sealed class AgeIdentity
 {
     private const string Prefix = "age-secret-key-", HybridPrefix = "age-secret-key-pq-";
 

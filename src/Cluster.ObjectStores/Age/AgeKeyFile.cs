@@ -1,10 +1,11 @@
-namespace Cluster.Storage.Archive.Age;
+using Cluster.Storage.Archive.Age;
+
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Parses key files in the format of <c>age-keygen</c>: one key per line. Blank lines and lines that start with # are ignored.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class AgeKeyFile
+internal static class AgeKeyFile
 {
     /// <summary>Requires at least one identity. An error gives the line number, never the line's content.</summary>
     public static IReadOnlyList<AgeIdentity> ParseIdentities(string text) => Parse(text, "identity", AgeIdentity.Parse);

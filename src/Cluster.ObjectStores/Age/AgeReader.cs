@@ -1,15 +1,14 @@
 using System.Buffers;
 using System.Security.Cryptography;
-using Cluster.ObjectStores.Age;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Decrypts an age file and returns only authenticated data. Throws unless the source ends exactly with the last chunk. Buffers two chunks.
 /// Blocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AgeReader : ForwardStream
+internal sealed class AgeReader : ForwardStream
 {
     private readonly Stream _source;
     private readonly ChaCha20Poly1305 _cipher;

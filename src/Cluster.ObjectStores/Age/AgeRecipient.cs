@@ -1,12 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
-using Cluster.ObjectStores.Age;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>A public key for encryption, written as <c>age1…</c>, or <c>age1pq1…</c> if it is post-quantum. It cannot decrypt.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AgeRecipient : IEquatable<AgeRecipient>
+internal sealed class AgeRecipient : IEquatable<AgeRecipient>
 {
     private const string Prefix = "age", HybridPrefix = "age1pq";
 

@@ -1,15 +1,14 @@
 using System.Buffers;
 using System.Security.Cryptography;
-using Cluster.ObjectStores.Age;
+using Cluster.Storage.Archive.Age;
 
-namespace Cluster.Storage.Archive.Age;
+namespace Cluster.ObjectStores.Age;
 
 /// <summary>
 /// Encrypts a stream to one or more recipients. <see cref="Finish"/> writes the last chunk; without it, every reader rejects the output as
 /// truncated. Buffers two chunks. Blocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AgeWriter : ForwardStream
+internal sealed class AgeWriter : ForwardStream
 {
     private readonly Stream _target;
     private readonly ChaCha20Poly1305 _cipher;

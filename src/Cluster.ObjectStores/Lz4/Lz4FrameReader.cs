@@ -1,14 +1,14 @@
+using Cluster.Storage.Archive.Lz4;
 using K4os.Compression.LZ4.Streams;
 using K4os.Compression.LZ4.Streams.Abstractions;
 
-namespace Cluster.Storage.Archive.Lz4;
+namespace Cluster.ObjectStores.Lz4;
 
 /// <summary>
 /// Reads consecutive LZ4 frames to the end of the source, which stays open. Damage and truncation throw <see cref="Lz4Exception"/>.
 /// Memory is bounded by two blocks, whatever the input. Blocks its caller.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Lz4FrameReader(Stream source) : ForwardStream
+internal sealed class Lz4FrameReader(Stream source) : ForwardStream
 {
     private readonly ILZ4FrameReader _frames = LZ4Frame.Decode(source, leaveOpen: true);
     private bool _anyFrame;

@@ -1,14 +1,13 @@
 using K4os.Compression.LZ4.Streams;
 using K4os.Compression.LZ4.Streams.Abstractions;
 
-namespace Cluster.Storage.Archive.Lz4;
+namespace Cluster.ObjectStores.Lz4;
 
 /// <summary>
 /// Compresses into one LZ4 frame of independent blocks with a content checksum. Only <see cref="Finish"/> writes the end mark, so a
 /// failure half-way leaves a frame that every reader refuses. Blocks its caller.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Lz4FrameWriter : ForwardStream
+internal sealed class Lz4FrameWriter : ForwardStream
 {
     private static readonly LZ4EncoderSettings Settings = new() { BlockSize = 1 << 20, ChainBlocks = false, ContentChecksum = true };
 

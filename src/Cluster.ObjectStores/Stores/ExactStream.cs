@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive;
-
 namespace Cluster.ObjectStores.Stores;
 
 /// <summary>

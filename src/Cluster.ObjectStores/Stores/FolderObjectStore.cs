@@ -1,12 +1,11 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
-using Cluster.ObjectStores;
-using Cluster.ObjectStores.Stores;
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Platform.Files;
+using Cluster.Storage;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// Stores objects as files in a local or mounted folder. A put writes and syncs a temporary file, renames it (or hard-links it if the name
@@ -15,8 +14,7 @@ namespace Cluster.Storage.Archive.Stores;
 /// fails, the name is removed so that the retry starts over and relies on nothing that may be lost. Conditional replacement uses a file
 /// lock, which works across machines only if the mount supports it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FolderObjectStore : IObjectStore
+internal sealed class FolderObjectStore : IObjectStore
 {
     private const string TemporaryFolder = ".tmp";
     private const string LockName = ".lock";

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using Google;
 using Google.Apis.Http;
 using Google.Apis.Storage.v1;

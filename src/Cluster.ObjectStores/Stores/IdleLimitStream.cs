@@ -1,5 +1,4 @@
 using System.Buffers;
-using Cluster.Storage.Archive;
 
 namespace Cluster.ObjectStores.Stores;
 

@@ -1,12 +1,11 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// An object name is a slash-separated list of parts made of letters, digits and <c>. _ - = + @</c>. No part starts with a dot, which
 /// prevents path traversal and hides the store's own files. The archive never writes names that differ only in case, because some file
 /// systems ignore case.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ObjectName
+internal static class ObjectName
 {
     public const int CharsMax = 900;
 

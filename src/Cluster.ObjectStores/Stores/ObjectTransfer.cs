@@ -1,11 +1,10 @@
 using System.Buffers;
 using System.Security.Cryptography;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Downloads whole objects. An interrupted transfer resumes where it stopped, provided that the object has not changed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ObjectTransfer
+internal static class ObjectTransfer
 {
     private const int CopyBytes = 128 << 10;
 

@@ -1,5 +1,3 @@
-using Cluster.Storage.Archive;
-
 namespace Cluster.ObjectStores.Stores;
 
 /// <summary>A request body that reports progress as the connection consumes it. Leaves the source open.</summary>

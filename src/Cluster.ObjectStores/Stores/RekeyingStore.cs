@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.ObjectStores.Stores;
 

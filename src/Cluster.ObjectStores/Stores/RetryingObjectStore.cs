@@ -1,14 +1,12 @@
 using System.Runtime.CompilerServices;
-using Cluster.ObjectStores.Stores;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// Retries transient errors. After an attempt with an unknown outcome, a conditional put may conflict with its own object. The contents are
 /// then compared: identical bytes count as success, whichever process wrote them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) : IObjectStore
+internal sealed class RetryingObjectStore(IObjectStore inner, RetryPolicy policy) : IObjectStore
 {
     public string Address => inner.Address;
 

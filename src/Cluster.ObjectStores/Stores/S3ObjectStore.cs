@@ -2,17 +2,15 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Cluster.ObjectStores.Stores;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// Stores objects in a bucket. <see cref="StoreProbe"/> runs on open, because many servers accept a condition or checksum and then
 /// ignore it. A multipart object appears only on completion, so IObjectStore.O1 holds for it too. A crash leaves an incomplete upload,
 /// which a bucket lifecycle rule should remove.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class S3ObjectStore : IObjectStore, IProbedStore
+internal sealed class S3ObjectStore : IObjectStore, IProbedStore
 {
     private readonly S3Connection _connection;
     private readonly S3Options _options;

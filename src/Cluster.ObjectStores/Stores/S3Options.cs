@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>Connection options for Amazon S3 or a compatible server.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record S3Options
+internal sealed record S3Options
 {
     /// <summary>A name, or the ARN of an access point.</summary>
     public required string Bucket { get; init; }

@@ -1,14 +1,12 @@
-using Cluster.ObjectStores.Stores;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
-namespace Cluster.Storage.Archive.Stores;
+namespace Cluster.ObjectStores.Stores;
 
 /// <summary>
 /// An archive location: a folder (<c>/backup</c>, <c>file:///backup</c>), <c>s3://BUCKET/PREFIX</c>, <c>abs://ACCOUNT@CONTAINER/PREFIX</c>,
 /// <c>gs://BUCKET/PREFIX</c> or a URL of another of the <see cref="StoreSchemes"/>. Addresses are printed, so they contain no credentials.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StoreAddress
+internal sealed record StoreAddress
 {
     private StoreAddress(string text) => Text = text;
 

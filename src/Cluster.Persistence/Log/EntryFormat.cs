@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
-using Cluster.Storage;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Persistence.Log;
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 
 namespace Cluster.Persistence.Log;
 

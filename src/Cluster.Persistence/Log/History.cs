@@ -1,5 +1,3 @@
-using Cluster.Storage;
-
 namespace Cluster.Persistence.Log;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using Cluster.Storage;
-
 namespace Cluster.Persistence.Log;
 
 /// <summary>All histories of a log, with its live and total size. Guarded by the log's lock.</summary>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Cluster.Storage;
 
 namespace Cluster.Persistence.Log;
 

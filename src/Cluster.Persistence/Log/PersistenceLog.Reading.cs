@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Log.Reading;
 
 namespace Cluster.Persistence.Log;
 

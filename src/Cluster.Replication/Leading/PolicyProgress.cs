@@ -1,5 +1,4 @@
 using System.Numerics;
-using Cluster.Actors.Shards;
 
 namespace Cluster.Replication.Leading;
 

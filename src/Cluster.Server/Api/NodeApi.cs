@@ -1,6 +1,4 @@
 using Cluster.Buckets.Commands;
-using Cluster.Node.Configuration;
-using Cluster.Node.Http;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ClusterConfig;
@@ -21,9 +19,11 @@ using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 using static Cluster.Server.Http.Serving.HttpRoute;
 using static Microsoft.AspNetCore.Http.StatusCodes;

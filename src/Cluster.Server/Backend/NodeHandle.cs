@@ -1,3 +1,5 @@
+using Cluster.Shards.Topology;
+
 namespace Cluster.Server.Backend;
 
 /// <summary>What a service needs of the node that it runs on. It holds no state of its own. Any thread.</summary>

@@ -1,15 +1,15 @@
 using Cluster.Actors.Archive;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Status;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Backend;
 
 /// <summary>The shards of the node, once they are known. Replaced as a whole.</summary>
 /// <param name="Router">Where commands go.</param>
 /// <param name="Directory">What this node knows of each shard's leader.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
+internal sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
 {
     /// <summary>The links to other nodes, for operators.</summary>
     public LinkDirectory Links { get; init; } = new();

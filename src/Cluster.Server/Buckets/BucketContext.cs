@@ -1,6 +1,6 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets.Documents;
 using Cluster.Buckets.Pages;
+using Cluster.Shards.PageLogs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;

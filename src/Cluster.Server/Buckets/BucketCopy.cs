@@ -1,10 +1,11 @@
 using System.Diagnostics;
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Writes;
+using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;

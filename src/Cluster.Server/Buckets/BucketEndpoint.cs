@@ -1,14 +1,15 @@
 using System.Buffers;
 using System.Diagnostics;
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
+using Cluster.Platform.Memory;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Users;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

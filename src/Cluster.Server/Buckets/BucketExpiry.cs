@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Writes;
 using Cluster.Server.PageLogHosting;
+using Cluster.Shards.PageLogs;
 using MongoDB.Bson;
 
 namespace Cluster.Server.Buckets;

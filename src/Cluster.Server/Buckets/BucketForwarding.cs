@@ -3,6 +3,8 @@ using Cluster.Buckets.Client;
 using Cluster.Buckets.Documents;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

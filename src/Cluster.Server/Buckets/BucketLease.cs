@@ -1,8 +1,8 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Writes;
+using Cluster.Platform.Threading;
 using Cluster.Server.PageLogs;
-using Cluster.Storage.Threading;
+using Cluster.Shards.PageLogs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;

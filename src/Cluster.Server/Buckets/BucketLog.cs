@@ -1,6 +1,7 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Buckets;
 

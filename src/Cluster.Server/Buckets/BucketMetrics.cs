@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cluster.Server.Http;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Buckets;
 

@@ -1,7 +1,8 @@
 using Cluster.Buckets;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Documents;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Server.Buckets;
 

@@ -1,6 +1,6 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Platform.Threading;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Threads;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Buckets;
 

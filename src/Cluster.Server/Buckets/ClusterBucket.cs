@@ -1,8 +1,8 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage;
 using Microsoft.Extensions.Logging;
 

@@ -1,18 +1,19 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Documents;
 using Cluster.Buckets.Pages;
 using Cluster.Buckets.Writes;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.PageLogs;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;

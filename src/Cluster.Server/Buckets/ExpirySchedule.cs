@@ -1,5 +1,5 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogHosting;
+using Cluster.Shards.PageLogs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;

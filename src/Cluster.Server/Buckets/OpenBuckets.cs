@@ -1,4 +1,5 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Commands.Collections;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Buckets;
 

@@ -1,4 +1,4 @@
-using Cluster.Node.Configuration;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Resources;

@@ -1,4 +1,3 @@
-using Cluster.Node.Http;
 using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ClusterConfig;
@@ -10,12 +9,14 @@ using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Restarts;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Sqlite;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Hosting;
 

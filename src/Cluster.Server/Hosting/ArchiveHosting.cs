@@ -1,12 +1,13 @@
 using System.Globalization;
 using Cluster.Actors.Archive;
-using Cluster.Actors.Membership;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Resources;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Server.Settings;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Server.Hosting;
 

@@ -1,12 +1,12 @@
 using System.Text.Json;
-using Cluster.Node.CommandLine;
+using Cluster.Platform;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
 using Cluster.Server.Users;
 using Cluster.Shards.Status;
 using Cluster.Storage;
-using Cluster.Storage.Log;
-using Cluster.Storage.Platform;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.State;
 using Microsoft.Extensions.Logging;
 

@@ -1,10 +1,11 @@
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.Time;
+using Cluster.Platform;
+using Cluster.Platform.Threading;
 using Cluster.Server.Resources;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Status;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
-using Cluster.Storage.Threading;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Time;
 using Microsoft.Extensions.Logging;
 

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Cluster.Actors;
 using Cluster.Commands.Placement;
 using Cluster.Server.Api.Health;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Hosting;

@@ -1,9 +1,9 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Hosting;
 

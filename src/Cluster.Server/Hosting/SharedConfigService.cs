@@ -1,9 +1,12 @@
 using Cluster.Actors;
-using Cluster.Actors.Slots;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 

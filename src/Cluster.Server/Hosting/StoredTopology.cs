@@ -1,5 +1,6 @@
-using Cluster.Actors.Membership;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Server.Hosting;
 

@@ -1,14 +1,16 @@
 using Cluster.Actors.Archive;
-using Cluster.Actors.Membership;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Server.Http;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Hosting;

@@ -1,4 +1,5 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Platform.Memory;
+using Cluster.Shards.PageLogs;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http;

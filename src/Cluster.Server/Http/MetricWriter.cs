@@ -1,5 +1,5 @@
 using System.Globalization;
-using Cluster.Storage;
+using Cluster.Platform.Diagnostics;
 
 namespace Cluster.Server.Http;
 

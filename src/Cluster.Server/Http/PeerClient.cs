@@ -4,6 +4,7 @@ using Cluster.Actors.Remoting;
 using Cluster.ObjectStores;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http;

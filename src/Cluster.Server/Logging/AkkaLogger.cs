@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Cluster.Actors.Remoting;
+using Cluster.Server.Logging;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using AkkaLevel = Akka.Event.LogLevel;
@@ -11,8 +12,7 @@ namespace Cluster.Node.Hosting;
 /// <summary>
 /// The Akka logger named in reference.conf. It forwards events to the node's log, or drops them without a <see cref="NodeLogSetup"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AkkaLogger : UntypedActor
+internal sealed class AkkaLogger : UntypedActor
 {
     private const string Remoting = "remoting";
 

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Shards.Contracts;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Logging;

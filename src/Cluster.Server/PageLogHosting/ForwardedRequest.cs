@@ -1,3 +1,5 @@
+using Cluster.Shards.Topology;
+
 namespace Cluster.Server.PageLogHosting;
 
 /// <summary>A request on its way to another node that serves a page log.</summary>

@@ -1,7 +1,9 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.PageLogHosting;
 

@@ -1,4 +1,5 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Server.PageLogHosting;

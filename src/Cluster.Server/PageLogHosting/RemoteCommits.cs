@@ -2,6 +2,7 @@ using System.Globalization;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Status;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.PageLogHosting;

@@ -1,4 +1,6 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Commands.Collections;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Server.PageLogHosting;

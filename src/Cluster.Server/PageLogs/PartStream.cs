@@ -1,5 +1,5 @@
-using Cluster.Actors.PageLogs;
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.PageLogs;
 

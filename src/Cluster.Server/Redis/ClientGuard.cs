@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Cluster.Platform.Memory;
+using Cluster.Server.Settings;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;

@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
-using Cluster.Server.Redis;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Redis;
 
 /// <summary>The connections of the node, for CLIENT LIST and metrics.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClientRegistry
+internal sealed class ClientRegistry
 {
     private readonly ConcurrentDictionary<long, ClientSession> _sessions = new();
     private readonly Lock _counting = new();

@@ -1,11 +1,13 @@
 using System.Net;
-using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
+using Cluster.Replication;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Sessions;
 
 namespace Cluster.Server.Redis;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.Dispatch;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;
 

@@ -1,11 +1,12 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;
 

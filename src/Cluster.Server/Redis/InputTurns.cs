@@ -1,4 +1,5 @@
-using Cluster.Actors.Dispatch;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;
 

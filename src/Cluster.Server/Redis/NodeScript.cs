@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Scripting;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis;
 

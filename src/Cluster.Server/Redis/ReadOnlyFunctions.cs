@@ -1,4 +1,7 @@
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;

@@ -1,12 +1,17 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Memory;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
+using Cluster.Server.Settings;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis;
 

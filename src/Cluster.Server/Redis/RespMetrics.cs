@@ -1,11 +1,10 @@
+using Cluster.Platform.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
-using Cluster.Storage;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Redis;
 
 /// <summary>Client counters since the process started. Updated once per round, not per command.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RespMetrics
+internal sealed class RespMetrics
 {
     private long _connections;
     private long _commands;

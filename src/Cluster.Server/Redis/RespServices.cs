@@ -1,26 +1,29 @@
+using Cluster.Server.Redis.Shared;
 using System.Collections.Concurrent;
 using System.Net;
-using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Scripting;
+using Cluster.Platform.Memory;
+using Cluster.Replication;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
-using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Redis;
 
 /// <summary>Everything that the connections of a node share.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RespServices(Guid nodeId, string nodeName, string version, Routing routing, ITopologyView topology, RespMetrics metrics)
+internal sealed class RespServices(
+    Guid nodeId, string nodeName, string version, Routing routing, ITopologyView topology, RespMetrics metrics)
 {
     private volatile RespBackend? _backend;
     private volatile string _loading = "LOADING the node is starting";

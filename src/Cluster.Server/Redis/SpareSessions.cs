@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Sessions;
+
 namespace Cluster.Server.Redis;
 
 /// <summary>

@@ -1,9 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
 using Cluster.Server.Settings;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 using Microsoft.Extensions.Logging;
 

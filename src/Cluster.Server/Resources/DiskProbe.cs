@@ -1,5 +1,5 @@
+using Cluster.Platform;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Server.Resources;
 

@@ -2,8 +2,8 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Resources;

@@ -1,6 +1,7 @@
-using Cluster.Node.Configuration;
+using Cluster.Platform.Memory;
+using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Resources;

@@ -1,6 +1,7 @@
 using System.Globalization;
+using Cluster.Platform.Files;
 using Cluster.Storage;
-using Cluster.Storage.Files;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Shards.Contracts;
 
 namespace Cluster.Server.Resources;
 

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Server.Settings;
 

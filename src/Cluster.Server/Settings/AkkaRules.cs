@@ -2,7 +2,6 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration.Hocon;
 using Akka.Dispatch;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Server.Settings;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 using Cluster.Node.Hosting;
 using Cluster.Server.Settings.Hocon;
 

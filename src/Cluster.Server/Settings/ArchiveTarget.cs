@@ -1,16 +1,15 @@
 using Cluster.Actors.Archive;
+using Cluster.Archive.Retention;
+using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 
-namespace Cluster.Node.Configuration;
+namespace Cluster.Server.Settings;
 
 /// <summary>The cluster.archive settings.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ArchiveTarget
+internal sealed record ArchiveTarget
 {
     public required StoreAddress Address { get; init; }
 

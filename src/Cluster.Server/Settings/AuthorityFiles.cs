@@ -1,4 +1,3 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;

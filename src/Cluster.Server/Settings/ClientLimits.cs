@@ -1,11 +1,11 @@
+using Cluster.Commands.Execution;
 using Cluster.Server.Hosting.Network;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Settings;
 
 /// <summary>Resource limits for clients. See cluster.resp in hocon/reference.conf.</summary>
 /// <param name="StallTimeout">Zero disables it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeSpan StallTimeout)
+internal sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeSpan StallTimeout)
 {
     /// <summary>The most that Linux takes.</summary>
     internal const int KeepAliveSecondsMax = 32767;
@@ -29,5 +29,4 @@ public sealed record ClientLimits(int ConnectionsMax, long MemoryBytesMax, TimeS
 }
 
 /// <summary>Unsent output must not reach the hard limit, or stay at the soft one for that time. Zero bytes mean no limit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct OutputLimit(long HardBytes, long SoftBytes = 0, TimeSpan SoftTime = default);
+internal readonly record struct OutputLimit(long HardBytes, long SoftBytes = 0, TimeSpan SoftTime = default);

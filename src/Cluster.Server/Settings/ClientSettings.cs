@@ -1,6 +1,8 @@
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Execution;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings.Table;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Settings;
 

@@ -1,26 +1,22 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.SqliteCluster;
-using Cluster.Server.Settings;
+using Cluster.Replication;
 using Cluster.Server.Settings.Table;
+using Cluster.Shards.PubSub;
 using Cluster.Shards.Status;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
 
-namespace Cluster.Node.Configuration;
+namespace Cluster.Server.Settings;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Endpoint(string Host, int Port);
+internal sealed record Endpoint(string Host, int Port);
 
 /// <summary>
 /// A node's validated settings. Defaults, meanings and units are in hocon/reference.conf under the same names. A setting has a property
 /// only if a release had one, or if its value depends on other keys.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterSettings
+internal sealed record ClusterSettings
 {
     /// <summary>Empty unless a loader has made these settings.</summary>
     internal IReadOnlyDictionary<Setting, object?> Values { get; init; } = ImmutableDictionary<Setting, object?>.Empty;

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Hocon;
 
 namespace Cluster.Server.Settings;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Hocon;
 using Cluster.Server.Settings.Table;
 

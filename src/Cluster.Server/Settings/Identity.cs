@@ -1,8 +1,7 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Settings;
 
 /// <summary>What a node tells clients that it is, in HELLO, INFO and CLUSTER.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Identity
+internal enum Identity
 {
     /// <summary>A node of a Redis Cluster, with a slot map.</summary>
     Cluster,

@@ -1,8 +1,7 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Settings;
 
 /// <summary>Which keys DBSIZE, SCAN and INFO keyspace cover.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum KeyScope
+internal enum KeyScope
 {
     /// <summary><see cref="Node"/> for a connection that is named as a cluster client, else <see cref="Cluster"/>.</summary>
     Auto,

@@ -1,4 +1,3 @@
-using Cluster.Node.Configuration;
 using Cluster.ObjectStores.Stores;
 using Cluster.Server.Settings.Table;
 

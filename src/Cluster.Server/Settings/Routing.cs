@@ -1,8 +1,7 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Settings;
 
 /// <summary>How a node serves a key whose shard it does not lead.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Routing
+internal enum Routing
 {
     Forward,
     Redirect,

@@ -1,3 +1,4 @@
+using Cluster.Commands.SortedSets;
 using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;

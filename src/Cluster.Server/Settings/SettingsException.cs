@@ -1,8 +1,7 @@
-namespace Cluster.Node.Configuration;
+namespace Cluster.Server.Settings;
 
 /// <summary>The configuration is invalid. The one-line message names the key or file and what was expected. The exit code is 2.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SettingsException : Exception
+internal sealed class SettingsException : Exception
 {
     public SettingsException(string message)
         : base(OneLine(message))

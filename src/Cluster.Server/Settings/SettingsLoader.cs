@@ -1,16 +1,15 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Cluster.Server.Settings;
+using Cluster.Commands.SortedSets;
 using Cluster.Server.Settings.Hocon;
 using Cluster.Server.Settings.Table;
 
-namespace Cluster.Node.Configuration;
+namespace Cluster.Server.Settings;
 
 /// <summary>The loaded configuration.</summary>
 /// <param name="AkkaConfig">The ActorSystem's configuration. It omits the seed nodes, because the node decides when to join.</param>
 /// <param name="Warnings">One line each, for the log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings)
+internal sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig, ImmutableArray<string> Warnings)
 {
     /// <summary>What the user has given, with the highest priority first.</summary>
     internal IReadOnlyList<ConfigLayer> Layers { get; init; } = [];
@@ -25,15 +24,14 @@ public sealed record LoadedSettings(ClusterSettings Settings, Config AkkaConfig,
 }
 
 /// <summary>Merges the layers, validates every key and reads the settings.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SettingsLoader
+internal static class SettingsLoader
 {
     private const string TrustedRootsKey = "akka.remote.dot-netty.tcp.ssl.trusted-roots-path";
 
     /// <summary>Cannot be overridden: stored data is unreadable without these bindings.</summary>
     private const string StoredFormats = """
         akka.actor.serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
-        akka.actor.serialization-bindings."Cluster.Actors.Slots.ISlotPayload, Cluster.Shards" = cluster-slots
+        akka.actor.serialization-bindings."Cluster.Shards.Slots.ISlotPayload, Cluster.Shards" = cluster-slots
         """;
 
     /// <param name="files">Later ones override earlier ones.</param>

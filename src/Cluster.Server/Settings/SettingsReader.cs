@@ -1,6 +1,5 @@
 using System.Globalization;
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;

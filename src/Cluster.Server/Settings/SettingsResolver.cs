@@ -1,12 +1,11 @@
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
-using Cluster.Node.SqliteCluster;
+using Cluster.Platform;
+using Cluster.Replication;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
-using Cluster.Storage;
-using Cluster.Storage.Platform;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Server.Settings;

@@ -1,9 +1,8 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
+using Cluster.Replication;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Time;
 
 namespace Cluster.Server.Settings;
 

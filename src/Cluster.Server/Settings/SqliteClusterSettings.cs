@@ -1,16 +1,13 @@
-using Cluster.Node.Configuration;
+using Cluster.Platform;
 using Cluster.Server.PageLogs;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Platform;
 
-namespace Cluster.Node.SqliteCluster;
+namespace Cluster.Server.Settings;
 
 /// <summary>The keys of cluster.sqlite.</summary>
 /// <param name="Databases">Those that an older cluster has in its settings.</param>
 /// <param name="Folder">Empty for the default.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SqliteClusterSettings(
+internal sealed record SqliteClusterSettings(
     IReadOnlyList<string> Databases, string Folder, TimeSpan CompactionInterval, TimeSpan TransactionRetention, TimeSpan Retention)
 {
     internal SqlLimits Limits { get; init; } = SqlLimits.Default;

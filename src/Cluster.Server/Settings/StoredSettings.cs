@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using Akka.Configuration;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Server.Settings;
 

@@ -1,5 +1,6 @@
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Settings;
 

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
 namespace Cluster.Server.Settings;
 

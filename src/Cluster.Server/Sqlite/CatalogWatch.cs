@@ -1,7 +1,10 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Commands.Placement;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;

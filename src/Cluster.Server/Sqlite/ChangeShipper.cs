@@ -1,5 +1,6 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Commands.Collections;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Sqlite;

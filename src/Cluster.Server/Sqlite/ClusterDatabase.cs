@@ -1,7 +1,8 @@
 using System.Diagnostics;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;

@@ -1,13 +1,13 @@
 using Cluster.Actors;
-using Cluster.Actors.PageLogs;
 using Cluster.Commands.Placement;
-using Cluster.Node.Configuration;
-using Cluster.Node.SqliteCluster;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Batches;
 using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite;

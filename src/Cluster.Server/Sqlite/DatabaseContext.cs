@@ -1,5 +1,7 @@
-using Cluster.Actors.PageLogs;
-using Cluster.Node.SqliteCluster;
+using Cluster.Server.Settings;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;

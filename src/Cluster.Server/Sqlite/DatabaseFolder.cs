@@ -1,5 +1,5 @@
 using System.Globalization;
-using Cluster.Actors.PageLogs;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite;
 

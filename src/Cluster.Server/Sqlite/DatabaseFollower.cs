@@ -1,5 +1,5 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Threads;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Capture;

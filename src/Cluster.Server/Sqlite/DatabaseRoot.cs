@@ -1,5 +1,5 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;

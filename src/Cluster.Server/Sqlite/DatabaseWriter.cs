@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;

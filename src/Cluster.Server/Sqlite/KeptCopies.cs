@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite;
 
 namespace Cluster.Server.Sqlite;

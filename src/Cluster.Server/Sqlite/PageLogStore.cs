@@ -1,11 +1,11 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Platform.Threading;
 using Cluster.Server.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
-using Cluster.Storage.Threading;
 
 namespace Cluster.Server.Sqlite;
 

@@ -1,11 +1,11 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Platform;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Server.Users;
-using Cluster.Storage.Platform;
+using Cluster.Shards.PageLogs;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

@@ -1,11 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Verify;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Server.Start;
 

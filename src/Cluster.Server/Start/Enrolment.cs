@@ -1,9 +1,8 @@
 using System.Security.Cryptography;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Start;
 

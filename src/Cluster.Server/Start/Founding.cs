@@ -1,10 +1,9 @@
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Hosting;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Start;
 

@@ -4,7 +4,6 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Cluster.Actors.Remoting;
-using Cluster.Node.CommandLine;
 using Cluster.ObjectStores;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Http.Serving;

@@ -1,12 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
-using Cluster.Node.CommandLine;
+using Cluster.ObjectStores.Age;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Age;
 
 namespace Cluster.Server.Start;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.CommandLine;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 
 namespace Cluster.Server.Start;

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Cluster.Node.CommandLine;
 using Cluster.Server.Resources;
 
 namespace Cluster.Server.Start;

@@ -1,5 +1,3 @@
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Hosting;
 using Cluster.Server.Redis.Access;
@@ -7,7 +5,7 @@ using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Platform;
+using Cluster.Shards.Topology;
 using Cluster.Storage.State;
 
 namespace Cluster.Server.Start;

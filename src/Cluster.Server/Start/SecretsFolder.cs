@@ -1,5 +1,4 @@
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;

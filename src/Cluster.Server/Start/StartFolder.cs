@@ -1,10 +1,9 @@
 using System.Text;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
-using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
 namespace Cluster.Server.Start;

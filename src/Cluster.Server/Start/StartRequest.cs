@@ -1,5 +1,5 @@
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 
 namespace Cluster.Server.Start;
 

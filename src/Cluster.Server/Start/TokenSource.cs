@@ -1,5 +1,5 @@
-using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Joining;
+using Cluster.Server.Resources;
 
 namespace Cluster.Server.Start;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Access;
+
 namespace Cluster.Server.Users;
 
 /// <summary>A user as its connections hold it. A change of its rules holds from their next command on.</summary>

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Commands.Access;
 
 namespace Cluster.Server.Users;
 

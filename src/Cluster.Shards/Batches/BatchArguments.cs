@@ -1,8 +1,12 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Cluster.Commands.Access;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
 using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches;
 

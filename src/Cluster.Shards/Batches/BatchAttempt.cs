@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Batches.Telemetry;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches;
 

@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Shards.Batches;

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Unicode;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
 
 namespace Cluster.Shards.Batches;

@@ -1,13 +1,10 @@
-using Cluster.Shards.Batches;
-
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// One command of a <see cref="CommandBatch"/>. Offsets point into the batch's argument bytes, where the value follows the key. The value
 /// of <see cref="CommandKind.SetMany"/> is a list of pairs; see <see cref="PairReader"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct Command
+internal struct Command
 {
     public CommandKind Kind;
     public CommandFlags Flags;

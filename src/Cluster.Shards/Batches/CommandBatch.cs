@@ -1,12 +1,16 @@
 using System.Buffers;
 using System.Text;
-using Cluster.Shards.Batches;
+using Cluster.Commands.Access;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Batches.Telemetry;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// One shard's commands from one socket read, and their replies. Pooled and mutable. It moves from the connection to the shard and back,
@@ -16,8 +20,7 @@ namespace Cluster.Actors.Shards;
 /// B2 <see cref="IBatchOwner.Completed"/> is called exactly once per submission, because the connection counts completions.
 /// B3 It returns to the pool when every holder has released it: the owner, and any peer link that has yet to encode it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandBatch
+internal sealed class CommandBatch
 {
     private int _holders;
 

@@ -1,10 +1,10 @@
 using Cluster.Commands.Requests;
+using Cluster.Commands.Table;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>What a command asks of one shard. Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CommandKind : byte
+internal enum CommandKind : byte
 {
     /// <summary>Key, and the i64 <see cref="Cluster.Shards.Batches.ResumeMark"/> if it continues an MGET → bulk or nil.</summary>
     Get = KeyAction.Get,
@@ -129,8 +129,7 @@ public enum CommandKind : byte
 
 /// <summary>Values travel between nodes: append only. A bit may mean something else for another kind.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CommandFlags : byte
+internal enum CommandFlags : byte
 {
     None = 0,
     IfAbsent = KeyOptions.IfAbsent,

@@ -1,4 +1,3 @@
-using Cluster.Actors.Slots;
 using Cluster.Commands.Requests;
 
 namespace Cluster.Shards.Batches;

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>The submitter of a batch, which gets it back on completion.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IBatchOwner
+internal interface IBatchOwner
 {
     /// <summary>
     /// Batches of one lane take effect in submission order. All batches of a connection share a lane, even with different owners.

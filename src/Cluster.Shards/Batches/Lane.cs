@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Forwarding;
+
 namespace Cluster.Shards.Batches;
 
 /// <summary>Batches that take effect in the order of their submission, as a shard tells them apart.</summary>

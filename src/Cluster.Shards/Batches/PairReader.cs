@@ -1,13 +1,13 @@
 using System.Buffers.Binary;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// Walks the pairs of a <see cref="CommandKind.SetMany"/>: each is `i32 key length, i32 value length, key, value`,
 /// little-endian. Lengths are checked, because a batch may come from another node.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct PairReader(ReadOnlySpan<byte> pairs)
+internal ref struct PairReader(ReadOnlySpan<byte> pairs)
 {
     public const int HeaderBytes = 8;
 

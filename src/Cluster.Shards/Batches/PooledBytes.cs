@@ -1,5 +1,6 @@
 using System.Buffers;
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches;
 

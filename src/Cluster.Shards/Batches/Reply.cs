@@ -1,10 +1,7 @@
-using Cluster.Shards.Topology;
-
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>Shape of a reply, independent of RESP's version. Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplyKind : byte
+internal enum ReplyKind : byte
 {
     /// <summary>Not answered yet.</summary>
     None = 0,
@@ -32,8 +29,7 @@ public enum ReplyKind : byte
 }
 
 /// <summary>One reply. <see cref="Offset"/> and <see cref="Length"/> point into the batch's reply bytes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct Reply
+internal struct Reply
 {
     public ReplyKind Kind;
     public int Offset;

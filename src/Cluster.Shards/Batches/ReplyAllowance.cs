@@ -1,14 +1,13 @@
 using System.Numerics;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// How many reply bytes a batch may collect before the shard defers the rest of it. The default value is no allowance: the sender cannot
 /// resume a batch, so nothing is deferred.
 /// </summary>
 /// <param name="Bits">As sent between nodes: the chain in the upper 13 bits, log2 of the bytes minus 14 in the lower 3.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplyAllowance(ushort Bits)
+internal readonly record struct ReplyAllowance(ushort Bits)
 {
     public const int BytesMax = BytesMin << 7;
 

@@ -1,5 +1,5 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Wire;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Batches;
 

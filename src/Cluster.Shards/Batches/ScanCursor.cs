@@ -1,14 +1,15 @@
-namespace Cluster.Actors.Shards;
+using Cluster.Commands.Keys;
+
+namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// A cursor of SCAN: `20 bits position, 18 bits epoch, 5 bits scope, 10 bits shard`. It stays below 2^53, because some clients keep it in
 /// a double. 0 is the beginning and the end. Once shards have more than 1,024 numbers, the epoch's top two bits are the shard's.
 /// </summary>
-/// <param name="Position">Of <see cref="Cluster.Storage.ShardStore.TakeScanPage"/>; a multiple of <see cref="PositionStep"/>.</param>
+/// <param name="Position">Of <see cref="Cluster.Storage.Store.ShardStore.TakeScanPage"/>; a multiple of <see cref="PositionStep"/>.</param>
 /// <param name="Epoch">Names the store that gave the position. Another store has another order and starts the shard again.</param>
 /// <param name="Scope">It has a meaning only for the nodes that choose the shards. 0 stands for all shards.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ScanCursor(uint Position, int Epoch, int Shard, int Scope = 0)
+internal readonly record struct ScanCursor(uint Position, int Epoch, int Shard, int Scope = 0)
 {
     public const ulong ValueMax = KeyScan.CursorMax;
     public const uint PositionStep = 1 << 12;

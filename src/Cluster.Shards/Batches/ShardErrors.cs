@@ -1,3 +1,5 @@
+using Cluster.Storage.Log.Writing;
+
 namespace Cluster.Shards.Batches;
 
 /// <summary>

@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Batches;
 
 /// <summary>Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotCommandKind : byte
+internal enum SlotCommandKind : byte
 {
     Create = 1,
     Advance = 2,
@@ -25,12 +24,11 @@ public enum SlotCommandKind : byte
 }
 
 /// <summary>
-/// A slot operation for a shard's leader. It is the value of a <see cref="Shards.CommandKind.ReplicationSlot"/> command whose key is the
+/// A slot operation for a shard's leader. It is the value of a <see cref="CommandKind.ReplicationSlot"/> command whose key is the
 /// slot name.
 /// </summary>
 /// <param name="Lsn">For Create, the first record to retain (none: from now on). For Advance, the last record no longer needed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
+internal readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
 {
     public const int Bytes = 2 + (4 * sizeof(long));
 

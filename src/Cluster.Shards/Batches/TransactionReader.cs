@@ -1,13 +1,13 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches;
 
 /// <summary>A key's version at WATCH. The client's node keeps it until EXEC.</summary>
 /// <param name="Term">The issuing leader's term, which is also that of the record at the LSN.</param>
 /// <param name="Lsn">The WATCH saw the key as it is at this LSN.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WatchToken(long Term, long Lsn)
+internal readonly record struct WatchToken(long Term, long Lsn)
 {
     public const int Bytes = 16;
 
@@ -32,8 +32,7 @@ public readonly record struct WatchToken(long Term, long Lsn)
 /// then the commands as <see cref="CommandBatch.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
 /// A watch in a database other than 0 follows an i32 with the negated database.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct TransactionReader
+internal ref struct TransactionReader
 {
     public const int HeaderBytes = 4;
     public const int WatchBytes = 4 + WatchToken.Bytes;

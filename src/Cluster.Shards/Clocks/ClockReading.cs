@@ -1,12 +1,11 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Time;
+namespace Cluster.Shards.Clocks;
 
 /// <summary>On the wire: append only. Builds below feature level 10 gave the value 4 a meaning.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ClockFlags : byte
+internal enum ClockFlags : byte
 {
     None = 0,
 
@@ -23,8 +22,7 @@ public enum ClockFlags : byte
 /// <param name="EchoProcess">The process of the newest reading that the sender has from the receiver; 0 if it has none.</param>
 /// <param name="EchoSteady">The steady clock of that reading.</param>
 /// <param name="Held">How long ago the sender received that reading.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClockReading(
+internal sealed record ClockReading(
     ClockFlags Flags, long Process, long Steady, long Wall, long Time, ClockLeaps Leaps, long NewestBirth,
     long EchoProcess, long EchoSteady, long Held)
 {

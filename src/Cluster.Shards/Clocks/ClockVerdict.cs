@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Time;
+namespace Cluster.Shards.Clocks;
 
 /// <summary>How this node's wall clock compares with the other nodes'.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ClockVerdict : byte
+internal enum ClockVerdict : byte
 {
     /// <summary>It agrees with a majority, or too few nodes are reachable to tell.</summary>
     Trusted = 0,

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Clocks;
 
 /// <summary>Monotonic µs since an arbitrary start, the same for all clocks over one <see cref="TimeProvider"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly struct MonotonicClock(TimeProvider time)
+internal readonly struct MonotonicClock(TimeProvider time)
 {
     private readonly TimeProvider _time = time;
     private readonly double _microsPerTick = 1e6 / time.TimestampFrequency;

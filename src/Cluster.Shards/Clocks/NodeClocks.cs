@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Shards.Clocks;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Time;
+namespace Cluster.Shards.Clocks;
 
 /// <summary>
 /// Keeps this node's <see cref="HybridClock"/> on the time that the nodes agree on (docs/design/time.md). No I/O. Any thread; one per
@@ -16,8 +15,7 @@ namespace Cluster.Actors.Time;
 /// K4. Cluster time is corrected by more than that only to the time of a peer, and only where a majority of wall clocks supports it.
 /// A crash loses the leaps since the last <see cref="State"/> that was saved. Peers and clock records bring them back.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeClocks(HybridClock hybrid, long process)
+internal sealed class NodeClocks(HybridClock hybrid, long process)
 {
     /// <summary>A leap or a verdict must last this long, so that every peer is heard in between.</summary>
     public const long HoldMicros = 1_500_000;

@@ -1,5 +1,3 @@
-using Cluster.Actors.Time;
-
 namespace Cluster.Shards.Clocks;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Contracts;
 

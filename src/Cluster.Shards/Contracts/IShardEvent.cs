@@ -1,7 +1,6 @@
 using Akka.Event;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Contracts;
 
 /// <summary>A message that may arrive after its replica or actor has ended. It is then dropped without a dead-letter warning.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IShardEvent : IDeadLetterSuppression;
+internal interface IShardEvent : IDeadLetterSuppression;

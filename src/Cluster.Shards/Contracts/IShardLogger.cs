@@ -1,5 +1,4 @@
 using Akka.Event;
-using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Contracts;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Contracts;
 
 /// <summary>What a shard needs of the peer layer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IShardPeers
+internal interface IShardPeers
 {
     /// <summary>
     /// Thread-safe and never blocks. Takes over the message and releases it once it is encoded or dropped. Messages to an unreachable node
@@ -14,5 +13,4 @@ public interface IShardPeers
 }
 
 /// <summary>From the peer layer to a shard's actor. Local only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardInbound(Guid From, IShardMessage Message) : IShardEvent;
+internal sealed record ShardInbound(Guid From, IShardMessage Message) : IShardEvent;

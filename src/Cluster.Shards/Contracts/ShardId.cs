@@ -1,10 +1,9 @@
 using System.Globalization;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Contracts;
 
 /// <summary>Numbers of shards: data shards are 0 … N−1.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ShardId
+internal static class ShardId
 {
     /// <summary>The shard whose content is the topology.</summary>
     public const int Meta = -1;

@@ -1,10 +1,9 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Contracts;
 
 // Local messages to a shard's actor. Messages from other nodes arrive as ShardInbound.
 
 /// <summary>From the node's guardian. The actor resigns, replies to everything that waits, and stops. The store stays open.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StopShard
+internal sealed class StopShard
 {
     public static readonly StopShard Instance = new();
 }
@@ -14,8 +13,7 @@ public sealed class StopShard
 /// A
 /// leadership that arrives anyway is passed on.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeLeaves
+internal sealed class NodeLeaves
 {
     public static readonly NodeLeaves Instance = new();
 }
@@ -23,19 +21,16 @@ public sealed class NodeLeaves
 /// <summary>
 /// From the node's guardian. A leader transfers its leadership. The reply is <see cref="ReadyToLeave"/>, within two election timeouts.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TransferBeforeLeaving
+internal sealed class TransferBeforeLeaving
 {
     public static readonly TransferBeforeLeaving Instance = new();
 }
 
 /// <summary>This node does not lead the shard, or no other node can take over.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReadyToLeave
+internal sealed class ReadyToLeave
 {
     public static readonly ReadyToLeave Instance = new();
 }
 
 /// <summary>From the topology actor: the shard's leader, for a node that has no replica.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardLedElsewhere(Guid Leader, long Term);
+internal sealed record ShardLedElsewhere(Guid Leader, long Term);

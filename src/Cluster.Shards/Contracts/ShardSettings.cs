@@ -1,11 +1,12 @@
 using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Strings;
+using Cluster.Shards.Replica;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Contracts;
 
 /// <summary>Settings of all shards of a node. Every default is the one of hocon/reference.conf.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardSettings
+internal sealed record ShardSettings
 {
     /// <summary>After this long without progress a command gets `-UNKNOWN` if it may have been appended, else a definite error.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
@@ -16,7 +17,7 @@ public sealed record ShardSettings
     /// <summary>A replica that hears no leader for this long, times a random factor of 1 to 1.25, starts an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(750);
 
-    /// <summary>What <see cref="Shards.CommitPolicy.Default"/> means on this node; itself never Default.</summary>
+    /// <summary>What <see cref="Cluster.Replication.CommitPolicy.Default"/> means on this node; itself never Default.</summary>
     public WritePolicy CommitPolicy { get; init; } = WritePolicy.Quorum;
 
     /// <summary>How a leader proves its leadership for a read. A lease needs a suitable <see cref="ShardServices.Time"/>.</summary>

@@ -1,16 +1,24 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Import;
 using Cluster.Commands.Requests;
 using Cluster.Commands.Scripting;
 using Cluster.Commands.Strings;
+using Cluster.Commands.Table;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Sessions;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Status;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 

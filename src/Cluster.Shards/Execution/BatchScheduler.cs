@@ -1,13 +1,12 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Telemetry;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Execution;
 

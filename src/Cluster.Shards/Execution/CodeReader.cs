@@ -1,4 +1,5 @@
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Execution;
 

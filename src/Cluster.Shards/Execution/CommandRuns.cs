@@ -1,3 +1,6 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Table;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Storage.Time;
 

@@ -1,3 +1,4 @@
+using Cluster.Commands.Execution;
 using Cluster.Commands.Requests;
 using Cluster.Commands.Table;
 using Cluster.Shards.Batches;

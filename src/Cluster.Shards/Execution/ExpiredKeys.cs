@@ -1,3 +1,9 @@
+using Cluster.Commands.Collections;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Execution;
 
 internal static class ExpiredKeys

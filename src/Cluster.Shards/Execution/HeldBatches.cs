@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Threads;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Shards.Execution;
 

@@ -1,8 +1,12 @@
+using Cluster.Commands.Execution;
 using Cluster.Commands.Scripting;
+using Cluster.Commands.Table;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution;
 

@@ -3,6 +3,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution;
 

@@ -1,7 +1,6 @@
-using Cluster.Actors.Topology;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
-using Cluster.Storage.Records;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution;

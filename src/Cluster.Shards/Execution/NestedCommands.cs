@@ -1,8 +1,12 @@
 using System.Text;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Access;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Shards.Execution;
 

@@ -1,10 +1,15 @@
+using Cluster.Archive.Upload;
+using Cluster.Commands.Collections;
 using Cluster.Commands.Strings;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution;
 

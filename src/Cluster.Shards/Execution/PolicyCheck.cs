@@ -1,8 +1,8 @@
 using System.Numerics;
 using System.Text;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Execution;

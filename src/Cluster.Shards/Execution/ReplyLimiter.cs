@@ -1,7 +1,9 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution;
 

@@ -1,3 +1,5 @@
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Execution;
 
 /// <summary>Numbers that no client can predict, because they come from the store's keyed hash. A simulation repeats them.</summary>

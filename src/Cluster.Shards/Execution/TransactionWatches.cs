@@ -1,4 +1,8 @@
+using Cluster.Commands.Execution;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution;
 

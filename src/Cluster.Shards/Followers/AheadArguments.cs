@@ -1,5 +1,6 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Memory;
+using Cluster.Commands.Collections;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.Followers;
 

@@ -1,4 +1,6 @@
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Storage.State;
 
 namespace Cluster.Shards.Followers;

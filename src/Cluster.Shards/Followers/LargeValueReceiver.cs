@@ -1,6 +1,8 @@
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Replica;
-using Cluster.Storage.Log;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Log.Writing;
 
 namespace Cluster.Shards.Followers;
 

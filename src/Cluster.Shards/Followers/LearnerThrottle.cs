@@ -1,3 +1,5 @@
+using Cluster.Shards.Replica;
+
 namespace Cluster.Shards.Followers;
 
 /// <summary>Applies the operator's copy limit to learners that catch up from the log, by delaying the replies to their pulls.</summary>

@@ -1,6 +1,7 @@
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 
 namespace Cluster.Shards.Followers;
 

@@ -1,5 +1,6 @@
-using Cluster.Shards.Contracts;
-using Cluster.Storage.Log;
+using Cluster.Platform.Threading;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Followers;
 

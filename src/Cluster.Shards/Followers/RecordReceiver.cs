@@ -1,7 +1,9 @@
 using Cluster.Shards.Batches;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
-using Cluster.Storage.Log;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Followers;
 

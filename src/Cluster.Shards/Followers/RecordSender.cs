@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Replica;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Followers;
 

@@ -1,6 +1,8 @@
+using Cluster.Commands.Execution;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Execution.Reading;
@@ -9,7 +11,6 @@ using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Resharding;
-using Cluster.Storage.Memory;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Host;

@@ -1,9 +1,12 @@
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Host;
 

@@ -1,28 +1,27 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Cluster.Shards.Host;
+using Cluster.Storage.Store;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Host;
 
 /// <summary>
 /// Compiles the leader's code before the node first leads. Otherwise its first writers wait while hundreds of methods are compiled one by
 /// one. A program that was compiled ahead of time has little left to do.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FirstLeadership
+internal static class FirstLeadership
 {
     private const BindingFlags Declared =
         BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
     /// <summary>The parts of Storage that only a leader may use first. A list of methods would go out of date unnoticed.</summary>
-    private static readonly string[] StorageFolders = ["Store", "Log", "Threading", "Sessions", "State"];
+    private static readonly string[] StorageFolders = ["Store", "Log", "Records", "Threading", "Sessions", "State"];
 
     /// <summary>Uses most of a core for up to a second. Do not call it on a dispatcher.</summary>
     public static void Prepare() => Prepare(
     [
         .. typeof(ReplicaCore).Assembly.GetTypes(), .. typeof(ShardReplica).Assembly.GetTypes(),
-        .. typeof(ShardStore).Assembly.GetTypes().Where(type => type.Namespace?.Split('.') is [_, "Storage", .. var folders]
-            && (folders is [] || StorageFolders.Contains(folders[0]))),
+        .. typeof(ShardStore).Assembly.GetTypes().Where(type => type.Namespace?.Split('.') is [_, _, var folder, ..]
+            && StorageFolders.Contains(folder)),
     ]);
 
     /// <summary>Skips generics, whose type arguments are unknown here, and delegates, which the runtime implements.</summary>

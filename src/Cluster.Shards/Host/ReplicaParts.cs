@@ -1,16 +1,17 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Host.Leading;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Resharding;
 using Cluster.Shards.Retention;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Upkeep;
 using Cluster.Shards.Upkeep.Time;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Shards.Host;
 

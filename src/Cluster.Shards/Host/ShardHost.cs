@@ -1,7 +1,6 @@
-using Cluster.Actors.Peers;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Repair;
@@ -9,9 +8,12 @@ using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Retention;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Cluster.Shards.UnsafeRecovery;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Shards.Host;
 

@@ -1,8 +1,11 @@
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Host;
 

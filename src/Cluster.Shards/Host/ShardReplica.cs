@@ -1,8 +1,6 @@
-using Cluster.Actors.Peers;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
@@ -10,6 +8,7 @@ using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Resharding;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Topology;

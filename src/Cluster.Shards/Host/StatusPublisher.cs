@@ -3,6 +3,7 @@ using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Status;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Host;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PageLogs;
+namespace Cluster.Shards.PageLogs;
 
 /// <summary>Reads a page log. Throws <see cref="PageLogException"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPageLogReader
+internal interface IPageLogReader
 {
     string Name { get; }
 

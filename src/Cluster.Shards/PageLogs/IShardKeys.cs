@@ -1,4 +1,4 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.PageLogs;
 

@@ -1,14 +1,14 @@
 using System.Text;
-using Cluster.Shards.PageLogs;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches.Routing;
 
-namespace Cluster.Actors.PageLogs;
+namespace Cluster.Shards.PageLogs;
 
 /// <summary>
 /// The history of one paged database in the system keys of a shard (docs/design/page-log.md). Level 0 holds every transaction.
 /// Higher levels hold what the owner has merged from them. The bytes of an entry are opaque here. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PageLog : IPageLogReader
+internal sealed class PageLog : IPageLogReader
 {
     private const int EntriesPerRead = 256;
 

@@ -1,7 +1,6 @@
-namespace Cluster.Actors.PageLogs;
+namespace Cluster.Shards.PageLogs;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PageLogProblem
+internal enum PageLogProblem
 {
     /// <summary>The shard cannot serve the request now.</summary>
     Unavailable,
@@ -16,8 +15,7 @@ public enum PageLogProblem
     Unreadable,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
+internal sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
 {
     public PageLogProblem Problem { get; } = problem;
 

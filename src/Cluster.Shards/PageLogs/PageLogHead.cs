@@ -1,16 +1,14 @@
 using System.Collections.Immutable;
 
-namespace Cluster.Actors.PageLogs;
+namespace Cluster.Shards.PageLogs;
 
 /// <summary>The entries of one level have the indexes from <paramref name="Start"/> up to, but without, <paramref name="End"/>.</summary>
 /// <param name="Last">The last transaction of the newest entry, trimmed or not.</param>
 /// <param name="StagedLast">The last transaction of the unfinished entry that owns <paramref name="StagedParts"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PageLogLevel(long Start, long End, long Last, long Bytes, long StagedLast, long StagedParts);
+internal readonly record struct PageLogLevel(long Start, long End, long Last, long Bytes, long StagedLast, long StagedParts);
 
 /// <summary>The root of a page log. Every change of the log replaces it in the same record.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PageLogHead
+internal sealed record PageLogHead
 {
     public const int LevelCount = 10;
 

@@ -1,6 +1,6 @@
-using Cluster.Shards.PageLogs;
+using Cluster.Shards.Batches;
 
-namespace Cluster.Actors.PageLogs;
+namespace Cluster.Shards.PageLogs;
 
 /// <summary>
 /// Changes a page log under a lease. A change returns when a quorum has committed it, and waits while the shard is unavailable.
@@ -10,8 +10,7 @@ namespace Cluster.Actors.PageLogs;
 ///   I2 an entry becomes visible with the record that holds its last part;
 ///   I3 the head accounts for every stored part, so a crash leaks none.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PageLogWriter : IDisposable
+internal sealed class PageLogWriter : IDisposable
 {
     private readonly PageLog _log;
     private readonly PageLogLease _lease;

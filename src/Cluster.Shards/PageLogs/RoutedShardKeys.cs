@@ -1,6 +1,6 @@
 using System.Text;
-using Cluster.Actors.PageLogs;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.PageLogs;

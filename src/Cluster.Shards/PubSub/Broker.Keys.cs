@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
-using Cluster.Shards.Contracts;
-using Cluster.Shards.PubSub;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 // What shard leaders report after a commit: keyspace notifications, and changed keys for the nodes whose clients cache them.
-public sealed partial class Broker
+internal sealed partial class Broker
 {
     /// <summary>i32 shard, 16 session.</summary>
     internal const int KeyFieldBytes = 20;

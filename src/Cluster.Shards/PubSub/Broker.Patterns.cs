@@ -1,7 +1,9 @@
-namespace Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
+
+namespace Cluster.Shards.PubSub;
 
 // Every message is matched against every pattern under the broker's lock, so that work has a budget.
-public sealed partial class Broker
+internal sealed partial class Broker
 {
     /// <summary>
     /// Steps of <see cref="GlobPattern"/> for one message: about 10 ms, or 100,000 ordinary patterns. All subscribers share the first such

@@ -1,15 +1,13 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Dispatch;
-using Cluster.Shards.PubSub;
+using Cluster.Shards.Threads;
 
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>
 /// A node's part of publish/subscribe (docs/design/publish-subscribe.md). It knows its own subscribers, and how many each other node has
 /// for each topic. A message goes directly to the nodes that have any. Thread-safe: nothing waits while the lock is held.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class Broker
+internal sealed partial class Broker
 {
     public const int ChannelBytesMax = 64 << 10;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>Learns of committed changes in all shards. Called on any thread, under the broker's lock, so it must not wait.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IKeyListener
+internal interface IKeyListener
 {
     /// <summary>One record has changed these keys.</summary>
     /// <param name="writer">The session of the writing connection towards the shard; empty for an expiry.</param>

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>Learns of the commands that scripts call in the shards that this node leads.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IScriptMonitor
+internal interface IScriptMonitor
 {
     /// <summary>A longer command is cut, because its client waits while it is shown.</summary>
     const int ShownBytesMax = 64 << 10;

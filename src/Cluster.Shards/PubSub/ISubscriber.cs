@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>What a subscription names. Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TopicKind : byte
+internal enum TopicKind : byte
 {
     Channel = 0,
     Pattern = 1,
@@ -13,8 +12,7 @@ public enum TopicKind : byte
 }
 
 /// <summary>One published message on its way to the subscribers of this node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct Message(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
+internal ref struct Message(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload)
 {
     private byte[]? _shared;
 
@@ -27,8 +25,7 @@ public ref struct Message(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> payload
 }
 
 /// <summary>A client of this node with subscriptions.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISubscriber
+internal interface ISubscriber
 {
     /// <summary>Called on any thread, under the broker's lock. It must neither wait nor call the broker.</summary>
     /// <param name="topic">The channel or pattern that the client has subscribed to.</param>

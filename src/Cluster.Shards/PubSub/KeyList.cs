@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>Keys in their wire form, each with an i32 length before it. It is its own enumerator.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct KeyList(ReadOnlySpan<byte> bytes)
+internal ref struct KeyList(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>Compares byte strings by content. A table that uses it can be searched with a span, which allocates nothing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+internal sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly NameComparer Instance = new();
 

@@ -1,10 +1,10 @@
 using System.Text;
+using Cluster.Commands.Execution;
 
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>The value of notify-keyspace-events. The bits travel between nodes: bit n is letter n of <see cref="Letters"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct NotificationFlags(int Bits)
+internal readonly record struct NotificationFlags(int Bits)
 {
     public const string Allowed = "Ag$lshzxeKEtmdn";
 

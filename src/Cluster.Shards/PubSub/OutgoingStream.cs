@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Commands.Access;
 using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.PubSub;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.PubSub;

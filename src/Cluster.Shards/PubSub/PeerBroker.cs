@@ -1,6 +1,5 @@
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.PubSub;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.PubSub;
+namespace Cluster.Shards.PubSub;
 
 /// <summary>A value for each topic. Not thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TopicTable<T>
+internal sealed class TopicTable<T>
 {
     private readonly Dictionary<byte[], T>.AlternateLookup<ReadOnlySpan<byte>>[] _tables =
         [.. Enum.GetValues<TopicKind>().Select(_ => NewTable())];

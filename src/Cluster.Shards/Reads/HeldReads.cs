@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Replica;

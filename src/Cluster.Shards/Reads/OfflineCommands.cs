@@ -1,4 +1,8 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Reads;

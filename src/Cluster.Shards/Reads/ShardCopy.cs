@@ -1,13 +1,19 @@
-using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Notes;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Scripting;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Reads;
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Unicode;
 using Cluster.Shards.Batches;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Replica;
 

@@ -1,14 +1,13 @@
-using Cluster.Replication;
+using Cluster.Shards.Clocks;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica;
 
 /// <summary>
 /// Limits the total rate of the copies that a node sends. Without client load there is no limit. Under load the rate is at least
 /// <see cref="FloorBytesPerSecond"/> and exceeds the growth of the logs, or a resync would never end. Thread-safe.
 /// </summary>
 /// <param name="limit">The operator's limit in bytes per second, or 0. It applies however fast the logs grow.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CopyThrottle(TimeProvider time, long limit = 0)
+internal sealed class CopyThrottle(TimeProvider time, long limit = 0)
 {
     /// <summary>The minimum rate under client load: 1 GB in half a minute.</summary>
     public const long FloorBytesPerSecond = 40L << 20;

@@ -1,3 +1,6 @@
+using Cluster.Shards.Status;
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Replica;
 
 /// <summary>Tracks how old the state is that a follower shows to READONLY reads.</summary>

@@ -1,13 +1,13 @@
 using System.Runtime.CompilerServices;
+using Cluster.Platform.Threading;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica;
 
 /// <summary>
 /// The workers and throttles that the transfers of all shards of a node share. The workers serve no client reads. Thread-safe.
 /// </summary>
 /// <param name="bytesPerSecond">The limit for all copies together. With 0, <see cref="CopyThrottle"/> chooses the rate.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
+internal sealed class NodeTransfers(TimeProvider time, IBlockingWorkers? workers = null, long bytesPerSecond = 0) : IDisposable
 {
     public IBlockingWorkers Workers { get; } = workers ?? new BlockingWorkers(threads: 2, expectsOnlyReads: true);
 

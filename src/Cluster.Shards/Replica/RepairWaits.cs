@@ -1,4 +1,4 @@
-using Cluster.Shards.Contracts;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity;
 
 namespace Cluster.Shards.Replica;

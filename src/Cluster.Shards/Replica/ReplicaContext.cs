@@ -1,4 +1,9 @@
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Status;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Replica;

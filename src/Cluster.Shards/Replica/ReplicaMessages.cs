@@ -1,8 +1,9 @@
-namespace Cluster.Actors.Shards;
+using Cluster.Shards.Status;
+
+namespace Cluster.Shards.Replica;
 
 /// <summary>The answer to a pull; <see cref="Bytes"/> are the encoded records that it announces, null if it carries none.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PullAnswerMessage(in PullAnswer answer, RecordBytes? bytes) : IShardMessage
+internal sealed class PullAnswerMessage(in PullAnswer answer, RecordBytes? bytes) : IShardMessage
 {
     public PullAnswer Answer { get; } = answer;
 
@@ -22,8 +23,7 @@ public sealed class PullAnswerMessage(in PullAnswer answer, RecordBytes? bytes) 
 /// The committed configuration at <see cref="ConfigurationLsn"/> does not list the receiver. That holds for every incarnation up to
 /// <see cref="LastIncarnation"/> under any leader, so the receiver may delete its data.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NotAMemberMessage(long configurationLsn, long lastIncarnation) : IShardMessage
+internal sealed class NotAMemberMessage(long configurationLsn, long lastIncarnation) : IShardMessage
 {
     public long ConfigurationLsn { get; } = configurationLsn;
 
@@ -31,8 +31,7 @@ public sealed class NotAMemberMessage(long configurationLsn, long lastIncarnatio
 }
 
 /// <summary>A replica's state, for operators and for the choice of a transfer's target. No quorum depends on it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicaStatusMessage(ShardState state, long applied, long durable, long applyErrors, long divergences) : IShardMessage
+internal sealed class ReplicaStatusMessage(ShardState state, long applied, long durable, long applyErrors, long divergences) : IShardMessage
 {
     public ShardState State { get; } = state;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Status;
+
 namespace Cluster.Shards.Replica;
 
 /// <summary>

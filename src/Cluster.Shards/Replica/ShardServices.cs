@@ -1,15 +1,17 @@
-using Cluster.Actors.Slots;
-using Cluster.Actors.Time;
+using Cluster.Archive.Upload;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Replica;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica;
 
 /// <summary>What all shards of a node share. A rebuilt ActorSystem gets the same services with new peers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardServices
+internal sealed record ShardServices
 {
     public required Guid NodeId { get; init; }
 

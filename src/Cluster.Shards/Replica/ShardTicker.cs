@@ -1,13 +1,14 @@
-using Cluster.Storage.Log;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Clocks;
+using Cluster.Storage.Log.DiskSpace;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica;
 
 /// <summary>
 /// One timer for all shards of a node. At each interval it ticks the shards that are due and have handled their last tick. While no shard
 /// is due, it skips intervals.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardTicker : IDisposable
+internal sealed class ShardTicker : IDisposable
 {
     /// <summary>The tick interval of a shard that has timeouts to check.</summary>
     internal const long PollMicros = 50_000;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,3 +1,6 @@
+using Cluster.Shards.Status;
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Resharding;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Notes;
 using Cluster.Shards.Execution.Sessions;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Shards.Resharding;
 

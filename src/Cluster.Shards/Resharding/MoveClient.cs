@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Topology;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,13 +1,15 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Resharding;
 

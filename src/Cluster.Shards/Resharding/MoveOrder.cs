@@ -1,4 +1,5 @@
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Shards.Resharding;
 

@@ -1,7 +1,11 @@
-using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Resharding;
 

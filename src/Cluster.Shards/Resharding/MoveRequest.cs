@@ -1,5 +1,6 @@
-using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Resharding;
 

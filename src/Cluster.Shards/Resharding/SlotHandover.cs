@@ -1,6 +1,7 @@
-using Cluster.Actors.Wire;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Resharding;
 

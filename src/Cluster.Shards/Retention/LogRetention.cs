@@ -1,5 +1,5 @@
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Retention;
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Slots;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Slots;
 

@@ -1,14 +1,14 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using Cluster.Actors.Slots;
+using Cluster.Archive.Upload;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Slots;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Retention;
 

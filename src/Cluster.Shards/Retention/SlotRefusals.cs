@@ -1,5 +1,6 @@
-using Cluster.Actors.Slots;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Shards.Retention;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Slots;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Shards.Retention;

@@ -1,10 +1,9 @@
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The reply to <see cref="ReadRecords"/>. Its buffer is pooled: dispose it exactly once after use.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, object? tag) : IDisposable
+internal sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after, object? tag) : IDisposable
 {
     private byte[]? _bytes;
     private int _length;

@@ -1,6 +1,6 @@
-using Cluster.Actors.Slots;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Slots;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The view of a shard's log that slot management needs.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISlotLog
+internal interface ISlotLog
 {
     /// <summary>The oldest record that is still there.</summary>
     Lsn First { get; }

@@ -1,5 +1,3 @@
-using Cluster.Actors.Slots;
-
 namespace Cluster.Shards.Slots;
 
 /// <summary>The slot manager's order. The shard obeys only if it still leads that term, and that slot is still past a limit.</summary>

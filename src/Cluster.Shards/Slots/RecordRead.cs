@@ -1,5 +1,6 @@
-using Cluster.Actors.Slots;
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Slots;
 

@@ -1,10 +1,9 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The default limits of all slots but those of replicas. They override cluster.slots; 0 means no limit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros)
+internal sealed record SetSlotLimits(long MaxRecords, long MaxBytes, long MaxIdleMicros)
 {
     internal static SetSlotLimits Read(ref WireReader reader) => new(reader.I64(), reader.I64(), reader.I64());
 

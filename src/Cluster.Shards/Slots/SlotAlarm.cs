@@ -1,12 +1,10 @@
 using System.Globalization;
-using Cluster.Shards.Contracts;
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The log line for a slot that is near or past a limit, with advice.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SlotAlarm
+internal static class SlotAlarm
 {
     internal const string Template =
         "replication slot {Slot} of shard {SlotShard} is {State}: it needs the log from LSN {Lsn} on, {Megabytes:F1} MB{Limit}. {Advice}";

@@ -1,16 +1,16 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <param name="Error">A RESP error text, or null on success.</param>
 /// <param name="Restart">The first LSN that the slot retains; 0 if the slot no longer exists.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SlotReply(string? Error, long Restart);
+internal readonly record struct SlotReply(string? Error, long Restart);
 
 /// <summary>Sends slot commands to shard leaders from any node, as a client connection would. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotClient(ShardRouter router)
+internal sealed class SlotClient(ShardRouter router)
 {
     private const int MoveAttemptsMax = 200;
     private static readonly TimeSpan MovePause = TimeSpan.FromMilliseconds(50);

@@ -1,10 +1,10 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>Where limits come from. A higher value overrides a lower one. The values are on disk and on the wire.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotLimitsOrigin : byte
+internal enum SlotLimitsOrigin : byte
 {
     Configuration = 0,
 
@@ -16,8 +16,7 @@ public enum SlotLimitsOrigin : byte
 }
 
 /// <summary>The default limits of archiver and consumer slots, as a node has them or as the topology has them for all nodes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotDefaults(SetSlotLimits Limits, SlotLimitsOrigin Origin)
+internal sealed record SlotDefaults(SetSlotLimits Limits, SlotLimitsOrigin Origin)
 {
     /// <summary>Of the same origin, each limit is the more generous one, so a disagreement between nodes never costs a slot.</summary>
     internal static SlotDefaults? Merge(SlotDefaults? a, SlotDefaults? b)

@@ -1,11 +1,10 @@
 using System.Globalization;
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The RESP errors of slot commands, with advice.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SlotErrors
+internal static class SlotErrors
 {
     internal const string Moving = "TRYAGAIN a move of shards is under way, and this one cannot serve its slots now";
 

@@ -1,16 +1,14 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 // The slot manager's messages and persisted payloads.
 
 /// <summary>Persisted by the slot manager. Never a command: remoting decodes these without a proof of the secret.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISlotPayload;
+internal interface ISlotPayload;
 
 /// <summary>Values are persisted: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotEventKind
+internal enum SlotEventKind
 {
     Created = 1,
     AtRisk = 2,
@@ -26,8 +24,7 @@ public enum SlotEventKind
 /// <param name="Restart">The first LSN that the slot needed.</param>
 /// <param name="Bytes">The size of the log files that it retained.</param>
 /// <param name="Cause">Why it was lost, if it was.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotEvent(long At, int Shard, string Slot, SlotEventKind Kind, long Restart, long Bytes, string Cause) : ISlotPayload
+internal sealed record SlotEvent(long At, int Shard, string Slot, SlotEventKind Kind, long Restart, long Bytes, string Cause) : ISlotPayload
 {
     internal static SlotEvent Read(ref WireReader reader) => new(
         At: reader.I64(), Shard: reader.I32(), Kind: (SlotEventKind)reader.U8(), Restart: reader.I64(), Bytes: reader.I64(),

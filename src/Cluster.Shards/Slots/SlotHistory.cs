@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
+using Cluster.Commands.SortedSets;
+using Cluster.Platform.Checksums;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Slots;
 

@@ -1,6 +1,6 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>
 /// The leader's slot logic: tracks the holders' progress in this term and decides which operations to log. Pure.
@@ -11,8 +11,7 @@ namespace Cluster.Actors.Slots;
 /// only advances and time records, so no record triggers the next. Passing <see cref="Awaited"/> is always logged.
 /// A crash or lost leadership forgets unlogged progress, which only retains more log.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotKeeper
+internal sealed class SlotKeeper
 {
     private readonly Dictionary<Guid, (long Incarnation, SlotProgress Progress, long SeenAt)> _replicas = [];
     private readonly Dictionary<string, Heard> _heard = new(StringComparer.Ordinal);

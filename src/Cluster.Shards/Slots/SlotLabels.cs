@@ -1,10 +1,9 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The names of slot kinds and states in commands, JSON and metrics.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SlotLabels
+internal static class SlotLabels
 {
     public static string Of(ReplicationSlotKind kind) => kind switch
     {

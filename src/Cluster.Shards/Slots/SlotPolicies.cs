@@ -1,10 +1,9 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>What the slot manager publishes to its node: above all the policy, by which the shards measure. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SlotPolicies
+internal sealed class SlotPolicies
 {
     private volatile SlotPolicy _current = SlotPolicy.Default;
 

@@ -1,10 +1,9 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The immutable retention and idle limits of replication slots. A limit of 0 means none.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotPolicy
+internal sealed record SlotPolicy
 {
     public static readonly SlotPolicy Default = new();
 

@@ -1,19 +1,17 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 // Local slot requests to a shard's actor. The reply is a SlotAnswer unless noted, and carries the request's tag. For the design see
 // docs/design/slots.md.
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record SlotRequest(object? Tag);
+internal abstract record SlotRequest(object? Tag);
 
 /// <summary>
 /// Creates an archiver or consumer slot at <paramref name="Restart"/> (none: from now on), or at the oldest record that all replicas have
 /// if that is later. The reply follows the commit, so the slot survives leader changes. Idempotent for the same kind and limits.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Restart, ReplicationSlotLimits Limits = default,
+internal sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Restart, ReplicationSlotLimits Limits = default,
     object? Tag = null) : SlotRequest(Tag);
 
 /// <summary>
@@ -21,23 +19,18 @@ public sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Resta
 /// after a failover. With <paramref name="Record"/> it is committed before the reply.
 /// </summary>
 /// <param name="Created">The creation LSN of the intended slot. None matches any slot with the name.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AdvanceSlot(string Name, Lsn Through, Lsn Created = default, bool Record = false, object? Tag = null)
+internal sealed record AdvanceSlot(string Name, Lsn Through, Lsn Created = default, bool Record = false, object? Tag = null)
     : SlotRequest(Tag);
 
 /// <summary>Drops a slot and replies after the commit. Dropping a missing slot succeeds.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DropSlot(string Name, object? Tag = null) : SlotRequest(Tag);
+internal sealed record DropSlot(string Name, object? Tag = null) : SlotRequest(Tag);
 
 /// <summary>Answered with <see cref="SlotList"/>, by any replica of the shard; only the leader knows what is not recorded yet.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ListSlots(object? Tag = null) : SlotRequest(Tag);
+internal sealed record ListSlots(object? Tag = null) : SlotRequest(Tag);
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotList(int Shard, bool Leads, IReadOnlyList<SlotStatus> Slots, object? Tag);
+internal sealed record SlotList(int Shard, bool Leads, IReadOnlyList<SlotStatus> Slots, object? Tag);
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotVerdict : byte
+internal enum SlotVerdict : byte
 {
     Done = 0,
 
@@ -80,15 +73,13 @@ public enum SlotVerdict : byte
 }
 
 /// <param name="Slot">The slot's current state, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotAnswer(int Shard, SlotVerdict Verdict, ReplicationSlot? Slot, Guid? Leader, object? Tag);
+internal sealed record SlotAnswer(int Shard, SlotVerdict Verdict, ReplicationSlot? Slot, Guid? Leader, object? Tag);
 
 /// <summary>
 /// Reads whole committed records after <paramref name="After"/>: at least one, and about <paramref name="BytesMax"/>. If there is none, it
 /// waits up to <paramref name="Wait"/> for a commit. Any replica replies, with <see cref="CommittedRecords"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReadRecords(Lsn After, int BytesMax, TimeSpan Wait = default, object? Tag = null)
+internal sealed record ReadRecords(Lsn After, int BytesMax, TimeSpan Wait = default, object? Tag = null)
 {
     /// <summary>Set when the request comes back to the shard from a read that has found no intact record.</summary>
     internal bool HasMetDamage { get; init; }
@@ -97,8 +88,7 @@ public sealed record ReadRecords(Lsn After, int BytesMax, TimeSpan Wait = defaul
     internal long? RepairDueAt { get; init; }
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReadVerdict : byte
+internal enum ReadVerdict : byte
 {
     /// <summary>Success. The reply is empty if there are no new records.</summary>
     Done = 0,

@@ -1,9 +1,8 @@
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
 /// <summary>The local replica's view of a shard's slots, published every second unless the shard is parked.</summary>
 /// <param name="Leads">The report is the leader's and includes unlogged progress.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotReport(bool Leads, IReadOnlyList<SlotStatus> Slots)
+internal sealed record SlotReport(bool Leads, IReadOnlyList<SlotStatus> Slots)
 {
     public static readonly SlotReport None = new(Leads: false, []);
 

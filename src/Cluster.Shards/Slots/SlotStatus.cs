@@ -1,9 +1,8 @@
 using Cluster.Storage.Slots;
 
-namespace Cluster.Actors.Slots;
+namespace Cluster.Shards.Slots;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotState : byte
+internal enum SlotState : byte
 {
     /// <summary>The slot's records are retained.</summary>
     Reserved = 0,
@@ -21,8 +20,7 @@ public enum SlotState : byte
 /// <param name="RecordsBeforeLoss">Records left until the limit; -1 without a limit.</param>
 /// <param name="BytesBeforeLoss">Bytes left until the limit; -1 without a limit.</param>
 /// <param name="IdleBeforeLoss">µs left until the limit; -1 without a limit or while the slot retains nothing.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotStatus(
+internal sealed record SlotStatus(
     ReplicationSlot Slot, SlotState State, long RetainedBytes, long RecordsBeforeLoss, long BytesBeforeLoss, long IdleBeforeLoss)
 {
     /// <summary>Disables a per-slot limit, where 0 would mean the configured default.</summary>

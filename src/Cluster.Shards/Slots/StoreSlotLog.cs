@@ -1,4 +1,4 @@
-using Cluster.Actors.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Slots;
 

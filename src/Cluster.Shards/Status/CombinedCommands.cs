@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Cluster.Commands;
 using Cluster.Commands.Keys;
-using Cluster.Storage;
 
 namespace Cluster.Shards.Status;
 

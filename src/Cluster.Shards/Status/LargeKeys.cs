@@ -1,5 +1,9 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Keys;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Status;
 

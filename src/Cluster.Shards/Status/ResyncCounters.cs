@@ -1,10 +1,9 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Status;
 
 /// <summary>
 /// A shard's resyncs and their cost since the node started. The shard updates them a few times per second. Any thread may read.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ResyncCounters
+internal sealed class ResyncCounters
 {
     private long _partial;
     private long _full;

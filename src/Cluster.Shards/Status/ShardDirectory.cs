@@ -1,15 +1,15 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Slots;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Telemetry;
-using Cluster.Shards.Status;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Threads;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Keys.Merge;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Status;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardRole
+internal enum ShardRole
 {
     Follower,
     Leader,
@@ -20,8 +20,7 @@ public enum ShardRole
 }
 
 /// <summary>The states of a shard replica, as shown to operators. Values travel between nodes: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardState
+internal enum ShardState
 {
     Recovering,
     CatchingUp,
@@ -32,15 +31,13 @@ public enum ShardState
 }
 
 /// <summary>The last known status of one replica.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn)
+internal sealed record ReplicaStatus(Guid Node, ShardRole Role, ShardState State, long AppliedLsn, long DurableLsn)
 {
     internal bool Votes => Role is ShardRole.Leader or ShardRole.Follower;
 }
 
 /// <summary>A shard's leader, as far as this node knows.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardLeadership(long Term, Guid? Leader)
+internal sealed record ShardLeadership(long Term, Guid? Leader)
 {
     public static readonly ShardLeadership Unknown = new(0, null);
 }
@@ -49,8 +46,7 @@ public sealed record ShardLeadership(long Term, Guid? Leader)
 /// The published state of one shard on this node. One writer (the shard's actor), any reader. Each field is consistent in itself;
 /// fields may be of slightly different moments.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardCell(int shard)
+internal sealed class ShardCell(int shard)
 {
     private readonly ChangeSignal _changed = new();
     private volatile ShardLeadership _leadership = ShardLeadership.Unknown;
@@ -130,7 +126,7 @@ public sealed class ShardCell(int shard)
     internal long SealedAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Of a child that this node leads: its last archived record, once the archive's map has the child.</summary>
-    internal Storage.Lsn ArchivedCopy { get; set; }
+    internal Lsn ArchivedCopy { get; set; }
 
     /// <summary>Of a child: an LSN at which the local replica had the whole copy of its parents. Otherwise 0.</summary>
     internal long FilledAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -278,8 +274,7 @@ public sealed class ShardCell(int shard)
 }
 
 /// <summary>All shards as this node sees them: for routing hints, topology and metrics.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardDirectory
+internal sealed class ShardDirectory
 {
     private readonly Lock _gate = new();
 

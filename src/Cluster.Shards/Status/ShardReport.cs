@@ -1,4 +1,4 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Status;
 
 /// <summary>A shard's replicas as one of them sees them. It is refreshed a few times per second unless the shard is parked.</summary>
 /// <param name="Leads">Only a leader's report is complete. Other replicas rely on status messages.</param>
@@ -7,8 +7,7 @@ namespace Cluster.Actors.Shards;
 /// <param name="SafeReplayLsn">The lowest applied LSN of all replicas; 0 while one of them is unknown.</param>
 /// <param name="CommitHolder">The voter that the commit waits for; null if nothing waits or this replica does not lead.</param>
 /// <param name="At">Monotonic µs.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardReport(
+internal sealed record ShardReport(
     bool Leads, long HeadLsn, long CommitLsn, long SafeReplayLsn, Guid? CommitHolder, long At, ReplicaReport[] Replicas)
 {
     public static readonly ShardReport None = new(Leads: false, 0, 0, 0, null, 0, []);
@@ -24,8 +23,7 @@ public sealed record ShardReport(
 /// <param name="HeardMicrosAgo">The time since its last message; -1 if there was none.</param>
 /// <param name="ApplyErrors">Replies to pulls that it has rejected since its start.</param>
 /// <param name="Divergences">How often its log has diverged since its start.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaReport(
+internal sealed record ReplicaReport(
     Guid Node,
     ShardRole Role,
     ShardState State,

@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Status;
 

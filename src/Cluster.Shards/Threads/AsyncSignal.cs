@@ -1,15 +1,13 @@
 using System.Threading.Tasks.Sources;
-using Cluster.Shards.Threads;
 
-namespace Cluster.Actors.Dispatch;
+namespace Cluster.Shards.Threads;
 
 /// <summary>
 /// An allocation-free auto-reset event for one waiter. All calls of <see cref="Set"/> before the waiter resumes count as one. It resumes on
 /// the loop, or without one in <see cref="NodePools.Clients"/>, and never inline or in a captured context.
 /// </summary>
 /// <remarks>The framework's ManualResetValueTaskSourceCore would pass a waiter that races with the signal to the runtime's pool.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : IValueTaskSource, IThreadPoolWorkItem
+internal sealed class AsyncSignal(WorkLoop? loop = null, bool isUrgent = false) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Idle = 0;
     private const int Signaled = 1;

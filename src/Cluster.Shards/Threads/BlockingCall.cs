@@ -1,4 +1,4 @@
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
 namespace Cluster.Shards.Threads;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Shards.Threads;
 

@@ -1,10 +1,7 @@
-using Cluster.Shards.Threads;
-
-namespace Cluster.Actors.Dispatch;
+namespace Cluster.Shards.Threads;
 
 /// <summary>A thread that runs short pieces of work for many connections. Nothing may block on it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class WorkLoop
+internal abstract class WorkLoop
 {
     /// <summary>What one piece of work may handle on a loop, in bytes. Every step counts as at least <see cref="StepBytes"/>.</summary>
     private const long BudgetBytes = 32 << 10;

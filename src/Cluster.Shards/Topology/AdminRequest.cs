@@ -1,12 +1,15 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology.Moves;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>An administrative operation. The values are on the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum AdminOperation : byte
+internal enum AdminOperation : byte
 {
     None = 0,
 
@@ -75,8 +78,7 @@ public enum AdminOperation : byte
 /// <param name="Number">The sender's request id.</param>
 /// <param name="Argument">The number of a shard or move, or the verb's count.</param>
 /// <param name="Reason">Why a move was cancelled.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AdminRequest(
+internal sealed record AdminRequest(
     long Number, AdminOperation Verb, Guid Node, int Argument, SetSlotLimits? Limits = null, SharedConfig? Change = null,
     MoveWish? Wish = null, string Reason = "") : IControlMessage
 {
@@ -124,5 +126,4 @@ public sealed record AdminRequest(
 }
 
 /// <summary>The change is committed, or nothing changed and <paramref name="Error"/> is a RESP error text.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AdminReply(long Number, string Error) : IControlMessage;
+internal sealed record AdminReply(long Number, string Error) : IControlMessage;

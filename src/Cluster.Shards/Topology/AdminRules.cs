@@ -1,6 +1,6 @@
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Topology;
 

@@ -1,14 +1,12 @@
 using System.Globalization;
-using Cluster.Shards.Topology;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>
 /// The feature levels at which a build runs beside other nodes: it understands their messages and needs nothing from higher ones. It also
 /// opens the folder of a lower level, after a <see cref="FullStop"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FeatureRange(int Lowest, int Highest)
+internal sealed record FeatureRange(int Lowest, int Highest)
 {
     public static readonly FeatureRange OfThisBuild = new(Features.BaseLevel, Features.HighestLevel);
 

@@ -1,5 +1,4 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Shards.Topology;
 

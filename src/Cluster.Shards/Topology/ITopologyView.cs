@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
-using Cluster.Shards.Topology;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Moves;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>A node's status as seen from this node. It is informational: no quorum depends on it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeStatus
+internal enum NodeStatus
 {
     /// <summary>Not yet a member of the Akka cluster. It may serve already.</summary>
     Joining,
@@ -21,8 +20,7 @@ public enum NodeStatus
 /// <summary>
 /// A node with its status. Texts as in the topology: <c>Remote</c> a full Akka address, <c>Resp</c> and <c>Http</c> host:port.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, string Http, string Region, NodeStatus Status)
+internal sealed record NodeView(Guid Id, string Name, string Remote, string Resp, string Http, string Region, NodeStatus Status)
 {
     /// <summary>The feature levels that it supports; null if it is unreachable.</summary>
     public FeatureRange? Levels { get; init; }
@@ -34,8 +32,7 @@ public sealed record NodeView(Guid Id, string Name, string Remote, string Resp, 
 }
 
 /// <summary>A shard as far as this node knows: its leader in the newest term heard of, and its replicas.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLsn, ImmutableArray<ReplicaStatus> Replicas)
+internal sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLsn, ImmutableArray<ReplicaStatus> Replicas)
 {
     internal ShardLife Life { get; init; }
 
@@ -47,8 +44,7 @@ public sealed record ShardView(int Shard, long Term, Guid? Leader, long CommitLs
 }
 
 /// <summary>The cluster at one moment, immutable. <c>Shards</c> has the data shards that run, in ascending order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, ImmutableArray<ShardView> Shards)
+internal sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, ImmutableArray<ShardView> Shards)
 {
     /// <summary>
     /// The cluster's feature level. <see cref="RequiredLevel"/>, which every node must support, is higher during a raise.
@@ -98,8 +94,7 @@ public sealed record TopologyView(long Epoch, ImmutableArray<NodeView> Nodes, Im
 }
 
 /// <summary>Where the process reads the topology. Any thread; cheap enough for every request.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ITopologyView
+internal interface ITopologyView
 {
     TopologyView Current { get; }
 

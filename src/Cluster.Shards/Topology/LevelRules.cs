@@ -1,5 +1,3 @@
-using Cluster.Actors.Topology;
-
 namespace Cluster.Shards.Topology;
 
 /// <summary>

@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>A node's administrative state. The values are on disk and on the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeDuty : byte
+internal enum NodeDuty : byte
 {
     Serving = 0,
 
@@ -19,8 +18,7 @@ public enum NodeDuty : byte
 }
 
 /// <summary>A node's state in the Akka cluster, in the order of a departure. The values are on disk and on the wire.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodePresence : byte
+internal enum NodePresence : byte
 {
     Up = 0,
     Leaving = 1,
@@ -31,8 +29,7 @@ public enum NodePresence : byte
 /// <summary>
 /// Marks a node that is not serving normally. <paramref name="AwaySince"/> is when it became unreachable (cluster time, µs), or 0.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePresence Presence = NodePresence.Up);
+internal sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePresence Presence = NodePresence.Up);
 
 /// <summary>
 /// The part of the topology that records changes since bootstrap. It is null until the first change.
@@ -45,8 +42,7 @@ public sealed record NodeMark(Guid Node, NodeDuty Duty, long AwaySince, NodePres
 /// <param name="Marks">At most one per node; none for a reachable, serving node.</param>
 /// <param name="Left">Permanently removed nodes.</param>
 /// <param name="Pinned">Manually placed shards, which the planner does not move.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipHistory(
+internal sealed record MembershipHistory(
     ImmutableArray<Guid> MetaBirth,
     ImmutableArray<ImmutableArray<Guid>> Births,
     ImmutableArray<NodeMark> Marks,

@@ -1,10 +1,7 @@
-using Cluster.Actors.Topology;
-
-namespace Cluster.Actors;
+namespace Cluster.Shards.Topology;
 
 /// <summary>Timeouts and limits for membership changes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipSettings
+internal sealed record MembershipSettings
 {
     /// <summary>A member that was unreachable for this long is downed by the leader of the meta shard.</summary>
     public TimeSpan DownAfter { get; init; } = TimeSpan.FromSeconds(5);

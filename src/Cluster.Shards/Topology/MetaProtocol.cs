@@ -1,18 +1,15 @@
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>A Topology record is committed and visible on this node. Sent in LSN order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyRecordCommitted(Lsn Lsn, ReadOnlyMemory<byte> Payload);
+internal sealed record TopologyRecordCommitted(Lsn Lsn, ReadOnlyMemory<byte> Payload);
 
 /// <summary>
 /// A compare-and-swap on the topology. The meta shard's leader appends the record only if its last Topology record, committed or not, is at
 /// <see cref="After"/> (none: there must be none). The reply is <see cref="TopologyProposed"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProposeTopology(Lsn After, ReadOnlyMemory<byte> Payload, object Tag);
+internal sealed record ProposeTopology(Lsn After, ReadOnlyMemory<byte> Payload, object Tag);
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TopologyProposal
+internal enum TopologyProposal
 {
     /// <summary>Committed; the record's own notification may come before or after this answer.</summary>
     Committed,
@@ -27,15 +24,12 @@ public enum TopologyProposal
     Unknown,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyProposed(TopologyProposal Outcome, Lsn Lsn, object Tag);
+internal sealed record TopologyProposed(TopologyProposal Outcome, Lsn Lsn, object Tag);
 
 /// <summary>
 /// To the meta shard's actor: confirm by a quorum round, begun now, that this node leads the meta shard. Answered with
 /// <see cref="MetaLeadership"/>; false at once if it does not lead, or when it stops leading, or after the write timeout.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ConfirmMetaLeadership(object Tag);
+internal sealed record ConfirmMetaLeadership(object Tag);
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MetaLeadership(bool Confirmed, object Tag);
+internal sealed record MetaLeadership(bool Confirmed, object Tag);

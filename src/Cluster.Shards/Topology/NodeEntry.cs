@@ -1,6 +1,6 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>
 /// One node as the cluster knows it. <see cref="Id"/> never changes and is never used again; name and addresses follow the
@@ -12,8 +12,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="Resp">host:port for clients.</param>
 /// <param name="Http">host:port.</param>
 /// <param name="Region">May be empty.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeEntry(Guid Id, string Name, string Remote, string Resp, string Http, string Region)
+internal sealed record NodeEntry(Guid Id, string Name, string Remote, string Resp, string Http, string Region)
 {
     /// <summary>The placeholder address of a restored node that has not started yet. It announces the real one when it starts.</summary>
     public const string NoAddress = "akka.tcp://cluster@not-started-yet:1";

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Cluster.Commands.SortedSets;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>Maps a topology's regions to the numbers that the replication core uses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeRegions
+internal static class NodeRegions
 {
     /// <summary>The core's limit. Nodes in further regions count as having no region.</summary>
     private const int RegionsMax = 64;

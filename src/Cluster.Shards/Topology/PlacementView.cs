@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Reports;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>A node's load and administrative state.</summary>
 /// <param name="Away">When it became unreachable, µs since 1970; 0 if it is reachable.</param>
@@ -10,8 +10,7 @@ namespace Cluster.Actors.Topology;
 /// outside their placement, since it may hold any of them.
 /// </param>
 /// <param name="Leaders">The serving data shards that it leads.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
+internal sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Replicas, int Leaders)
 {
     /// <summary>Whether it recently reported to this node. Without a majority, <see cref="Away"/> cannot be recorded.</summary>
     public bool IsHeard { get; init; } = true;
@@ -20,8 +19,7 @@ public sealed record NodePlacement(Guid Node, NodeDuty Duty, long Away, int Repl
 /// <summary>The current placement and its distance from the desired one.</summary>
 /// <param name="Moving">Shards whose replicas differ from the desired placement.</param>
 /// <param name="Leaderless">Shards without a known leader, which cannot move.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Moving, int Leaderless)
+internal sealed record PlacementView(ImmutableArray<NodePlacement> Nodes, int Moving, int Leaderless)
 {
     public static readonly PlacementView Empty = new([], 0, 0);
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Topology;
-
 namespace Cluster.Shards.Topology;
 
 /// <summary>Akka.Cluster's events, without its types.</summary>

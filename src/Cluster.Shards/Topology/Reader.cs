@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Cluster.Actors.Wire;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Topology;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Topology;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Topology;

@@ -1,5 +1,3 @@
-using Cluster.Actors.Topology;
-
 namespace Cluster.Shards.Topology;
 
 /// <summary>Applies a node's change. Returns the next topology, or a RESP error.</summary>

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology.Placement;
-using Cluster.Shards.Topology;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology.Placement;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 // Each change returns a new topology with the next epoch, or null if nothing changes.
-public sealed partial record TopologyContent
+internal sealed partial record TopologyContent
 {
     /// <summary>The shard's desired nodes, preferred leader first.</summary>
     public ImmutableArray<Guid> PlacementOf(int shard) => shard == ShardId.Meta ? MetaVoters : Placements[shard];

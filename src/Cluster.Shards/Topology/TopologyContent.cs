@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Wire;
-using Cluster.Shards.Topology;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>
 /// The immutable payload of a Topology record in the meta shard. A change creates a new one with the next epoch. Leadership is soft state
@@ -29,8 +27,7 @@ namespace Cluster.Actors.Topology;
 /// <param name="RequiredLevel">The level that nodes must support. It exceeds <paramref name="Level"/> during a raise.</param>
 /// <param name="SlotDefaults">Null while all nodes follow the same `cluster.slots`.</param>
 /// <param name="SharedConfig">Null while users and settings belong to each node.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial record TopologyContent(
+internal sealed partial record TopologyContent(
     Guid ClusterId,
     long Epoch,
     int Replicas,

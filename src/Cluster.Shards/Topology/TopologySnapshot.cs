@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using Cluster.Shards.Topology.Reports;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology;
 
 /// <summary>The cluster as this node knows it, immutable. A consumer keeps the newest version and refuses older ones.</summary>
 /// <param name="Version">Counts the snapshots of this process: contents and changes of status.</param>
 /// <param name="Statuses">In the order of the content's nodes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologySnapshot(long Version, TopologyContent Content, ImmutableArray<NodeStatus> Statuses)
+internal sealed record TopologySnapshot(long Version, TopologyContent Content, ImmutableArray<NodeStatus> Statuses)
 {
     /// <summary>The cluster's own count of its topologies; equal on all nodes that hold the same content.</summary>
     public long Epoch => Content.Epoch;

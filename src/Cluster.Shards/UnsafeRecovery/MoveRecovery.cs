@@ -1,5 +1,3 @@
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Topology;
 using Cluster.Archive.Moves;
 using Cluster.Shards.Topology;
 

@@ -1,7 +1,10 @@
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.UnsafeRecovery;
 

@@ -1,17 +1,20 @@
-using Cluster.Actors.Topology;
 using Cluster.Archive.Moves;
-using Cluster.Shards.UnsafeRecovery;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 
-namespace Cluster.Actors.Membership.Recovery;
+namespace Cluster.Shards.UnsafeRecovery;
 
 /// <summary>
 /// A stopped node's replica, opened for an unsafe recovery. Opening it recovers the log as a normal start does. Blocks on I/O.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OfflineReplica : ILogListener, IDisposable
+internal sealed class OfflineReplica : ILogListener, IDisposable
 {
     private readonly NodeStateFile _node;
     private readonly int _shard;

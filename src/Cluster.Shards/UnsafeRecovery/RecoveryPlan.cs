@@ -1,14 +1,11 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Topology;
-using Cluster.Shards.UnsafeRecovery;
 
-namespace Cluster.Actors.Membership.Recovery;
+namespace Cluster.Shards.UnsafeRecovery;
 
 /// <summary>The effect of an unsafe recovery on a shard.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardRecoveryKind
+internal enum ShardRecoveryKind
 {
     /// <summary>The survivors are a majority of its voters, so nothing is lost.</summary>
     KeepsQuorum,
@@ -22,8 +19,7 @@ public enum ShardRecoveryKind
 
 /// <param name="Holder">For <see cref="ShardRecoveryKind.KeepsQuorum"/>, the first surviving voter.</param>
 /// <param name="Replica">The holder's replica; null if the shard is lost.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica)
+internal sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder, HeldShard? Replica)
 {
     /// <summary>For a child of which no survivor has the whole copy: the parents that its holder has. Otherwise null.</summary>
     internal int[]? FilledFrom { get; init; }
@@ -38,8 +34,7 @@ public sealed record ShardOutcome(int Shard, ShardRecoveryKind Fate, Guid Holder
 ///    A partial copy of a move is worth nothing, so such a child continues where its parents are, or theirs.
 /// I3 Every node of the topology is either a survivor or explicitly given up.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
+internal sealed record RecoveryPlan(TopologyContent Content, ImmutableArray<ShardOutcome> Shards)
 {
     /// <summary>Skips the epochs that the given-up side may still use, so that no epoch appears twice.</summary>
     private const long EpochStep = 1_000_000;

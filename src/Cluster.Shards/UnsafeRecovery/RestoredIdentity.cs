@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Cluster.Actors.Topology;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
 using Cluster.Shards.Resharding;
 using Cluster.Shards.Topology;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.UnsafeRecovery;
 
 /// <summary>
 /// Turns restored shards into a new single-node cluster that is independent of the old one. The node becomes each shard's only voter with
@@ -16,8 +17,7 @@ namespace Cluster.Actors.Membership;
 /// The users and settings are kept, so that the data is as well protected as it was.
 /// Client sessions are kept: a retried write gets its original reply if it was restored, and is applied otherwise.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
+internal sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
 {
     private const string ReplicasKey = "cluster.replicas";
     private const int ReplicasDefault = 3;

@@ -1,4 +1,5 @@
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.UnsafeRecovery;

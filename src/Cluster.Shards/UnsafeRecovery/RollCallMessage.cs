@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.UnsafeRecovery;
 

@@ -1,16 +1,15 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Membership.Recovery;
+namespace Cluster.Shards.UnsafeRecovery;
 
 /// <summary>A survivor's replica.</summary>
 /// <param name="Timestamp">The time of its last record, µs since 1970.</param>
 /// <param name="Counts">False if it may lack acknowledged records and so cannot be part of a quorum.</param>
 /// <param name="Voters">The voters of the last configuration in its log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HeldShard(
+internal sealed record HeldShard(
     int Shard, long LastTerm, long LastLsn, long CommitLsn, long Timestamp, bool Counts, ImmutableArray<Guid> Voters)
 {
     /// <summary>Of the last mark in its log.</summary>
@@ -21,8 +20,7 @@ public sealed record HeldShard(
 /// A stopped node's inventory for an unsafe recovery (docs/formats/recovery-report.md). Each survivor writes one and plans from all. The
 /// bytes depend only on the data folder, which reveals a node that has run since.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SurvivorReport(Guid Node, TopologyContent Topology, ImmutableArray<HeldShard> Shards)
+internal sealed record SurvivorReport(Guid Node, TopologyContent Topology, ImmutableArray<HeldShard> Shards)
 {
     private const byte FormatVersion = 1;
 

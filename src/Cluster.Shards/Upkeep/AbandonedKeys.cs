@@ -1,3 +1,6 @@
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Upkeep;
 
 /// <summary>Walks round the committed keys of the spaces that FLUSHDB has abandoned. Owned by the shard's actor.</summary>

@@ -1,9 +1,15 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
 using Cluster.Commands.Notes;
-using Cluster.Shards.Contracts;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Upkeep;
 

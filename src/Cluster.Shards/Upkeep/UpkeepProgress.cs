@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Shards.Upkeep.Expiry;

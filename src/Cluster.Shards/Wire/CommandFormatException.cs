@@ -1,5 +1,4 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Wire;
 
 /// <summary>An encoded batch (from another node) does not have the documented shape.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandFormatException(string message) : FormatException(message);
+internal sealed class CommandFormatException(string message) : FormatException(message);

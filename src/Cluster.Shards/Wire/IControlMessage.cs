@@ -4,5 +4,4 @@ namespace Cluster.Actors.Wire;
 /// A rare message between nodes (handshake, bootstrap, topology): a sealed record in its actor's protocol, listed in
 /// <c>ControlMessages</c>. Hot messages travel in a peer frame instead.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IControlMessage;
+internal interface IControlMessage;

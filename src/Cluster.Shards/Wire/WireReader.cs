@@ -2,14 +2,13 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
 
-namespace Cluster.Actors.Wire;
+namespace Cluster.Shards.Wire;
 
 /// <summary>
 /// Reads what <see cref="WireWriter"/> wrote. Every length is checked before allocating or slicing, so damaged input only causes a
 /// <see cref="WireFormatException"/>. Byte ranges are slices of the input, not copies.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct WireReader(ReadOnlyMemory<byte> source)
+internal ref struct WireReader(ReadOnlyMemory<byte> source)
 {
     private readonly ReadOnlyMemory<byte> _source = source;
     private int _position = 0;

@@ -3,14 +3,13 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
 
-namespace Cluster.Actors.Wire;
+namespace Cluster.Shards.Wire;
 
 /// <summary>
 /// Writes the little-endian primitives of our messages into one growing pooled array. One writer belongs to one actor or
 /// one serializer call and is reused; <see cref="ToArray"/> is the single copy a message costs on its way out.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WireWriter : IBufferWriter<byte>, IDisposable
+internal sealed class WireWriter : IBufferWriter<byte>, IDisposable
 {
     private byte[] _buffer;
     private int _length;

@@ -1,9 +1,9 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using Cluster.Platform;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Replication;
 using Cluster.Sqlite.Stores;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Sqlite.Daemon.Configuration;
 

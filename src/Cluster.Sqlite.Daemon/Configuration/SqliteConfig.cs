@@ -1,7 +1,7 @@
 using System.Net;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Replication;
-using Cluster.Storage.Platform;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
 using Cluster.Server.Logging;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Replication;
-using Cluster.Storage.Platform;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 using static Cluster.Sqlite.SqliteReplicatorOptions;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings;
 using Cluster.Sqlite.Replication;
 using YamlDotNet.Core;

@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
 using Cluster.Server.Hosting;
-using Cluster.Storage.Platform;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Sqlite.Daemon.Service;

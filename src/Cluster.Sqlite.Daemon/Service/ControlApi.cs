@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.Server;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Storage;
 using Microsoft.AspNetCore.Http;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
-using Cluster.Node.Configuration;
 using Cluster.ObjectStores;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Server.Settings;
 
 namespace Cluster.Sqlite.Daemon.Service;
 

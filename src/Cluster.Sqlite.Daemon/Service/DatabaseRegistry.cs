@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Replication;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using Cluster.Node.Configuration;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Daemon.Configuration;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Backups;

@@ -1,6 +1,6 @@
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Backups;
-using Cluster.Sqlite.Formats;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;

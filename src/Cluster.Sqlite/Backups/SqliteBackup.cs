@@ -1,3 +1,4 @@
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Backups;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Sqlite;

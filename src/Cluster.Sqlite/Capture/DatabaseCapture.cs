@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;
 

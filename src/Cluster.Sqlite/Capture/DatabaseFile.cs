@@ -1,4 +1,3 @@
-using Cluster.Storage.Sqlite;
 using SQLitePCL;
 
 namespace Cluster.Sqlite.Capture;

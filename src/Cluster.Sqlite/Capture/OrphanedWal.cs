@@ -1,4 +1,4 @@
-using Cluster.Storage.Sqlite;
+using Cluster.Platform;
 
 namespace Cluster.Sqlite.Capture;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections;
-using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Sqlite.Capture;
 

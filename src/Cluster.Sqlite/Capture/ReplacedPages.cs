@@ -1,5 +1,4 @@
 using System.Buffers;
-using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Platform;
 using SQLitePCL;
 
 namespace Cluster.Sqlite.Capture;

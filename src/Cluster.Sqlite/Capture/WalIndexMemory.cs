@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Capture;
 

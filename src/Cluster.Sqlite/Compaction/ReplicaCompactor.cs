@@ -1,3 +1,4 @@
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 

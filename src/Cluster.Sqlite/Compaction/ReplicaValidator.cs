@@ -1,3 +1,4 @@
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 

@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>The database checksum of LTX: the XOR of its pages' checksums, so it can be updated page by page.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LtxChecksum
+internal static class LtxChecksum
 {
     /// <summary>The checksum of a database without pages.</summary>
     public const ulong Empty = Flag;

@@ -1,16 +1,15 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Sqlite.Formats;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Sqlite;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>
 /// Reads one LTX file in constant memory. An ill-formed file throws <see cref="LtxException"/>.
 /// Pages are provisional until <see cref="MoveNext"/> has returned false, because the file checksum comes last.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LtxDecoder : IDisposable
+internal sealed class LtxDecoder : IDisposable
 {
     private readonly ReadWindow _window;
     private readonly LtxPageRules _rules;

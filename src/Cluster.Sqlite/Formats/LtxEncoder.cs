@@ -1,16 +1,16 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Sqlite.Formats;
-using Cluster.Storage.Checksums;
+using Cluster.Platform;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Sqlite;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>
 /// Writes one LTX file in constant memory: a long page index spills to a scratch file.
 /// Whatever would make the file ill-formed throws <see cref="LtxException"/>. The file is valid only after <see cref="Finish"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LtxEncoder : IDisposable
+internal sealed class LtxEncoder : IDisposable
 {
     private const int BufferBytes = 256 << 10;
 

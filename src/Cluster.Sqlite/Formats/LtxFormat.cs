@@ -1,10 +1,10 @@
 using System.Numerics;
+using Cluster.Storage.Sqlite;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>Constants and file names of LTX version 3. See docs/formats/ltx.md.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LtxFormat
+internal static class LtxFormat
 {
     internal const int PageHeaderBytes = 6;
 

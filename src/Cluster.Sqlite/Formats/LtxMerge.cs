@@ -1,11 +1,12 @@
-namespace Cluster.Storage.Sqlite;
+using Cluster.Storage.Sqlite;
+
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>
 /// Merges consecutive LTX files into one that has the latest version of each page.
 /// The output gets its trailer only after every input has been verified to its end.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LtxMerge
+internal sealed class LtxMerge
 {
     private readonly IReadOnlyList<LtxDecoder> _inputs;
     private readonly PriorityQueue<int, (uint Page, int Age)> _next = new();

@@ -1,4 +1,4 @@
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Sqlite;
 using K4os.Compression.LZ4;
 using K4os.Hash.xxHash;

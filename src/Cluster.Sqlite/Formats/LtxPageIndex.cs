@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
-using Cluster.Sqlite.Formats;
+using Cluster.Storage.Sqlite;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>The index at the end of an LTX file: number, offset and length of each page, as unsigned LEB128.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LtxPageIndex
+internal static class LtxPageIndex
 {
     internal const int EntryBytesMax = 3 * VarintBytesMax;
 

@@ -2,11 +2,10 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using static System.Buffers.Binary.BinaryPrimitives;
 
-namespace Cluster.Storage.Sqlite;
+namespace Cluster.Sqlite.Formats;
 
 /// <summary>A frame of SQLite's WAL. It is valid until the next read.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
+internal readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
 {
     private readonly ReadOnlySpan<byte> _bytes = bytes;
 
@@ -22,8 +21,7 @@ public readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
 /// Reads SQLite's WAL up to the first frame with a wrong salt or checksum. Frames after the last commit frame are returned too.
 /// They belong to an unfinished transaction.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SqliteWalReader
+internal sealed class SqliteWalReader
 {
     public const int HeaderBytes = 32;
     public const int FrameHeaderBytes = 24;

@@ -1,3 +1,5 @@
+using Cluster.Platform;
+
 namespace Cluster.Sqlite.Replication;
 
 /// <summary>What is replicated where. The path is absolute.</summary>

@@ -1,3 +1,4 @@
+using Cluster.Platform;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage;
 using Cluster.Storage.Sqlite;

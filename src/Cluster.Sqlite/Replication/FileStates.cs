@@ -1,5 +1,5 @@
+using Cluster.Platform;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Replication;
 

@@ -1,3 +1,4 @@
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;

@@ -1,3 +1,4 @@
+using Cluster.Platform;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Replication;

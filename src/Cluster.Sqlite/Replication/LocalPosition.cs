@@ -1,5 +1,5 @@
+using Cluster.Platform.Checksums;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Sqlite;
 using static System.Buffers.Binary.BinaryPrimitives;
 

@@ -1,6 +1,6 @@
+using Cluster.Platform.Files;
 using Cluster.Sqlite.Backups;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 

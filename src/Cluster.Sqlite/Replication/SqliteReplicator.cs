@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage;

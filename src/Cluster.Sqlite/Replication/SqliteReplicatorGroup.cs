@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cluster.Platform;
 using Cluster.Sqlite.Replication;
 using Microsoft.Extensions.Logging;
 

@@ -1,3 +1,4 @@
+using Cluster.Platform;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Files;
-using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Sqlite.Restore;

@@ -1,5 +1,5 @@
-using Cluster.Storage.Archive.Lz4;
-using Cluster.Storage.Sqlite;
+using Cluster.ObjectStores.Lz4;
+using Cluster.Platform;
 
 namespace Cluster.Sqlite.Restore;
 

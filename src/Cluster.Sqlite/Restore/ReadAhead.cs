@@ -1,3 +1,5 @@
+using Cluster.Platform.Threading;
+
 namespace Cluster.Sqlite.Restore;
 
 /// <summary>Downloads the next files into spools while the current one is applied. Very large files are streamed in their turn.</summary>

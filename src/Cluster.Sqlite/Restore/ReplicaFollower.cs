@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Sqlite;

@@ -1,3 +1,6 @@
+using Cluster.Platform;
+using Cluster.Platform.Files;
+using Cluster.Platform.Threading;
 using Cluster.Sqlite.Capture;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;

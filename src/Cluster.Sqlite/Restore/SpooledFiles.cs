@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
 
 namespace Cluster.Sqlite.Restore;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;

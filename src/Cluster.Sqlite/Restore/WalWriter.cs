@@ -1,7 +1,7 @@
 using System.Globalization;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Files;
-using Cluster.Storage.Sqlite;
 using static System.Buffers.Binary.BinaryPrimitives;
 
 namespace Cluster.Sqlite.Restore;

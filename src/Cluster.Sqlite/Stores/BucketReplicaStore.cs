@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite.Stores;

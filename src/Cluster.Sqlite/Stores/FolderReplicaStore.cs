@@ -1,4 +1,7 @@
 using Cluster.ObjectStores;
+using Cluster.ObjectStores.Stores;
+using Cluster.Platform;
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Files;
 using Cluster.Storage.Sqlite;

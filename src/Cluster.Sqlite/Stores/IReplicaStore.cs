@@ -1,3 +1,4 @@
+using Cluster.Platform.Threading;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite;

@@ -1,4 +1,6 @@
 using System.Text;
+using Cluster.ObjectStores.Stores;
+using Cluster.Platform.Threading;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;

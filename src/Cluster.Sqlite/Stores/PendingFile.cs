@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using Cluster.ObjectStores;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Storage;
-using Cluster.Storage.Archive;
-using Cluster.Storage.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Sqlite.Stores;

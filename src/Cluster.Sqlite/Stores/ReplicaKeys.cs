@@ -1,5 +1,5 @@
+using Cluster.ObjectStores;
 using Cluster.ObjectStores.Age;
-using Cluster.Storage.Archive;
 using Cluster.Storage.Archive.Age;
 
 namespace Cluster.Sqlite.Stores;

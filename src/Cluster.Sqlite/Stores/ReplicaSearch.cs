@@ -1,5 +1,3 @@
-using Cluster.Storage.Sqlite;
-
 namespace Cluster.Sqlite.Stores;
 
 /// <summary>Finds the replicas below a folder or a key prefix.</summary>

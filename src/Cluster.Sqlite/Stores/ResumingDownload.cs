@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive;
+using Cluster.ObjectStores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite.Stores;

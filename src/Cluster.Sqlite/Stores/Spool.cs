@@ -1,6 +1,7 @@
 using System.Buffers;
-using Cluster.Storage.Archive;
-using Cluster.Storage.Checksums;
+using Cluster.ObjectStores;
+using Cluster.Platform;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Sqlite.Stores;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 

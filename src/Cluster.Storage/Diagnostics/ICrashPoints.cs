@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Diagnostics;
 
 /// <summary>Named points between two durable steps at which a test crashes the process or simulates a crash.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ICrashPoints
+internal interface ICrashPoints
 {
     public static readonly ICrashPoints None = new NoCrashPoints();
 
@@ -17,8 +16,7 @@ public interface ICrashPoints
 }
 
 /// <summary>Ends the process at once at the point named by CLUSTER_CRASH_POINT, as if it had been killed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EnvironmentCrashPoints : ICrashPoints
+internal sealed class EnvironmentCrashPoints : ICrashPoints
 {
     public const string Variable = "CLUSTER_CRASH_POINT";
 

@@ -1,8 +1,9 @@
-namespace Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
+
+namespace Cluster.Storage.Diagnostics;
 
 /// <summary>Events for the node's structured log, one call per event. Any thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStorageEvents
+internal interface IStorageEvents
 {
     public static readonly IStorageEvents Silent = new SilentEvents();
 

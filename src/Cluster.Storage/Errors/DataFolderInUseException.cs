@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Errors;
 
 /// <summary>Another running process has locked the data folder.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DataFolderInUseException(string path, int processId)
+internal sealed class DataFolderInUseException(string path, int processId)
     : StorageException($"data folder {path} is in use by {(processId > 0 ? $"process {processId}" : "another process")}")
 {
     public string Path { get; } = path;

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Errors;
 
 /// <summary>A record is malformed, does not continue the log, or has a kind that this version does not know.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvalidRecordException(Lsn lsn, string reason) : StorageException($"record at LSN {lsn} was rejected: {reason}")
+internal sealed class InvalidRecordException(Lsn lsn, string reason) : StorageException($"record at LSN {lsn} was rejected: {reason}")
 {
     public Lsn Lsn { get; } = lsn;
 

@@ -1,15 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Errors;
 
 /// <summary>An invariant does not hold, so continuing could corrupt data. Fatal for the shard concerned.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvariantViolatedException(string message) : Exception(message);
+internal sealed class InvariantViolatedException(string message) : Exception(message);
 
 /// <summary>Assertions that stay on in production. They cost a branch; nothing is formatted unless they fail.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Invariant
+internal static class Invariant
 {
     public static void Check(
         [DoesNotReturnIf(false)] bool condition,

@@ -1,7 +1,6 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Errors;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ShardFolderProblem
+internal enum ShardFolderProblem
 {
     /// <summary>The folder does not exist and creating it was not allowed.</summary>
     Missing,
@@ -14,8 +13,7 @@ public enum ShardFolderProblem
 }
 
 /// <summary>A folder cannot be opened as this shard. Nothing was changed in it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardFolderException(ShardFolderProblem problem, string path, string message) : StorageException(message)
+internal sealed class ShardFolderException(ShardFolderProblem problem, string path, string message) : StorageException(message)
 {
     public ShardFolderProblem Problem { get; } = problem;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Errors;
 
 /// <summary>Records that were once durable are corrupt or missing. Nothing on disk is changed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WalCorruptException : StorageException
+internal sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)
         : base(

@@ -1,4 +1,3 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Files;

@@ -1,3 +1,7 @@
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+
 namespace Cluster.Storage.Keys;
 
 /// <summary>The result of a key lookup, including uncommitted records.</summary>
@@ -8,8 +12,7 @@ namespace Cluster.Storage.Keys;
 /// </param>
 /// <param name="Location">The value's location, if found.</param>
 /// <param name="ExpiresAt">The expiry time in µs since 1970; 0 for never. An expired key is found until a record deletes it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyLookup(bool Found, Lsn PendingLsn, ValueLocation Location, long ExpiresAt = 0)
+internal readonly record struct KeyLookup(bool Found, Lsn PendingLsn, ValueLocation Location, long ExpiresAt = 0)
 {
     /// <inheritdoc cref="KeyOperationView.Tag"/>
     public byte Tag => Location.Tag;

@@ -1,15 +1,20 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys;

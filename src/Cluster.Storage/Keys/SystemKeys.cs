@@ -6,8 +6,7 @@ namespace Cluster.Storage.Keys;
 /// Keys in which the product keeps data of its own. They are stored, merged, replicated and archived like any key.
 /// They are not counted or scanned, do not expire, and survive a FlushKeys record.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SystemKeys
+internal static class SystemKeys
 {
     /// <summary>Ends in 96 random bits, so that no application's key begins with it by accident.</summary>
     public static ReadOnlySpan<byte> Prefix => "\0sysM09t0tC4JKBbFP2P"u8;

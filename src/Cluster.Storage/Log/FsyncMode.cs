@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Log;
 
 /// <summary>When written records become safe from a power failure. The values are on disk: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum FsyncMode : byte
+internal enum FsyncMode : byte
 {
     /// <summary>Acknowledged after a sync.</summary>
     Always = 1,

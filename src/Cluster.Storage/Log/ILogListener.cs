@@ -1,8 +1,9 @@
+using Cluster.Storage.Store;
+
 namespace Cluster.Storage.Log;
 
 /// <summary>Receives log events on a writer thread. Implementations should only forward them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ILogListener
+internal interface ILogListener
 {
     /// <summary>Everything up to this LSN may be acknowledged. Monotonic between truncations; one call may cover many records.</summary>
     void Flushed(Lsn through);

@@ -1,10 +1,10 @@
+using Cluster.Platform.Memory;
 using Cluster.Storage.Log.Buffers;
 using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.Log.Writing;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Log;
 
@@ -12,8 +12,7 @@ namespace Cluster.Storage.Log;
 /// The log of one shard. One owner (the shard's actor) appends, a writer thread makes records durable, and any thread may read. Invariants:
 /// SyncedLsn ≤ FlushedLsn ≤ LastLsn; only a truncation removes or changes records up to FlushedLsn.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardLog
+internal sealed class ShardLog
 {
     private readonly ShardLogOptions _options;
     private readonly SegmentTable _segments;

@@ -4,8 +4,7 @@ using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardLogOptions
+internal sealed record ShardLogOptions
 {
     /// <summary>The shard's own folder; its parent exists.</summary>
     public required string Folder { get; init; }

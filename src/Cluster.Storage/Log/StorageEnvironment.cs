@@ -1,13 +1,14 @@
-using Cluster.Storage.Files;
+using Cluster.Platform;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Integrity.Scrubbing;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Platform;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log;
 
 /// <summary>All external dependencies of Storage, so that a test can drive them deterministically on one thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StorageEnvironment
+internal sealed record StorageEnvironment
 {
     public required IFileLayer Files { get; init; }
 

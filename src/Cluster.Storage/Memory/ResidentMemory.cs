@@ -1,8 +1,9 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Keys;
+using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Keys.Names;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Log.Buffers;
-using Cluster.Storage.Platform;
 
 namespace Cluster.Storage.Memory;
 
@@ -10,7 +11,7 @@ namespace Cluster.Storage.Memory;
 /// Watches the real size of a node's own process. That includes what no counter knows: garbage, pooled buffers, and what the C library
 /// keeps. Near the limit it gives all of that back. Any thread.
 /// </summary>
-internal sealed class ResidentMemory
+internal sealed class ResidentMemory : IResidentMemory
 {
     /// <summary>Shares of the limit.</summary>
     private const double ReleaseAbove = 0.78, GrowthPerRelease = 0.03, GrowthPerMeasurement = 0.01;
@@ -48,7 +49,7 @@ internal sealed class ResidentMemory
     public void Review() => Measure(0, RefuseAbove);
 
     /// <summary>Returns whether that many more bytes fit. It may collect garbage, as any allocation may.</summary>
-    internal bool TryMakeRoom(long bytes, bool isOptional) =>
+    public bool TryMakeRoom(long bytes, bool isOptional) =>
         (Interlocked.Add(ref _unmeasuredBytes, bytes) < Math.Min(_plan.Bytes, _plan.HeapBytes) * GrowthPerMeasurement && !_isExhausted)
         || Measure(bytes, isOptional ? RefuseOptionalAbove : RefuseAbove);
 

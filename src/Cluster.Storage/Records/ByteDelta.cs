@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Records;

@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Records;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>A copy of a configuration or topology record. Such records are rare and small.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ReadOnlyMemory<byte> Payload)
+internal sealed record ControlRecord(RecordKind Kind, Lsn Lsn, Term Term, long Timestamp, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>Shard manifests and snapshot manifests store a head of this length before the payload.</summary>
     internal const int HeadBytes = 32;

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>The position of a record in one shard's log. The first record is 1; <see cref="None"/> (0) precedes it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Lsn(long Value) : IComparable<Lsn>
+internal readonly record struct Lsn(long Value) : IComparable<Lsn>
 {
     public static readonly Lsn None;
     public static readonly Lsn First = new(1);

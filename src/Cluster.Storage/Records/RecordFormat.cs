@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>The constants of docs/formats/record.md. All fields are little-endian.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RecordFormat
+internal static class RecordFormat
 {
     public const int LengthOffset = 0;
     public const int KindOffset = 4;

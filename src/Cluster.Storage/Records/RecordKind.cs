@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>What a record means. The values are on disk and on the wire: append only. An unknown kind stops the shard.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RecordKind : byte
+internal enum RecordKind : byte
 {
     /// <summary>Opens a term, or moves the log forward without effect. No payload.</summary>
     NoOp = 1,

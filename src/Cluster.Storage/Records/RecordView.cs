@@ -2,11 +2,10 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Cluster.Storage.Sessions;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>Reads exactly one encoded record in place. Untrusted bytes must go through <see cref="TryParse"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct RecordView
+internal readonly ref struct RecordView
 {
     private readonly ReadOnlySpan<byte> bytes;
 
@@ -51,7 +50,7 @@ public readonly ref struct RecordView
 
     public ReadOnlySpan<byte> Payload => bytes[PayloadOffset..];
 
-    /// <summary>Wraps bytes that are known to be one valid record, such as those of a <see cref="Log.LogSlice"/>.</summary>
+    /// <summary>Wraps bytes that are known to be one valid record, such as those of a <see cref="Log.Reading.LogSlice"/>.</summary>
     public static RecordView FromTrusted(ReadOnlySpan<byte> record) => new(record);
 
     /// <summary>Length of the trusted record at the start of the span.</summary>

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>The client session that wrote a record, and the write's sequence number. Check <see cref="IsPresent"/> first.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SessionStamp(Guid Id, long Sequence)
+internal readonly record struct SessionStamp(Guid Id, long Sequence)
 {
     public static readonly SessionStamp None;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>One period of leadership of a shard. Terms only increase; <see cref="None"/> (0) precedes the first election.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Term(long Value) : IComparable<Term>
+internal readonly record struct Term(long Value) : IComparable<Term>
 {
     public static readonly Term None;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Records;
 
 /// <summary>The point where the records of a term begin in a log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct TermStart(Term Term, Lsn First);
+internal readonly record struct TermStart(Term Term, Lsn First);
 
 /// <summary>
 /// The timeline of a log: the first LSN of each term that has records. Gives the term of any record without reading it. Not thread-safe.
@@ -11,8 +10,7 @@ public readonly record struct TermStart(Term Term, Lsn First);
 /// T2 A record has the term of the last entry that starts at or before it. The table does not know where the log ends, so the result is
 ///   meaningless beyond the last record.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TermTable
+internal sealed class TermTable
 {
     private TermStart[] _entries;
     private int _count;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Log.Recovery;
@@ -12,12 +11,10 @@ namespace Cluster.Storage.Repair;
 /// <summary>
 /// The result of a repair. At least the records from LostFrom to LostThrough are lost; LostFrom is None if no loss is known.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogRepairReport(Lsn Kept, Lsn LostFrom, Lsn LostThrough, string? CopyFolder, bool StateRebuilt, bool Counts);
+internal sealed record LogRepairReport(Lsn Kept, Lsn LostFrom, Lsn LostThrough, string? CopyFolder, bool StateRebuilt, bool Counts);
 
 /// <summary>The folder cannot be repaired; the message says what to do instead. Nothing was changed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogRepairException(string message) : StorageException(message);
+internal sealed class LogRepairException(string message) : StorageException(message);
 
 /// <summary>
 /// Makes a corrupt shard folder usable by truncating its log before the damage. Runs only on an operator's command, while no process uses
@@ -25,8 +22,7 @@ public sealed class LogRepairException(string message) : StorageException(messag
 /// The replica may then lack records that it acknowledged, so it is marked before the truncation. It neither votes nor counts towards a
 /// quorum until a leader gives it a new incarnation. An operator with no other replica can clear the mark by accepting the loss.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LogRepair
+internal static class LogRepair
 {
     private const int CopyBytes = 1 << 20;
 

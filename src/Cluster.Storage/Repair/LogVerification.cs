@@ -1,11 +1,9 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
 /// <summary>The result of verifying a shard folder.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogVerification
+internal sealed record LogVerification
 {
     public required string Folder { get; init; }
 
@@ -59,8 +57,7 @@ public sealed record LogVerification
     public bool Opens => StateDamage is null && ManifestDamage is null && Damage is null or { IsTornTail: true };
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record VerifiedSegment(SegmentName Name, Lsn First, Lsn Last, long Batches, long Bytes);
+internal sealed record VerifiedSegment(SegmentName Name, Lsn First, Lsn Last, long Batches, long Bytes);
 
 /// <summary>The first invalid position in a log, and what is known to follow it.</summary>
 /// <param name="Path">The damaged file, or the folder if a file is missing.</param>
@@ -69,8 +66,7 @@ public sealed record VerifiedSegment(SegmentName Name, Lsn First, Lsn Last, long
 /// <param name="Reason">What is wrong.</param>
 /// <param name="Evidence">The evidence that the record was once durable. Null for a torn tail, where nothing durable is missing.</param>
 /// <param name="LastKnown">The newest record known to have existed after the damage; below <paramref name="Lsn"/> if there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogDamage(string Path, long Offset, Lsn Lsn, string Reason, string? Evidence, Lsn LastKnown)
+internal sealed record LogDamage(string Path, long Offset, Lsn Lsn, string Reason, string? Evidence, Lsn LastKnown)
 {
     public bool IsTornTail => Evidence is null;
 }

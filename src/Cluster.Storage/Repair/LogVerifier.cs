@@ -1,6 +1,4 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Operations;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Log.Sharing;
@@ -14,8 +12,7 @@ namespace Cluster.Storage.Repair;
 /// cannot be examined: <see cref="StorageFailedException"/>, <see cref="ShardFolderException"/>, or <see cref="InvalidRecordException"/>
 /// for records of a newer version.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogVerifier
+internal sealed class LogVerifier
 {
     private readonly IFileLayer _files;
     private readonly string _folder;

@@ -1,13 +1,11 @@
 using System.Buffers;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Repair;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record VerifiedDataFile(DataFileInfo Info, int Sections, long Tombstones);
+internal sealed record VerifiedDataFile(DataFileInfo Info, int Sections, long Tombstones);
 
 /// <summary>Reads the manifest of a shard's folder and every byte of the data files it names. Changes nothing.</summary>
 internal sealed class MergedVerifier(IFileLayer files, string folder, Action<long>? bytesRead, CancellationToken cancellation)

@@ -1,12 +1,9 @@
 using System.Globalization;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Repair;
 
 /// <summary>Prints a segment or a saved truncated tail, with the field names of docs/formats/segment.md and record.md.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SegmentDump
+internal static class SegmentDump
 {
     /// <summary>False if the file is damaged; the last line then says where. Blocks.</summary>
     public static bool Write(IFileLayer files, string path, TextWriter output, bool records, CancellationToken cancellation = default)

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -9,8 +8,7 @@ namespace Cluster.Storage.Repair;
 /// <summary>
 /// Prints any data-bearing file of a shard folder, with the field names of docs/formats. The file name determines the format.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StorageDump
+internal static class StorageDump
 {
     /// <summary>False if the file is damaged; the last line then says where. Blocks.</summary>
     public static bool Write(IFileLayer files, string path, TextWriter output, bool records, CancellationToken cancellation = default)

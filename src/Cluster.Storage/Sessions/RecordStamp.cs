@@ -12,8 +12,7 @@ namespace Cluster.Storage.Sessions;
 /// </code>
 /// One sequence number may have several records, consecutive among the stamped records. Their replies are concatenated.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct RecordStamp
+internal readonly ref struct RecordStamp
 {
     /// <summary>The longest stamp: form, id, sequence number and reply.</summary>
     public const int BytesMax = 1 + 16 + VarintBytesMax + SessionLimits.ReplyBytesMax;

@@ -6,8 +6,7 @@ namespace Cluster.Storage.Sessions;
 /// A session id contains its creation time (R11): bytes 0–7 are big-endian µs of the hybrid clock, and bytes 8–15 are random. A shard can
 /// thus determine whether an unknown session may have been evicted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SessionId
+internal static class SessionId
 {
     public static Guid Create(long birth, ulong random)
     {

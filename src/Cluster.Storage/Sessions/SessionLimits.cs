@@ -4,8 +4,7 @@ namespace Cluster.Storage.Sessions;
 /// The limits of a session table. They affect replicated state and must be equal on all replicas, so they are part of the format and not
 /// settings.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SessionLimits
+internal static class SessionLimits
 {
     /// <summary>The number of replies kept per session. Also the limit on a forwarder's outstanding writes per session and shard.</summary>
     public const int Window = 64;

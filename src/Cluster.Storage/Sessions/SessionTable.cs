@@ -10,8 +10,7 @@ namespace Cluster.Storage.Sessions;
 /// T3 The charged size is at most <see cref="SessionLimits.BytesMax"/>. The least recently used session is evicted first.
 /// T4 Reapplying a record at or below <see cref="Through"/> changes nothing, so replay over a table from a snapshot or manifest is safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionTable
+internal sealed class SessionTable
 {
     private readonly Dictionary<Guid, SessionWindow> _sessions = [];
 

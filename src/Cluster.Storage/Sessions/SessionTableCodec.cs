@@ -1,16 +1,14 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Sessions;
 
 /// <summary>A session table is corrupt or has an unknown version.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionTableFormatException(string message) : Exception(message);
+internal sealed class SessionTableFormatException(string message) : Exception(message);
 
 /// <summary>Encodes a session table for a snapshot or manifest (docs/formats/session-table.md). The encoding is deterministic.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SessionTableCodec
+internal static class SessionTableCodec
 {
     private const uint Magic = 0x53534C43; // "CLSS"
     private const int HeaderBytes = 36;

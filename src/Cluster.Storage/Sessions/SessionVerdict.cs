@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Sessions;
 
 /// <summary>What a leader does with a write that carries a session.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SessionVerdict : byte
+internal enum SessionVerdict : byte
 {
     /// <summary>The session's next write. Append it.</summary>
     Append = 0,

@@ -4,8 +4,7 @@ namespace Cluster.Storage.Sessions;
 /// The session, sequence number and opaque reply to store in a record. The replies of several records with one sequence number are
 /// concatenated. Absent unless its stamp is present.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct SessionWrite(SessionStamp stamp, ReadOnlySpan<byte> reply)
+internal readonly ref struct SessionWrite(SessionStamp stamp, ReadOnlySpan<byte> reply)
 {
     public SessionStamp Stamp { get; } = stamp;
 

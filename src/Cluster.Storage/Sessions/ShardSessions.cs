@@ -7,8 +7,7 @@ namespace Cluster.Storage.Sessions;
 /// truncation drops them, and nothing else changes the table. Costs O(1) per record and reuses its memory. A follower only queues entries;
 /// the index by session is built on a leader's first lookup. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardSessions(SessionTable committed)
+internal sealed class ShardSessions(SessionTable committed)
 {
     /// <summary>If Opening is known, Id may be empty until the index is built.</summary>
     private record struct Pending(Lsn Lsn, long Timestamp, Guid Id, Lsn Opening, long Sequence, int Offset, int Length);

@@ -4,8 +4,7 @@ namespace Cluster.Storage.Slots;
 /// Tracks runs of the log that hold only slot advances and time records. A slot that has passed only such records is not advanced, or each
 /// advance would trigger the next. Only recent runs are kept. Forgetting one, by age or on restart, costs one extra record. Owner only.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuietRecords
+internal sealed class QuietRecords
 {
     private const int RunsMax = 16;
 

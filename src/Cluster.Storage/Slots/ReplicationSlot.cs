@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>The newest records that a slot's consumer has confirmed as written, synced and applied.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SlotProgress(Lsn Written, Lsn Flushed, Lsn Applied)
+internal readonly record struct SlotProgress(Lsn Written, Lsn Flushed, Lsn Applied)
 {
     /// <summary>
     /// The first record still needed. An applied but unsynced record can be lost in a crash; a synced one may not be applied yet.
@@ -18,8 +17,7 @@ public readonly record struct SlotProgress(Lsn Written, Lsn Flushed, Lsn Applied
 /// P2 Its LSNs never decrease, and none is beyond the end of the log when it is recorded.
 /// P3 An invalid slot stays invalid, retains nothing and does not advance. It must be dropped and re-created.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicationSlot
+internal sealed record ReplicationSlot
 {
     public required string Name { get; init; }
 

@@ -9,8 +9,7 @@ namespace Cluster.Storage.Slots;
 /// H2 After a crash the tables are rebuilt from the manifest and the log, so the floor of a reopened replica is not above any floor that it
 ///   used for a release.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
+internal sealed class ReplicationSlotHistory(ReplicationSlotTable committed)
 {
     /// <summary>The table after each uncommitted slot record.</summary>
     private readonly List<(Lsn Lsn, ReplicationSlotTable Table)> _pending = [];

@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>The kind of consumer that a slot retains log for. The values are on disk: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplicationSlotKind : byte
+internal enum ReplicationSlotKind : byte
 {
     /// <summary>A member of the shard's configuration. The leader creates, advances and drops its slot.</summary>
     Replica = 1,
@@ -29,8 +28,7 @@ internal static class ReplicationSlotKinds
 }
 
 /// <summary>Why a slot no longer retains log. The values are on disk: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotInvalidation : byte
+internal enum SlotInvalidation : byte
 {
     /// <summary>The slot is valid.</summary>
     None = 0,

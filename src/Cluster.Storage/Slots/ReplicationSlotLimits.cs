@@ -7,8 +7,7 @@ namespace Cluster.Storage.Slots;
 /// <param name="Records">Records from the restart LSN to the end of the log.</param>
 /// <param name="Bytes">Segment bytes in the same range.</param>
 /// <param name="IdleMicros">Time since the last use, while the slot retains log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplicationSlotLimits(long Records, long Bytes, long IdleMicros)
+internal readonly record struct ReplicationSlotLimits(long Records, long Bytes, long IdleMicros)
 {
     internal bool AreValid => Records >= 0 && Bytes >= 0 && IdleMicros >= 0;
 }

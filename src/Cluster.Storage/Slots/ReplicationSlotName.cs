@@ -6,8 +6,7 @@ namespace Cluster.Storage.Slots;
 /// A slot name has 1 to 64 characters from a–z, 0–9, '.', '_' and '-', and starts with a letter or digit. Replica slots are named
 /// <c>replica:</c> plus the node id. Only they contain a colon, so they cannot collide with an operator's slot.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReplicationSlotName
+internal static class ReplicationSlotName
 {
     public const int BytesMax = 64;
 

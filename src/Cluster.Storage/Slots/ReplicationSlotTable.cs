@@ -13,8 +13,7 @@ namespace Cluster.Storage.Slots;
 /// K4 An operation on a missing or re-created slot changes nothing, so late and duplicate operations are harmless.
 /// K5 There are at most <see cref="CountMax"/> slots.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicationSlotTable
+internal sealed class ReplicationSlotTable
 {
     public const int CountMax = 256;
 

@@ -1,13 +1,12 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Slots;
 
 /// <summary>Encodes a slot table for the shard manifest (docs/formats/slot-records.md). The encoding is deterministic.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReplicationSlotTableCodec
+internal static class ReplicationSlotTableCodec
 {
     private const uint Magic = 0x50534C43; // "CLSP"
     private const int Version = 1;

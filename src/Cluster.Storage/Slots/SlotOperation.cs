@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Slots;
 
 /// <summary>What a slot record does. Values are on disk: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SlotOperationKind : byte
+internal enum SlotOperationKind : byte
 {
     Create = 1,
     Drop = 2,
@@ -13,8 +12,7 @@ public enum SlotOperationKind : byte
 /// <summary>
 /// One operation of a slot record (docs/formats/slot-records.md). The fields of its kind are set, the others are default.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SlotOperation
+internal readonly record struct SlotOperation
 {
     public required SlotOperationKind Kind { get; init; }
 

@@ -5,8 +5,7 @@ namespace Cluster.Storage.Slots;
 /// <summary>
 /// Iterates over the operations of a slot record. Throws <see cref="ReplicationSlotFormatException"/> if they are malformed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct SlotOperationReader
+internal ref struct SlotOperationReader
 {
     private ReadOnlySpan<byte> _rest;
 

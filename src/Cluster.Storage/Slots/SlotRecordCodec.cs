@@ -4,8 +4,7 @@ using System.Text;
 namespace Cluster.Storage.Slots;
 
 /// <summary>The payload of a slot record: a version and its operations (docs/formats/slot-records.md).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SlotRecordCodec
+internal static class SlotRecordCodec
 {
     public const byte Version = 1;
 

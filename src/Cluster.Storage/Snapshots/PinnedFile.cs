@@ -1,6 +1,5 @@
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Snapshots;
 

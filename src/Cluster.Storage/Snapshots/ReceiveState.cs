@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Snapshots;

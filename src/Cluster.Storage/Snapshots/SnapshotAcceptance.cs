@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The result of receiving a chunk.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotAcceptance
+internal enum SnapshotAcceptance
 {
     /// <summary>The chunk was stored, and more are expected.</summary>
     Taken,

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Snapshots;
 
@@ -8,8 +8,7 @@ namespace Cluster.Storage.Snapshots;
 /// A chunk of the snapshot stream: a 40-byte header and content (docs/formats/snapshot.md). Read and written in place.
 /// Layout by offset: 0 u32 magic, 4 u32 CRC-32C of the rest, 8 snapshot id, 24 u32 file, 28 u32 length, 32 u64 offset, 40 content.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct SnapshotChunk
+internal readonly ref struct SnapshotChunk
 {
     /// <summary>"CLSC".</summary>
     public const uint Magic = 0x43534C43;

@@ -1,6 +1,5 @@
 using System.Buffers;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.State;
 

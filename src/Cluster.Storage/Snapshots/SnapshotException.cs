@@ -1,7 +1,6 @@
 namespace Cluster.Storage.Snapshots;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotProblem
+internal enum SnapshotProblem
 {
     /// <summary>The data does not match the manifest or a checksum. Discard it and start again.</summary>
     Damaged,
@@ -28,8 +27,7 @@ public enum SnapshotProblem
 }
 
 /// <summary>A snapshot cannot be received, verified or installed. The replica that it was to replace is untouched.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotException(SnapshotProblem problem, string path, long offset, string reason)
+internal sealed class SnapshotException(SnapshotProblem problem, string path, long offset, string reason)
     : StorageException($"snapshot: {path} at offset {offset}: {reason}")
 {
     public SnapshotProblem Problem { get; } = problem;

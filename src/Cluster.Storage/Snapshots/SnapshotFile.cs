@@ -1,11 +1,9 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The values are on disk and on the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotFileKind : byte
+internal enum SnapshotFileKind : byte
 {
     /// <summary>A range of the log from a segment's start to the end of a batch, under the name of a sealed segment.</summary>
     Segment = 1,
@@ -18,8 +16,7 @@ public enum SnapshotFileKind : byte
 }
 
 /// <summary>One file of a snapshot, under the name that it will have in the shard's folder.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotFile(SnapshotFileKind Kind, string Name, long Length)
+internal sealed record SnapshotFile(SnapshotFileKind Kind, string Name, long Length)
 {
     public const int NameBytesMax = 200;
 

@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The names of the snapshot files and folders next to a shard folder.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SnapshotFolder
+internal static class SnapshotFolder
 {
     /// <summary>The manifest as received, inside the incoming folder.</summary>
     public const string ManifestName = "snapshot.manifest";

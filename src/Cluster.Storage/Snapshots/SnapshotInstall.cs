@@ -1,10 +1,10 @@
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Store;
 
 namespace Cluster.Storage.Snapshots;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OldReplica
+internal enum OldReplica
 {
     /// <summary>The old replica is only lagging. It is deleted once the new one has opened.</summary>
     Replace,
@@ -16,8 +16,7 @@ public enum OldReplica
 }
 
 /// <summary>Whether a snapshot helps a replica.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotUse
+internal enum SnapshotUse
 {
     /// <summary>It goes beyond what is committed here, and the log does not hold its last record.</summary>
     Install,
@@ -33,8 +32,7 @@ public enum SnapshotUse
 /// Replaces a shard with a received snapshot. The durable intent is the commit point: after a crash, recovery finds either the old replica
 /// or the new one (S19, and the table in docs/design/storage.md#snapshots). The shard's store must be closed. Blocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SnapshotInstall
+internal static class SnapshotInstall
 {
     /// <summary>Decides whether to install, while the store is still open (S18). Owner only.</summary>
     public static SnapshotUse Judge(ShardStore store, SnapshotManifest manifest)

@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 
 namespace Cluster.Storage.Snapshots;
 
@@ -6,8 +6,7 @@ namespace Cluster.Storage.Snapshots;
 /// The sender's side of a snapshot. Keeps all files of the manifest readable until disposed (S13), even if the shard releases or rewrites
 /// them. One lease serves any number of concurrent readers.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotLease : IDisposable
+internal sealed class SnapshotLease : IDisposable
 {
     private readonly PinnedFile[] _files;
     private readonly byte[] _encoded;

@@ -1,6 +1,4 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Operations;
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Snapshots;

@@ -1,5 +1,3 @@
-using Cluster.Storage.Log;
-
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Cluster.Storage.Snapshots;
 /// Invariants: the segments are contiguous and end at <see cref="Last"/>. Earlier records are in the data files of the shard manifest,
 /// which is included if anything was merged. Timeline, configuration and topology are as of <see cref="Last"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotManifest
+internal sealed record SnapshotManifest
 {
     /// <summary>Random, because two snapshots at the same LSN may have different files.</summary>
     public required Guid Id { get; init; }
@@ -74,5 +71,4 @@ public sealed record SnapshotManifest
 
 /// <summary>An opaque extension of a snapshot manifest.</summary>
 /// <param name="Id">Assigned in docs/formats/snapshot.md and never reused.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotSection(uint Id, ReadOnlyMemory<byte> Content);
+internal sealed record SnapshotSection(uint Id, ReadOnlyMemory<byte> Content);

@@ -1,8 +1,7 @@
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The sender's options for a snapshot.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotOptions
+internal sealed record SnapshotOptions
 {
     /// <summary>Raised by an operator's unsafe recovery; 0 where there was none.</summary>
     public long RecoveryGeneration { get; init; }

@@ -3,8 +3,7 @@ namespace Cluster.Storage.Snapshots;
 /// <summary>
 /// A position in the snapshot stream. File 0 is the manifest and file n is its nth file. The position after the last file is the end.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SnapshotPosition(int File, long Offset) : IComparable<SnapshotPosition>
+internal readonly record struct SnapshotPosition(int File, long Offset) : IComparable<SnapshotPosition>
 {
     public static readonly SnapshotPosition Start;
 

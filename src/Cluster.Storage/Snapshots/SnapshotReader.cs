@@ -4,8 +4,7 @@ namespace Cluster.Storage.Snapshots;
 /// Reads a leased snapshot as a stream of chunks, in order, from any position on (S15). The caller owns the buffer; nothing is allocated
 /// per chunk. One thread at a time, any thread that may block.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotReader
+internal sealed class SnapshotReader
 {
     private readonly SnapshotLease _lease;
     private readonly int _contentBytes;

@@ -3,8 +3,7 @@ using Cluster.Storage.Log;
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>The replica that a snapshot is received for.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotReceiveOptions
+internal sealed record SnapshotReceiveOptions
 {
     /// <summary>The shard's own folder, which may be missing; its parent exists. The snapshot is received beside it.</summary>
     public required string Folder { get; init; }

@@ -1,5 +1,3 @@
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Cluster.Storage.Snapshots;
 /// connection or a restart, request <see cref="Position"/> of <see cref="Snapshot"/>. A restart loses only unsynced data. Once
 /// <see cref="Accept"/> has thrown, open a new receiver. One thread at a time. Blocks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotReceiver : IDisposable
+internal sealed class SnapshotReceiver : IDisposable
 {
     private readonly SnapshotReceiveOptions _options;
     private readonly IFileLayer _files;

@@ -1,13 +1,10 @@
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Snapshots;
 
 /// <summary>
 /// Describes, for an operator, the snapshot files and folders next to a shard folder. Changes nothing and does not verify the received
 /// files.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SnapshotReview
+internal static class SnapshotReview
 {
     /// <param name="shardFolder">The shard's own folder, whether it exists or not.</param>
     /// <returns>The name and description of each item. Whole is false if the item prevents the shard from opening.</returns>

@@ -1,4 +1,4 @@
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
@@ -13,8 +13,7 @@ namespace Cluster.Storage.Snapshots;
 /// A snapshot whose files are pinned but whose exact end is not known yet, because finding it needs disk I/O. <see cref="Complete"/> it on
 /// a worker, or dispose it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotStart : IDisposable
+internal sealed class SnapshotStart : IDisposable
 {
     private readonly ShardLogOptions _log;
     private readonly SnapshotOptions _options;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.State;
 
@@ -8,8 +7,7 @@ namespace Cluster.Storage.Snapshots;
 /// Verifies every byte of a received snapshot without changing it (S17). A snapshot that passes opens as this shard, with the manifest's
 /// last LSN, digest and configuration.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotVerifier
+internal sealed class SnapshotVerifier
 {
     private readonly IFileLayer _files;
     private readonly string _folder;

@@ -10,8 +10,7 @@ namespace Cluster.Storage.State;
 /// <param name="Bytes">Length of the file.</param>
 /// <param name="Entries">Values and tombstones in it.</param>
 /// <param name="Checksum">CRC-32C of the whole file.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DataFileInfo(ulong Id, Lsn First, Lsn Last, Lsn CleanThrough, long Bytes, long Entries, uint Checksum)
+internal readonly record struct DataFileInfo(ulong Id, Lsn First, Lsn Last, Lsn CleanThrough, long Bytes, long Entries, uint Checksum)
 {
     public const string Prefix = "data-";
     public const string Suffix = ".dat";

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Platform;
+using Cluster.Platform.Portable;
 using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
-using Cluster.Storage.Platform.Portable;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Storage.State;
@@ -11,8 +11,7 @@ namespace Cluster.Storage.State;
 /// Reserves a data folder for one process with an exclusive lock on <c>node.lock</c>, which the kernel releases however the process exits.
 /// The process id goes into a separate file, <c>node.pid</c>, so that operators and scripts can read it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DataFolderLock : IDisposable
+internal sealed class DataFolderLock : IDisposable
 {
     public const string LockFileName = "node.lock";
     public const string PidFileName = "node.pid";

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
 
 namespace Cluster.Storage.State;
 
@@ -14,8 +13,7 @@ namespace Cluster.Storage.State;
 /// <param name="OwnDigest">Equals the leader's digest if the cause was a truncation below the commit LSN.</param>
 /// <param name="LeaderDigest">The leader's digest at that record.</param>
 /// <param name="Leader">The leader's node id; empty if unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DivergenceMark(Lsn Lsn, ulong OwnDigest, ulong LeaderDigest, Guid Leader)
+internal sealed record DivergenceMark(Lsn Lsn, ulong OwnDigest, ulong LeaderDigest, Guid Leader)
 {
     public const string FileName = "diverged.state";
     public const ushort Version = 1;

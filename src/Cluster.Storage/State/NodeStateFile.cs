@@ -1,5 +1,5 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.State;
 
@@ -11,8 +11,7 @@ namespace Cluster.Storage.State;
 /// I2 The state of a failed save is forgotten. A later round would write it over what the reopened replica relies on. A crash before that
 ///    round may still leave it in the file, so the caller must treat the outcome as unknown.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeStateFile : IStorageParticipant
+internal sealed class NodeStateFile : IStorageParticipant
 {
     public const string FileName = "node.state";
 

@@ -16,8 +16,7 @@ namespace Cluster.Storage.State;
 /// I3 Everything up to RegardedCommit was committed and synced before the manifest was written.
 /// I4 Digest, LastTerm, LastTimestamp, Terms and Controls describe the log as of MergedThrough.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardManifest
+internal sealed record ShardManifest
 {
     public required int Shard { get; init; }
 
@@ -120,12 +119,10 @@ public sealed record ShardManifest
 }
 
 /// <summary>A part of the manifest whose meaning its kind defines.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ManifestSection(ManifestSectionKind Kind, ReadOnlyMemory<byte> Content);
+internal sealed record ManifestSection(ManifestSectionKind Kind, ReadOnlyMemory<byte> Content);
 
 /// <summary>The values are stored on disk: append only. A manifest with an unknown kind is rejected.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ManifestSectionKind : ushort
+internal enum ManifestSectionKind : ushort
 {
     /// <summary>The session table at the last merged LSN (docs/formats/session-table.md).</summary>
     Sessions = 1,

@@ -7,8 +7,7 @@ namespace Cluster.Storage.State;
 /// <summary>
 /// Encodes and decodes the manifest (docs/formats/shard-manifest.md). The encoding has no checksum, so its container must provide one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ShardManifestCodec
+internal static class ShardManifestCodec
 {
     public const int HeadBytes = 96;
     public const int FileBytes = 56;

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 
 namespace Cluster.Storage.State;
 
@@ -8,8 +7,7 @@ namespace Cluster.Storage.State;
 /// The file <c>shard.manifest</c>, which exists after the first merge. If it is unreadable, the shard does not open and nothing is deleted.
 /// A crash during replacement leaves either the old or the new file.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ShardManifestFile
+internal static class ShardManifestFile
 {
     public const string FileName = "shard.manifest";
     public const ushort Version = 1;

@@ -1,5 +1,4 @@
 namespace Cluster.Storage.State;
 
 /// <summary>The state that a replica must persist: its term, its vote in that term and its incarnation.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ShardReplicaState(Term Term, Guid? VotedFor, long Incarnation);
+internal readonly record struct ShardReplicaState(Term Term, Guid? VotedFor, long Incarnation);

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Platform;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Diagnostics;
 
 namespace Cluster.Storage.State;
 
@@ -11,10 +11,9 @@ namespace Cluster.Storage.State;
 /// 0 u64 magic, 8 u16 version, 10 u16 zero, 12 u32 content length,
 /// 16 u32 CRC-32C of bytes 0..15 and the content, 20 u32 zero, 24 content.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StateFile
+internal static class StateFile
 {
-    public const string TemporarySuffix = ".tmp";
+    public const string TemporarySuffix = FileNames.TemporarySuffix;
     public const int HeaderBytes = 24;
 
     /// <summary>Far above any real state file. A larger length field indicates corruption.</summary>

@@ -1,14 +1,13 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Store;
 
 /// <summary>
 /// Iterates over the committed records of a shard. Never returns a record that could still be truncated. Any thread, one at a time. Blocks
 /// on the disk when the position is older than the log buffer.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommittedRecordReader : IDisposable
+internal sealed class CommittedRecordReader : IDisposable
 {
     private const int SliceBytes = 256 << 10;
 

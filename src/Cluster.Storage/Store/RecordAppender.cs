@@ -1,10 +1,14 @@
 using System.Buffers;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Time;

@@ -1,25 +1,30 @@
 using System.Buffers;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
-using Cluster.Storage.Store;
 using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Store;
 
 /// <summary>
 /// One shard on disk: its log, the directory of committed keys and the overlay of uncommitted records. One owner (the shard's actor)
@@ -33,8 +38,7 @@ namespace Cluster.Storage;
 /// I3 A location points into a log segment or, once a merge has moved the value, into a data file.
 /// After a crash the directory is rebuilt up to the commit LSN that the log proves. Later records are pending again.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardStore : IDisposable
+internal sealed class ShardStore : IDisposable
 {
     /// <summary>
     /// A follower accepts this multiple of the limits on pending records. A new leader can commit its inherited tail only together with the

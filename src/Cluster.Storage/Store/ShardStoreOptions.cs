@@ -1,11 +1,12 @@
-using Cluster.Storage.Keys;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
 
-namespace Cluster.Storage;
+namespace Cluster.Storage.Store;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardStoreOptions
+internal sealed record ShardStoreOptions
 {
     public required ShardLogOptions Log { get; init; }
 

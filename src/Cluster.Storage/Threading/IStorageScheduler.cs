@@ -1,12 +1,11 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Threading;
 
 /// <summary>
 /// Schedules disk I/O in rounds. In each round a lane calls <see cref="IStorageParticipant.WriteStep"/> on all scheduled participants, then
 /// <see cref="IStorageParticipant.SyncStep"/> on each. Syncs are thus grouped while the owners fill the next buffers. Production uses
 /// <see cref="WriterPool"/>; tests step the rounds on their own thread.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStorageScheduler
+internal interface IStorageScheduler
 {
     /// <summary>The lane for a new participant. All its steps run on that lane, never two at once.</summary>
     IStorageLane Assign();
@@ -18,8 +17,7 @@ public interface IStorageScheduler
     IStorageLane AssignHousekeeping() => AssignBackground();
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStorageLane
+internal interface IStorageLane
 {
     /// <summary>Adds the participant to the next round. Scheduling it twice may result in one call or two. Any thread.</summary>
     void Schedule(IStorageParticipant participant);
@@ -28,8 +26,7 @@ public interface IStorageLane
     void ScheduleAfter(IStorageParticipant participant, TimeSpan delay);
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStorageParticipant
+internal interface IStorageParticipant
 {
     /// <summary>Writes the buffered data without syncing. Never throws: the participant reports its own failures.</summary>
     void WriteStep();

@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using Cluster.Storage.Log;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
 
 namespace Cluster.Storage.Threading;
 

@@ -1,12 +1,9 @@
-using Cluster.Storage.Threading;
-
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Threading;
 
 /// <summary>
 /// The writer threads of a node. Participants are assigned round-robin. Further threads, started on first use, run background work.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriterPool : IStorageScheduler, IDisposable
+internal sealed class WriterPool : IStorageScheduler, IDisposable
 {
     public const string BackgroundThreadName = "storage-background", HousekeepingThreadName = "storage-housekeeping";
 

@@ -3,8 +3,7 @@ namespace Cluster.Storage.Time;
 /// <summary>The leaps of the time of day that a cluster has followed.</summary>
 /// <param name="Epoch">Their number.</param>
 /// <param name="Sum">Their total in µs: the time of day minus cluster time.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClockLeaps(long Epoch, long Sum)
+internal sealed record ClockLeaps(long Epoch, long Sum)
 {
     public static readonly ClockLeaps None = new(0, 0);
 

@@ -6,8 +6,7 @@ namespace Cluster.Storage.Time;
 /// The payload of a <see cref="RecordKind.Clock"/> record (docs/formats/record.md). Timestamps are the time of day, which may leap.
 /// Expiry times are cluster time, which does not. This record says how the two relate from here on. The default holds before the first.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ClockRecord
+internal readonly record struct ClockRecord
 {
     public const int Bytes = 1 + 5 * sizeof(long);
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Time;
@@ -9,8 +8,7 @@ namespace Cluster.Storage.Time;
 /// <param name="Steady">The monotonic clock when this was saved, in µs.</param>
 /// <param name="Time">Cluster time at that moment, in µs.</param>
 /// <param name="Leaps">The leaps followed up to that moment.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClockState(Guid Boot, long Steady, long Time, ClockLeaps Leaps)
+internal sealed record ClockState(Guid Boot, long Steady, long Time, ClockLeaps Leaps)
 {
     public const string FileName = "clock.state";
 

@@ -6,8 +6,7 @@ namespace Cluster.Storage.Time;
 /// thread.
 /// Invariant H1: no value is ahead of <see cref="Now"/> by more than twice the permitted skew, whatever was issued or observed before.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HybridClock
+internal sealed class HybridClock
 {
     private readonly TimeProvider _time;
     private readonly double _microsPerTick;

@@ -1,8 +1,8 @@
 using Cluster.Actors.Archive;
-using Cluster.Storage;
+using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Records;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,9 +1,9 @@
 using Akka.Event;
 using Cluster.Actors.Archive;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
+using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Archive;
@@ -142,7 +142,7 @@ public sealed class ArchiverRulesTests
     [Theory]
     [InlineData(SlotVerdict.NoSuchSlot)]
     [InlineData(SlotVerdict.Invalidated)]
-    public void A_dropped_or_invalidated_slot_is_recreated_in_the_same_term(SlotVerdict verdict)
+    internal void A_dropped_or_invalidated_slot_is_recreated_in_the_same_term(SlotVerdict verdict)
     {
         var asked = new List<SlotRequest>();
         var slots = new ArchiveSlots((_, request) => asked.Add(request));

@@ -1,6 +1,6 @@
 using Cluster.Actors.Archive;
 using Cluster.Archive.Upload;
-using Cluster.Storage;
+using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Archive;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Cluster.Actors.Dispatch;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Dispatch;

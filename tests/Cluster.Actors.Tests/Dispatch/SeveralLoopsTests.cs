@@ -1,5 +1,7 @@
 using Akka.Dispatch;
 using Cluster.Actors.Dispatch;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Dispatch;

@@ -3,7 +3,6 @@ using Akka.Cluster;
 using Akka.Remote;
 using Cluster.Actors.Membership;
 using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Topology.Reports;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Membership;

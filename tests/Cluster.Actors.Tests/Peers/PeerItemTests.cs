@@ -1,10 +1,12 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
-using Cluster.Storage;
+using Cluster.Shards.Status;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Integrity.Mending;
+using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

@@ -1,5 +1,6 @@
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Shards;
+using Cluster.Replication;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Replica;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

@@ -2,14 +2,11 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Storage;
+using Cluster.Replication;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
 using Cluster.Storage.Time;
 using Xunit;
 

@@ -1,14 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Storage;
-using Cluster.Storage.Time;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Peers;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Remote;
-using Cluster.Actors.Membership;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Remoting;

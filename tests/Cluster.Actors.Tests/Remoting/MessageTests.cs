@@ -1,8 +1,8 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Remoting;

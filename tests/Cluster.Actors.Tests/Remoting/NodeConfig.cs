@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 
 namespace Cluster.Actors.Tests.Remoting;
 

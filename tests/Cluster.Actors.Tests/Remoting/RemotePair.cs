@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Cluster.Actors.Membership;
 
 namespace Cluster.Actors.Tests.Remoting;
 
@@ -32,7 +31,7 @@ public abstract class RemotePair : Akka.TestKit.Xunit2.TestKit
     protected ActorSelection Select(ActorSystem other, string path) => Sys.ActorSelection(AddressOf(other) + path);
 
     /// <summary>Remoting admits only the messages of nodes.</summary>
-    protected static GrantRequest Numbered(long number) => new(Guid.Empty, number);
+    private protected static GrantRequest Numbered(long number) => new(Guid.Empty, number);
 
     protected override void AfterAll()
     {

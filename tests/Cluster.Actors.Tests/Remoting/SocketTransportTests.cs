@@ -7,7 +7,7 @@ using Akka.Event;
 using Akka.Remote.Transport;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Cluster.TestSupport.Storage;
 using Google.Protobuf;
 using Xunit;

@@ -1,9 +1,12 @@
 using Akka.TestKit.Xunit2;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Actors.Tests.Support;
-using Cluster.Storage;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Status;
+using Cluster.Storage.Records;
 using Cluster.Storage.Slots;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -74,7 +77,7 @@ public sealed class ChangeFeedTests : TestKit
     [Theory]
     [InlineData(ShardState.Leading, false)]
     [InlineData(ShardState.Replicating, true)]
-    public async Task A_position_that_the_log_does_not_reach_ends_the_feed(ShardState state, bool isTransient)
+    internal async Task A_position_that_the_log_does_not_reach_ends_the_feed(ShardState state, bool isTransient)
     {
         _node.Shards!.Directory[0].State = state;
         var reading = ReadAsync(after: new Lsn(100));

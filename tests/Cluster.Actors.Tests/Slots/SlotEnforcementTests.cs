@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Cluster.Actors.Slots;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Records;
 using Cluster.Storage.Slots;
 using Xunit;
 

@@ -3,11 +3,12 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.TestKit.Xunit2;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Slots;
 using Cluster.Persistence.Tests.Support;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Slots;
-using Cluster.Storage;
+using Cluster.Shards.Status;
+using Cluster.Storage.Records;
 using Cluster.Storage.Slots;
 using Xunit;
 
@@ -168,7 +169,7 @@ public sealed class SlotManagerTests : IDisposable
         const string bindings = """
             akka.actor {
               serializers.cluster-slots = "Cluster.Actors.Slots.SlotSerializer, Cluster.Actors"
-              serialization-bindings { "Cluster.Actors.Slots.ISlotPayload, Cluster.Shards" = cluster-slots }
+              serialization-bindings { "Cluster.Shards.Slots.ISlotPayload, Cluster.Shards" = cluster-slots }
             }
 
             """;

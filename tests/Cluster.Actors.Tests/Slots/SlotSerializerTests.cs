@@ -2,6 +2,8 @@ using System.Runtime.Serialization;
 using Cluster.Actors.Slots;
 using Cluster.Actors.Tests.Wire;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Slots;

@@ -1,6 +1,7 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Tests.Support;
 

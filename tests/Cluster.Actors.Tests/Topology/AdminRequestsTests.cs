@@ -1,6 +1,7 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Clocks;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

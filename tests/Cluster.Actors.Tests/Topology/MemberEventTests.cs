@@ -1,10 +1,13 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
+using Cluster.Replication;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

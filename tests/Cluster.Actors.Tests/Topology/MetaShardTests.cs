@@ -1,7 +1,7 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;

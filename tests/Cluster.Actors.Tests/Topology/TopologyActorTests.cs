@@ -1,9 +1,10 @@
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Time;
 using Cluster.Actors.Topology;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage.Time;
 using Xunit;
 

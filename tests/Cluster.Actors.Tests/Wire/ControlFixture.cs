@@ -19,7 +19,7 @@ public sealed class ControlFixture : IDisposable
             .WithVersionTolerance(false));
     }
 
-    public ControlSerializer Serializer { get; }
+    internal ControlSerializer Serializer { get; }
 
     /// <summary>A serializer without the type filter.</summary>
     public HyperionSerializer Unfiltered { get; }

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Reports;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Wire;

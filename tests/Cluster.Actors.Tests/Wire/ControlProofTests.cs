@@ -2,10 +2,9 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Replica.Parking;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Wire;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.Serialization;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Wire;
 using Xunit;
 

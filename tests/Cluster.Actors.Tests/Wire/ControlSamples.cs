@@ -1,10 +1,12 @@
 using Cluster.Actors.Archive;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.Topology.Moves;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Actors.Tests.Wire;
 

@@ -1,5 +1,4 @@
 using System.Runtime.Serialization;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Wire;
 using Xunit;

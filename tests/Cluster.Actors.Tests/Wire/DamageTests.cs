@@ -1,9 +1,7 @@
 using System.Runtime.Serialization;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Tests.Peers;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Wire;

@@ -1,7 +1,4 @@
-using Cluster.Archive.Verify;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Archive.Chain;
 using Cluster.TestSupport;
 using Xunit;
 

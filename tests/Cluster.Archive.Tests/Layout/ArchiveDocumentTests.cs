@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -66,7 +65,7 @@ public sealed class ArchiveDocumentTests
     [InlineData("tails/x/1.tail.age", ArchiveNameKind.Data)]
     [InlineData("notes.txt", ArchiveNameKind.Unknown)]
     [InlineData("notes.age", ArchiveNameKind.Unknown)]
-    public void Object_names_are_classified_by_kind(string name, ArchiveNameKind kind) => Assert.Equal(kind, ArchiveNames.KindOf(name));
+    internal void Object_names_are_classified_by_kind(string name, ArchiveNameKind kind) => Assert.Equal(kind, ArchiveNames.KindOf(name));
 
     private static void Read(byte[] bytes, string name)
     {

@@ -1,5 +1,3 @@
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.Storage;
 using Xunit;

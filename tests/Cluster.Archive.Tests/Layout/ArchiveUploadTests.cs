@@ -1,5 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -47,7 +46,7 @@ public sealed class ArchiveUploadTests
         Assert.Equal((false, 0), (verified.IsSound, verified.Objects));
         Assert.Contains(
             verified.Findings,
-            static finding => finding is { Kind: Storage.Archive.Verify.ArchiveFindingKind.WithoutSide, IsNotice: true });
+            static finding => finding is { Kind: ArchiveFindingKind.WithoutSide, IsNotice: true });
 
         store.Fault = null;
         bench.Segment(0, ArchiveBench.NodeA, 1, 50, ArchiveEncoding.Plain);

@@ -1,7 +1,5 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 

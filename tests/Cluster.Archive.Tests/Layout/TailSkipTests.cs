@@ -1,11 +1,7 @@
-using Cluster.Archive.Layout;
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
 using Cluster.Archive.Upload;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,10 +1,7 @@
 using System.Text;
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Retention;
-using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Keys;
 using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;

@@ -1,8 +1,5 @@
 using Cluster.Archive.Moves;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 using Xunit;
 

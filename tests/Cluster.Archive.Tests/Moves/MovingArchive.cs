@@ -1,8 +1,5 @@
 using Cluster.Archive.Moves;
-using Cluster.Archive.Restore;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Keys;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,8 +1,5 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -16,7 +13,7 @@ public sealed class ArchiveRestoreTests
     [InlineData(ArchiveEncoding.Plain, 1)]
     [InlineData(Both, 2)]
     [Trait("Guarantee", "G41")]
-    public async Task A_restore_reproduces_the_state_at_each_recorded_microsecond(ArchiveEncoding encoding, int seed)
+    internal async Task A_restore_reproduces_the_state_at_each_recorded_microsecond(ArchiveEncoding encoding, int seed)
     {
         using var archive = new RealArchive(new MemoryObjectStore(), encoding, -1, 0, 1);
         var moments = Fill(archive, seed);
@@ -228,7 +225,7 @@ public sealed class ArchiveRestoreTests
                 store.Place(other, content);
 
             archive.Store = store;
-            var verified = await Storage.Archive.Verify.ArchiveVerifier.VerifyAsync(
+            var verified = await ArchiveVerifier.VerifyAsync(
                 store, RealArchive.Root, new() { Retries = ArchiveBench.Retries, Identities = [ArchiveBench.Identity] });
             Assert.NotEmpty(verified.Findings);
             var folder = $"{damage}-{names.IndexOf(name)}";

@@ -1,6 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

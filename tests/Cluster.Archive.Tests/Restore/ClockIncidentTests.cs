@@ -1,9 +1,4 @@
-using Cluster.Archive.Restore;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;

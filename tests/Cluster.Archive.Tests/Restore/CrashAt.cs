@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Archive.Tests.Restore;

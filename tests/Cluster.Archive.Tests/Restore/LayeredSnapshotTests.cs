@@ -1,10 +1,8 @@
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Retention;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,7 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

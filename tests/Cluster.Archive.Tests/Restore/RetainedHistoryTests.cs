@@ -1,9 +1,6 @@
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

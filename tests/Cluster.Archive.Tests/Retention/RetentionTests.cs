@@ -1,8 +1,6 @@
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
 using Cluster.Archive.Upload;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Retention;

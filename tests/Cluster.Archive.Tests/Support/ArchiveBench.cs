@@ -1,9 +1,11 @@
-using Cluster.Storage;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Records;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -87,7 +89,7 @@ internal sealed class ArchiveBench(MemoryObjectStore store, IReadOnlyDictionary<
             CreatedAt = 5,
             Timeline = terms,
             Files = [new SnapshotFile(SnapshotFileKind.Segment,
-                new Storage.Log.SegmentName(new Lsn(Math.Max(1, last - 20)), lsn).ToString(), segment.Length)],
+                new SegmentName(new Lsn(Math.Max(1, last - 20)), lsn).ToString(), segment.Length)],
         }.Encode();
         byte[] stream = [.. manifest, .. segment];
         var cut = manifest.Length + (segment.Length / 2);

@@ -1,18 +1,18 @@
 using System.Buffers.Binary;
 using System.Text;
 using Cluster.Archive.Moves;
-using Cluster.Archive.Restore;
 using Cluster.Archive.Upload;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.ObjectStores.Age;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Xunit;
 

@@ -1,7 +1,8 @@
 using Cluster.Archive.Layout;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Log;
+using Cluster.Archive.Upload;
+using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Archive.Tests.Support;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Log;
+using Cluster.Archive.Layout;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Log.Segments;
+using Cluster.Storage.Records;
 
 namespace Cluster.Archive.Tests.Support;
 
@@ -46,7 +46,7 @@ internal sealed class ShardHistory
 
     public long Time(Lsn lsn) => View(lsn).Timestamp;
 
-    public Term Term(Lsn lsn) => lsn.IsNone ? Storage.Term.None : View(lsn).Term;
+    public Term Term(Lsn lsn) => lsn.IsNone ? default : View(lsn).Term;
 
     public ArchiveMark Mark(Lsn lsn) => new(lsn, _digests[(int)lsn.Value]);
 

@@ -1,11 +1,11 @@
 using Cluster.Archive.Layout;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
+using Cluster.Archive.Retention;
+using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Records;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,10 +1,6 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Archive.Upload;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
-using Cluster.Storage.Log;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -179,9 +175,9 @@ public sealed class ArchiverTests
         shard.Write(10);
         await bench.CatchUpAsync(archiver, shard);
         var verified = await bench.VerifyAsync();
-        Assert.Contains(verified.Findings, static finding => finding.Kind == Storage.Archive.Verify.ArchiveFindingKind.RecordedGap);
+        Assert.Contains(verified.Findings, static finding => finding.Kind == ArchiveFindingKind.RecordedGap);
         Assert.DoesNotContain(verified.Findings, static finding =>
-            finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
+            finding.Kind is ArchiveFindingKind.Hole or ArchiveFindingKind.NoStart);
         Assert.Equal(shard.Source.Committed, verified.Shards.Single(static chains => chains.Shard == 0).Newest!.End);
     }
 
@@ -204,9 +200,9 @@ public sealed class ArchiverTests
         shard.Write(10);
         await bench.CatchUpAsync(archiver, shard);
         var verified = await bench.VerifyAsync();
-        Assert.Contains(verified.Findings, static finding => finding.Kind == Storage.Archive.Verify.ArchiveFindingKind.RecordedGap);
+        Assert.Contains(verified.Findings, static finding => finding.Kind == ArchiveFindingKind.RecordedGap);
         Assert.DoesNotContain(verified.Findings, static finding =>
-            finding.Kind is Storage.Archive.Verify.ArchiveFindingKind.Hole or Storage.Archive.Verify.ArchiveFindingKind.NoStart);
+            finding.Kind is ArchiveFindingKind.Hole or ArchiveFindingKind.NoStart);
     }
 
     [Theory]

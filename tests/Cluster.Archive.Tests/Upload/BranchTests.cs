@@ -1,7 +1,6 @@
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Retention;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Upload;

@@ -1,5 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Verify;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Upload;

@@ -1,6 +1,5 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Verify;
+using Cluster.ObjectStores.Age;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Upload;

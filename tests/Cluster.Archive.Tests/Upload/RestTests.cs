@@ -1,11 +1,6 @@
 using System.Text;
-using Cluster.Archive.Layout;
+using Cluster.Archive.Chain;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Chain;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Upload;

@@ -1,7 +1,5 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Archive.Upload;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

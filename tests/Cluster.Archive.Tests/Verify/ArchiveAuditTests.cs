@@ -1,8 +1,5 @@
 using System.Runtime.CompilerServices;
 using Cluster.Archive.Tests.Support;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

@@ -1,8 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Verify;
@@ -16,7 +12,7 @@ public sealed class ArchiveDamageTests
     [InlineData(ArchiveEncoding.Plain)]
     [InlineData(ArchiveEncoding.Lz4)]
     [InlineData(Both)]
-    public async Task An_intact_archive_verifies_and_restores_all_committed_records(ArchiveEncoding encoding)
+    internal async Task An_intact_archive_verifies_and_restores_all_committed_records(ArchiveEncoding encoding)
     {
         var bench = ArchiveBench.Small(encoding);
         var verified = await bench.VerifyAsync();

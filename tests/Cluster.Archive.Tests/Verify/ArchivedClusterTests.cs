@@ -1,5 +1,3 @@
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Layout;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Verify;

@@ -1,8 +1,5 @@
-using Cluster.Archive.Layout;
 using Cluster.Archive.Tests.Support;
-using Cluster.Archive.Verify;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Verify;

@@ -1,5 +1,6 @@
 using Cluster.Buckets.Documents;
 using Cluster.Buckets.Writes;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Memory;
 using MongoDB.Bson;
 using Xunit;
@@ -76,7 +77,7 @@ public sealed class DocumentMemoryTests : IDisposable
     public void A_write_that_gets_no_room_says_so_and_changes_nothing()
     {
         var small = new MemoryPlan(4L << 30, 4L << 30) with { Bytes = 1 << 20 };
-        using var memory = new DocumentMemory(new MemoryBudget(small) { Resident = new(small) }, TimeSpan.Zero, default);
+        using var memory = new DocumentMemory(new MemoryBudget(small) { Resident = new ResidentMemory(small) }, TimeSpan.Zero, default);
         var refusal = Assert.Throws<BucketException>(() => memory.Run(() => _bucket.Delete(BucketQuery.ById("large"))));
         Assert.Equal(BucketError.Busy, refusal.Error);
         Assert.EndsWith("nothing was changed", refusal.Message);

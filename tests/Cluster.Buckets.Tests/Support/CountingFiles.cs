@@ -1,5 +1,5 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Platform.Files;
 
 namespace Cluster.Buckets.Tests;
 

@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using static Cluster.Commands.Tests.TestKeys;
 
 namespace Cluster.Commands.Tests;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
 using static Cluster.Commands.Tests.TestKeys;
 
 namespace Cluster.Commands.Tests;

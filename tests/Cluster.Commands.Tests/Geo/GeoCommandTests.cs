@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cluster.Commands.Geo;
+using Cluster.Commands.Table;
 
 namespace Cluster.Commands.Tests;
 

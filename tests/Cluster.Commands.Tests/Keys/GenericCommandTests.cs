@@ -1,3 +1,5 @@
+using Cluster.Commands.Dump;
+
 namespace Cluster.Commands.Tests.Keys;
 
 public class GenericCommandTests

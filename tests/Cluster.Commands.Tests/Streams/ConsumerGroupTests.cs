@@ -1,3 +1,5 @@
+using Cluster.Commands.Table;
+
 namespace Cluster.Commands.Tests;
 
 public sealed class ConsumerGroupTests

@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Dump;
+using Cluster.Commands.Table;
 using Cluster.Commands.Tests.Support;
 
 namespace Cluster.Commands.Tests.Table;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Table;
 
 namespace Cluster.Commands.Tests.Table;
 

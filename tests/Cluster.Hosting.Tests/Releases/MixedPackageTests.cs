@@ -24,8 +24,8 @@ public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageF
         Assert.False(succeeded, output);
         string error = Assert.Single(Regex.Matches(output, @"\berror .*").Select(line => line.Value).Distinct());
         Assert.StartsWith("error CLUSTER001: ", error);
-        Assert.Contains($"{Old} of Cluster.Persistence, Cluster.Sqlite.EntityFrameworkCore", error);
-        Assert.Contains($"{New} of Cluster.Buckets, Cluster.Storage, Cluster.Sqlite.Client", error);
+        Assert.Contains($"{Old} of Cluster.Persistence, Cluster.Storage, Cluster.Sqlite.EntityFrameworkCore", error);
+        Assert.Contains($"{New} of Cluster.Buckets, Cluster.Platform, Cluster.Sqlite.Client", error);
         Assert.Contains("Give all Cluster packages the same version", error);
         Assert.DoesNotContain(Foreign, error);
         Assert.DoesNotContain("Cluster.Journal", error);
@@ -35,7 +35,7 @@ public sealed class MixedPackageTests(PackageFeed feed) : IClassFixture<PackageF
     public async Task Packages_that_share_no_internals_may_differ()
     {
         feed.AddProject(
-            "apart", Package("Cluster.Hosting", New), Package("Cluster.Buckets", New), Package("Cluster.Journal", Old),
+            "apart", Package("Cluster.Persistence", New), Package("Cluster.Buckets", New), Package("Cluster.Journal", Old),
             Package("Cluster.Sqlite.EntityFrameworkCore", Old), Package(Foreign, Old));
 
         var (output, succeeded) = await feed.BuildAsync("apart");

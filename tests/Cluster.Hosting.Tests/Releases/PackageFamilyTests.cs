@@ -12,8 +12,9 @@ public sealed class PackageFamilyTests
 
     private static readonly (string Owner, string Friend)[] Friendships =
     [
-        .. from owner in BuiltTree.Current.Packages
-           from item in XElement.Load(Repository.Path("src", owner, owner + ".csproj")).Descendants("InternalsVisibleTo")
+        // Cluster.Connections needs no check: every package that depends on it asks for its exact version.
+        .. from owner in BuiltTree.Current.Packages.Except(["Cluster.Connections"])
+           from item in FilesOf(owner).Descendants("InternalsVisibleTo")
            from friend in NamesIn(item).Intersect(BuiltTree.Current.Packages)
            select (owner, friend),
     ];
@@ -30,6 +31,14 @@ public sealed class PackageFamilyTests
             var inside = Friendships.Where(pair => family.Contains(pair.Owner) && family.Contains(pair.Friend));
             Assert.Empty(family.Except(inside.SelectMany(pair => new[] { pair.Owner, pair.Friend })));
         }
+    }
+
+    /// <summary>The project's file, and those that it imports.</summary>
+    private static XElement[] FilesOf(string project)
+    {
+        var file = XElement.Load(Repository.Path("src", project, project + ".csproj"));
+        var imports = file.Descendants("Import").Select(import => Repository.Path("src", project, import.Attribute("Project")!.Value));
+        return [file, .. imports.Select(XElement.Load)];
     }
 
     private static string[] NamesIn(XElement item) => item.Attribute("Include")!.Value.Split(';', StringSplitOptions.TrimEntries);

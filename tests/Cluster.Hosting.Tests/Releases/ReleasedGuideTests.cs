@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
-using Cluster.Node.Configuration;
 using Cluster.Node.Tests;
 using Cluster.Node.Verbs;
+using Cluster.Server.Settings;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -1,13 +1,13 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Cluster.Actors.Membership;
 using Cluster.Commands.Placement;
 using Cluster.Feed;
 using Cluster.Node.Tests.Import;
 using Cluster.Node.Tests.Support;
 using Cluster.Server.Api.Feeds;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.TestSupport;
 using Microsoft.Data.Sqlite;
 using Xunit;

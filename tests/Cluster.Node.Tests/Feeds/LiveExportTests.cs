@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Cluster.Commands.Table;
 using Cluster.Node.Feeds;
 using Cluster.Node.Import;
 using Cluster.Node.Import.Source;

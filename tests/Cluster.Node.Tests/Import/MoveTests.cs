@@ -1,7 +1,7 @@
 using System.Text;
 using Cluster.Commands.Dump;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
-using Cluster.Node.CommandLine;
 using Cluster.Node.Import;
 using Cluster.Node.Import.Source;
 using Cluster.Node.Import.Target;

@@ -1,5 +1,4 @@
 using System.Net;
-using Cluster.Node.Configuration;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Status;

@@ -1,7 +1,7 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Joining;
+using Cluster.Shards.Topology.Bootstrap;
 using Xunit;
 
 namespace Cluster.Node.Tests.Launching;
@@ -86,7 +86,7 @@ public sealed class JoiningTests : IDisposable
         Assert.Equal(["first", "second"], (await _second.StatusAsync(status => status.Nodes.Length > 1)).Nodes.Select(node => node.Name));
         string key = File.ReadAllText(Path.Combine(_first.Data, "keep", "archive.key"));
         string recipients = await _second.VerbAsync("config", "get", "archive.recipients");
-        Assert.Contains($"{Storage.Archive.Age.AgeIdentity.Parse(key).Recipient}", recipients);
+        Assert.Contains($"{Cluster.ObjectStores.Age.AgeIdentity.Parse(key).Recipient}", recipients);
         using var admin = Support.NodeProcess.Start(["nodes"],
         [
             ("XDG_DATA_HOME", Path.Combine(_second.Data, "..")), ("CLUSTER_USER", "admin"),

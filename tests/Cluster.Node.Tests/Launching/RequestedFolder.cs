@@ -1,16 +1,15 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.Topology;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Verify;
+using Cluster.Platform;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Platform;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,4 +1,3 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;

@@ -1,5 +1,6 @@
-using Cluster.Node.Configuration;
 using Cluster.Node.Local;
+using Cluster.Platform.Memory;
+using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Node.Tests.Local;

@@ -1,5 +1,5 @@
-using Cluster.Actors.Membership;
-using Cluster.Storage.Platform;
+using Cluster.Platform;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.TestSupport;
 using Xunit;
 

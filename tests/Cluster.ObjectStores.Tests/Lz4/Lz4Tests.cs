@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using Cluster.ObjectStores.Lz4;
 using Cluster.Storage.Archive.Lz4;
 using Cluster.TestSupport;
 using Cluster.TestSupport.ObjectStores;

@@ -1,6 +1,5 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Upload;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 

@@ -42,5 +42,6 @@ public sealed class AzureStoreTests(Azurite azurite) : HttpStoreTests, IClassFix
         Assert.DoesNotContain("hunter2", error.ToString());
     }
 
-    protected override StoreAddress NewBucket() => StoreAddress.Parse(azurite.Create($"c{Guid.NewGuid():N}")).With(null, azurite.Key);
+    private protected override StoreAddress NewBucket() =>
+        StoreAddress.Parse(azurite.Create($"c{Guid.NewGuid():N}")).With(null, azurite.Key);
 }

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Cluster.Archive.Retention;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Retention;
 using Cluster.Storage.Archive.Stores;
 using Xunit;
 

@@ -3,7 +3,6 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -145,5 +144,5 @@ public sealed class GoogleStoreTests : HttpStoreTests, IDisposable
         }
     }
 
-    protected override StoreAddress NewBucket() => StoreAddress.Parse(_server.Url());
+    private protected override StoreAddress NewBucket() => StoreAddress.Parse(_server.Url());
 }

@@ -1,5 +1,4 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
@@ -55,7 +54,7 @@ public abstract class HttpStoreTests : ObjectStoreConformance
     protected static Task<ObjectStoreException> ListingFailsAsync(IObjectStore store) =>
         Assert.ThrowsAsync<ObjectStoreException>(() => store.ListAsync("").ToListAsync().AsTask());
 
-    protected abstract StoreAddress NewBucket();
+    private protected abstract StoreAddress NewBucket();
 
     private sealed class BadLine() : DelegatingHandler(StoreLocation.DefaultTransport())
     {

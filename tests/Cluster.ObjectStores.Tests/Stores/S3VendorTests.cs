@@ -1,5 +1,5 @@
+using Cluster.Archive.Layout;
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Layout;
 using Cluster.Storage.Archive.Stores;
 using Xunit;
 

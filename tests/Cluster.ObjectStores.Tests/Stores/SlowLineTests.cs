@@ -1,4 +1,3 @@
-using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 using Cluster.TestSupport.ObjectStores;
 using Cluster.TestSupport.Storage;

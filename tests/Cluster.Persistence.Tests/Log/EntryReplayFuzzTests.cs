@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cluster.Persistence.Log;
-using Cluster.Storage;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Records;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
 using Xunit;
 using static Cluster.Replication.Tests.TestMessages;
 

@@ -12,8 +12,8 @@ internal static class PackagedService
 
     private static readonly string[] Packages =
     [
-        "Cluster.Buckets", "Cluster.Client", "Cluster.Client.EntityFrameworkCore", "Cluster.Client.Journal", "Cluster.Feed",
-        "Cluster.Journal", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore", "Cluster.Storage",
+        "Cluster.Buckets", "Cluster.Client", "Cluster.Client.EntityFrameworkCore", "Cluster.Client.Journal", "Cluster.Connections",
+        "Cluster.Feed", "Cluster.Journal", "Cluster.Platform", "Cluster.Sqlite.Client", "Cluster.Sqlite.EntityFrameworkCore",
     ];
 
     /// <summary>Returns the path of the program.</summary>

@@ -1,5 +1,5 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Scenarios.Harness;
-using Cluster.Storage.Archive.Age;
 using Xunit;
 
 namespace Cluster.Scenarios.Health;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Cluster.ObjectStores.Age;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Releases;
-using Cluster.Storage.Archive.Age;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Cluster.Node.Configuration;
 using Cluster.Scenarios.Harness;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Daemon.Configuration;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Cluster.ObjectStores.Age;
 using Cluster.Scenarios.Harness;
 using Cluster.Sqlite;
-using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;

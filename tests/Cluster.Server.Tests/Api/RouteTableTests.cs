@@ -1,12 +1,9 @@
 using System.Text.RegularExpressions;
 using Cluster.Actors.Peers.Requests;
-using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Node.Resp;
-using Cluster.Server.Api;
 using Cluster.Server.Api.OpenApi;
-using Cluster.Server.Hosting;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Http;
+using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;

@@ -1,10 +1,10 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
 using Cluster.Server.Buckets;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.PageLogs;
 using Cluster.TestSupport;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka;
 using Akka.Actor;
-using Cluster.Node.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,10 +1,9 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Topology;
 using Cluster.Storage.Time;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Cluster.Actors;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage.Time;
 using Xunit;
 

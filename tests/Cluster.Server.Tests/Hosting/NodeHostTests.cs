@@ -1,7 +1,6 @@
 using System.Net;
 using Akka.Configuration;
 using Akka.Dispatch;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.Health;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

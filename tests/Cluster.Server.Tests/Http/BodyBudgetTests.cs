@@ -1,6 +1,7 @@
 using System.Text;
-using Cluster.Actors.PageLogs;
+using Cluster.Platform.Memory;
 using Cluster.Server.Http;
+using Cluster.Shards.PageLogs;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 

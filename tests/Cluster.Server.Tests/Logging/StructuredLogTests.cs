@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Node.Hosting;
+using Cluster.Server.Logging;
 using Cluster.Shards.Contracts;
 using Microsoft.Extensions.Logging;
 using Xunit;

@@ -1,8 +1,8 @@
-using Cluster.Actors.PageLogs;
-using Cluster.Actors.Shards;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Xunit;
 using static Cluster.Server.Tests.Sqlite.TestDatabase;
 

@@ -1,9 +1,12 @@
 using System.Buffers;
 using System.Text;
-using Cluster.Node.Resp;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Tests.Support;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Cluster.Node.Resp;
+using Cluster.Platform.Memory;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Xunit;

@@ -1,4 +1,5 @@
-using Cluster.Node.Resp;
+using Cluster.Platform.Memory;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Xunit;

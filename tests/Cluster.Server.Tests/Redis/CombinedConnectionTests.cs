@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using System.Text;
-using Cluster.Actors.Dispatch;
-using Cluster.Node.Resp;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis;

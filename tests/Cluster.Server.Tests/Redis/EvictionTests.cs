@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Cluster.Commands.Table;
+using Cluster.Platform.Memory;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Status;
 using Xunit;

@@ -1,3 +1,4 @@
+using Cluster.Platform.Memory;
 using Cluster.Server.Tests.Support;
 using Xunit;
 

@@ -1,8 +1,7 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Moves;
 using Xunit;
 

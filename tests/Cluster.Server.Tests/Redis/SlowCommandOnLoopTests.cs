@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Resp;
 using Cluster.Server.Hosting.Network.Loops;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis;

@@ -1,6 +1,6 @@
-using Cluster.Actors.Shards;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,9 +1,10 @@
 using System.Diagnostics;
-using Cluster.Actors.Shards;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis;

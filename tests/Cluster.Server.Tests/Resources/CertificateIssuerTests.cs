@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.Server.Tests.Support;
 using Cluster.TestSupport;

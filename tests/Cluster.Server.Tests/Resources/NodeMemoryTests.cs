@@ -1,4 +1,4 @@
-using Cluster.Node.Configuration;
+using Cluster.Platform.Memory;
 using Cluster.Server.Resources;
 using Xunit;
 

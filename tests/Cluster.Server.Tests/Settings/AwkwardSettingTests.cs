@@ -1,6 +1,4 @@
-using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Support;
-using Cluster.Server.Settings;
 using Cluster.TestSupport;
 using Xunit;
 

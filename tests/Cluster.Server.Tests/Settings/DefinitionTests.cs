@@ -1,4 +1,3 @@
-using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;

@@ -1,6 +1,7 @@
-using Cluster.Actors.Shards;
-using Cluster.Node.Resp;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Status;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;
@@ -35,7 +36,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
     [InlineData(KeyScope.Cluster, "CLUSTER NODES", 3)]
     [InlineData(KeyScope.Node, "PING", 1)]
     [InlineData(KeyScope.Node, "CLUSTER SCOPE cluster", 3)]
-    public async Task Each_node_lists_all_keys_or_only_its_own(KeyScope setting, string greeting, int times, int? listed = null)
+    internal async Task Each_node_lists_all_keys_or_only_its_own(KeyScope setting, string greeting, int times, int? listed = null)
     {
         int size = 0;
         var seen = new List<string>();

@@ -1,5 +1,4 @@
 using Cluster.Server.Api.Keys;
-using Cluster.Server.Settings;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;

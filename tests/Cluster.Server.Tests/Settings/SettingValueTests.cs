@@ -1,6 +1,4 @@
 using System.Text;
-using Cluster.Node.Configuration;
-using Cluster.Server.Settings;
 using Cluster.TestSupport;
 using Xunit;
 

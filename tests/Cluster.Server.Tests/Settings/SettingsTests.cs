@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
+using Cluster.Replication;
 using Cluster.Storage.Log;
 using Cluster.TestSupport;
 using Xunit;

@@ -1,7 +1,4 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Configuration;
-using Cluster.Node.Resp;
-using Cluster.Server.Settings;
+using Cluster.Replication;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;

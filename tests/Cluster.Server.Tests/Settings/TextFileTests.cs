@@ -1,8 +1,6 @@
 using System.Text;
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
-using Cluster.Server.Settings;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.TestSupport;
 using Xunit;

@@ -1,5 +1,4 @@
-using Cluster.Node.Configuration;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;

@@ -1,6 +1,6 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.PageLogs;
 using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Server.Tests.Sqlite.TestDatabase;

@@ -1,12 +1,10 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
-using Cluster.Node;
-using Cluster.Node.Configuration;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.Sqlite.Sql;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.PageLogs;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,8 +1,7 @@
-using Cluster.Actors.PageLogs;
-using Cluster.Actors.Shards;
-using Cluster.Node.SqliteCluster;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.PageLogHosting;
+using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Sqlite.Capture;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

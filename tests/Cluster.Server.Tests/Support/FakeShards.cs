@@ -1,8 +1,12 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Execution;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Tests.Support;
 

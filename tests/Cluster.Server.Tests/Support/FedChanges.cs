@@ -1,9 +1,10 @@
 using System.Text;
-using Cluster.Actors.Slots;
 using Cluster.Commands.Notes;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
-using Cluster.Storage;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 
 namespace Cluster.Server.Tests.Support;
 

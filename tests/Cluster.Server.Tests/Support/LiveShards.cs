@@ -1,12 +1,20 @@
 using Akka.Actor;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Resp;
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
+using Cluster.Replication;
+using Cluster.Server.Backend;
 using Cluster.Shards.Batches;
-using Cluster.Storage;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Cluster.TestSupport;
 
@@ -54,7 +62,7 @@ internal sealed class LiveShards : IAsyncDisposable
                 ClusterId = Guid.NewGuid(),
                 Environment = environment,
                 StateFile = states,
-                Initial = new Cluster.Actors.Shards.Core.Configuration(Lsn.None, [new Member(_services.NodeId, 1)], []),
+                Initial = new Configuration(Lsn.None, [new Member(_services.NodeId, 1)], []),
                 SegmentBytes = 1 << 20,
                 BufferBytes = bufferBytes,
                 AdjustStore = store => store with { Memory = memory ?? store.Memory },

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Cluster.Storage.Levels;
 using Microsoft.Extensions.Logging.Abstractions;
 

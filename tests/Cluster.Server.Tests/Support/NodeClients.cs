@@ -1,3 +1,4 @@
+using Cluster.Platform.Memory;
 using Xunit;
 
 namespace Cluster.Server.Tests.Support;

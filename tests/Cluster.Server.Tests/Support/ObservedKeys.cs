@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Tests.Support;

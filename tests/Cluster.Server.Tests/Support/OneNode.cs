@@ -1,4 +1,4 @@
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Xunit;
 
 namespace Cluster.Server.Tests.Support;

@@ -1,11 +1,12 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Replication;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis;
+using Cluster.Server.Settings;
+using Cluster.Shards.Threads;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Tests.Support;
 

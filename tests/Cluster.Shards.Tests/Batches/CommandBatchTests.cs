@@ -1,6 +1,6 @@
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Wire;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -46,7 +46,7 @@ public sealed class CommandBatchTests
         batch.Add(CommandKind.Set, "key"u8, "value"u8);
         Assert.False(Copy(batch).HasStamp);
         var session = Cluster.Storage.Sessions.SessionId.Create(birth: 1_000, random: 7);
-        batch.Stamp = new Cluster.Storage.SessionStamp(session, 3);
+        batch.Stamp = new SessionStamp(session, 3);
         var copy = Copy(batch);
         Assert.Equal((batch.Stamp, false, false, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.IsExplicit, copy.ReadOnly));
         batch.Attempt.MayBeAppended = true;

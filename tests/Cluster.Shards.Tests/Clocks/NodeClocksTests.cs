@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
 using Cluster.Storage.Time;
 using Cluster.TestSupport.Storage;
 using Xunit;

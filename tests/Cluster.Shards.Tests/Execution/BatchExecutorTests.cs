@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Tests.Support;
 using Xunit;

@@ -1,9 +1,9 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;
 

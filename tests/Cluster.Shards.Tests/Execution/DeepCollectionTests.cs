@@ -1,8 +1,5 @@
 using System.Globalization;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,11 +1,8 @@
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Notes;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Cluster.TestSupport;
 using Xunit;

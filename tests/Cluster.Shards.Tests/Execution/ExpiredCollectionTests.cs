@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Tests.Support;
 using Xunit;
@@ -67,7 +65,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
     }
 
     [Theory, InlineData(0.5, ReplyKind.Array), InlineData(1, ReplyKind.Nil)]
-    public void EXEC_fails_once_a_field_of_a_watched_hash_has_expired(double seconds, ReplyKind reply)
+    internal void EXEC_fails_once_a_field_of_a_watched_hash_has_expired(double seconds, ReplyKind reply)
     {
         var appender = new BatchAppender(Store, Node.Services.Hybrid, WritePolicy.Quorum);
         var (watch, exec) = (Batch(CommandKind.Watch, "mixed"u8), Batch(CommandKind.Count));

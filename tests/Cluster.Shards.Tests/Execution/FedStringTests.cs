@@ -1,7 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Upkeep.Expiry;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Time;
 using Xunit;

@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Xunit;

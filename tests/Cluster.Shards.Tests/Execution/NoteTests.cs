@@ -1,8 +1,6 @@
-using Cluster.Actors.Shards;
 using Cluster.Commands.Notes;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Upkeep.Expiry;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Time;
 using Xunit;

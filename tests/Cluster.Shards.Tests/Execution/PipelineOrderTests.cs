@@ -1,5 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 
@@ -121,7 +122,7 @@ public sealed class PipelineOrderTests : ShardTestKit
     [InlineData(CommandKind.Get)]
     [InlineData(CommandKind.GetDelete)]
     [Trait("Guarantee", "G25")]
-    public async Task A_transfer_finishes_a_forward_that_waits_for_the_disk(CommandKind cold)
+    internal async Task A_transfer_finishes_a_forward_that_waits_for_the_disk(CommandKind cold)
     {
         using var shards = Start(nodes: 3, electionSeconds: 2);
         var leader = await WithColdValues(shards);

@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

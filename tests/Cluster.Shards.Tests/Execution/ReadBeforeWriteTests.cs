@@ -1,6 +1,7 @@
-using Cluster.Actors.Shards;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Execution;
@@ -185,7 +186,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         private readonly ManualResetEventSlim _open = new();
         private readonly ManualResetEventSlim _entered = new();
 
-        public Gate(IBlockingWorkers workers, bool scans = false)
+        internal Gate(IBlockingWorkers workers, bool scans = false)
         {
             Assert.True(scans ? workers.TryRunScan(this) : workers.TryRun(this));
             Assert.True(_entered.Wait(Patience));

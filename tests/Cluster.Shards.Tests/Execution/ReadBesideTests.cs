@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

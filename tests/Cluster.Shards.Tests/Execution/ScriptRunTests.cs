@@ -1,7 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Replica;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Execution;

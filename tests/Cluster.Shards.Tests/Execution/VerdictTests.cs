@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;

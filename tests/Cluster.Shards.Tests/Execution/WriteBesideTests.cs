@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Commands.Import;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Tests.Support;

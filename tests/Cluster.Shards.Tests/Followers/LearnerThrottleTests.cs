@@ -1,6 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Followers;
+using Cluster.Shards.Replica;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,6 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage;
 using Cluster.TestSupport.Storage;

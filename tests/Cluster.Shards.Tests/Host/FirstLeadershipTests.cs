@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime;
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Host;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host;

@@ -1,9 +1,10 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Execution;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host;

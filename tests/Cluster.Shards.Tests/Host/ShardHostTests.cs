@@ -1,11 +1,11 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Host;
+using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Actors.PageLogs;
+using Cluster.Commands.Collections;
+using Cluster.Platform.Checksums;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage.Checksums;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;

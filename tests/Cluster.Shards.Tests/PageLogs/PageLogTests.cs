@@ -1,8 +1,6 @@
 using System.Text;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.PageLogs;

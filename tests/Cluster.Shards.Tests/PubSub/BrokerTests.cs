@@ -1,7 +1,7 @@
 using System.Text;
-using Cluster.Actors.PubSub;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Collections;
 using Cluster.Shards.PubSub;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Shards.Tests.PubSub;

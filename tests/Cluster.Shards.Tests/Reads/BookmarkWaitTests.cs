@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Tests.Support;
 using Xunit;

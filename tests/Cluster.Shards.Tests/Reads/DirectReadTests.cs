@@ -1,9 +1,7 @@
 using System.Globalization;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Commands;
+using Cluster.Commands.Table;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Reads;
@@ -209,7 +207,7 @@ public sealed class DirectReadTests : ShardTestKit
     [InlineData(1, ReadMode.Quorum)]
     [InlineData(3, ReadMode.Quorum)]
     [InlineData(3, ReadMode.Lease)]
-    public async Task Readers_on_many_threads_see_whole_and_current_writes_across_merges_and_reopening(int nodes, ReadMode mode)
+    internal async Task Readers_on_many_threads_see_whole_and_current_writes_across_merges_and_reopening(int nodes, ReadMode mode)
     {
         const int writers = 3, readers = 4, restarts = 2;
         using var shards = await Start(nodes, mode);

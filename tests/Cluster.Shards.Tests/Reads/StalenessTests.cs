@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Reads;

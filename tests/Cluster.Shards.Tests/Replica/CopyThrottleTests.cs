@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Replica;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

@@ -1,9 +1,10 @@
 using Akka.Event;
 using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Resharding;

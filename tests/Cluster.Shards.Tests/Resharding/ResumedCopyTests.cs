@@ -1,6 +1,7 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Resharding;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Xunit;
 

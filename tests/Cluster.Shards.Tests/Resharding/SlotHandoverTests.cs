@@ -1,8 +1,10 @@
 using Cluster.Shards.Resharding;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Resharding;

@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Commands.Import;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Scripting;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.PageLogs;

@@ -1,6 +1,6 @@
-using Cluster.Actors.Slots;
+using Cluster.Commands.Placement;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Slots;
 using Xunit;
@@ -12,7 +12,7 @@ public sealed class ReplicaSlotsTests() : PartTestKit(walKeepBytes: 0)
     [Theory]
     [InlineData(true, SlotVerdict.Done)]
     [InlineData(false, SlotVerdict.OutcomeUnknown)]
-    public void A_creation_gets_its_reply_at_the_commit_or_at_the_end_of_the_leadership(bool commits, SlotVerdict verdict)
+    internal void A_creation_gets_its_reply_at_the_commit_or_at_the_end_of_the_leadership(bool commits, SlotVerdict verdict)
     {
         Lead();
         Parts.Slots.Serve(new CreateSlot("feed", ReplicationSlotKind.Consumer, Lsn.None), Node, Now);

@@ -1,7 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Cluster.Actors.Slots;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Slots;
@@ -12,7 +11,7 @@ public sealed class DamagedFeedTests : ShardTestKit
     [Theory]
     [InlineData(3, ReadVerdict.Done)]
     [InlineData(1, ReadVerdict.Damaged)]
-    public async Task A_reader_waits_for_the_repair_of_a_record_or_is_told_of_the_damage(int nodes, ReadVerdict expected)
+    internal async Task A_reader_waits_for_the_repair_of_a_record_or_is_told_of_the_damage(int nodes, ReadVerdict expected)
     {
         using var shards = new TestShards(Sys, nodes, bufferBytes: 64 << 10);
         shards.StartAll();

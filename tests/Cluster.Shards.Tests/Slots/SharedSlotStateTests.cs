@@ -1,4 +1,3 @@
-using Cluster.Actors.Slots;
 using Cluster.Shards.Slots;
 using Xunit;
 

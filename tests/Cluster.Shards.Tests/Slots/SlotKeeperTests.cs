@@ -1,9 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
 using Cluster.Shards.Retention;
 using Cluster.Shards.Slots;
-using Cluster.Storage;
+using Cluster.Shards.Status;
 using Cluster.Storage.Slots;
 using Xunit;
 

@@ -1,8 +1,7 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Slots;
 using Xunit;
 

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Status;

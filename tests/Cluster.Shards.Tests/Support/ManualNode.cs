@@ -1,8 +1,11 @@
-using Cluster.Actors.Peers.Parking;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
-using Cluster.Storage;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
@@ -65,7 +68,7 @@ internal sealed class ManualNode : IShardPeers, IShardMailbox, IShardLogger, ISh
     public ShardServices Services { get; }
 
     /// <summary>Null: the other nodes always confirm this node's topology.</summary>
-    public Actors.Topology.ShardMembersMap? Reports { get; set; }
+    public ShardMembersMap? Reports { get; set; }
 
     public ShardCell Cell => Services.Directory[0];
 

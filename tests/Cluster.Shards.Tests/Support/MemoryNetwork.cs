@@ -1,8 +1,11 @@
 using Akka.Actor;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Tests.Support;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
-using Cluster.Actors.Peers.Parking;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica.Parking;
 
 namespace Cluster.Shards.Tests.Support;

@@ -1,10 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
-using Cluster.Shards.Execution;
 using Cluster.Shards.Host;
 using Cluster.Shards.Replica;
-using Cluster.Storage;
+using Cluster.Storage.Store;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Support;
@@ -14,7 +10,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
 {
     private protected static readonly Guid Self = ManualNode.Self, Second = ManualNode.Second, Third = ManualNode.Third;
 
-    protected PartTestKit(ShardSettings? settings = null, long walKeepBytes = 1L << 30, TimeSpan? skewMax = null)
+    private protected PartTestKit(ShardSettings? settings = null, long walKeepBytes = 1L << 30, TimeSpan? skewMax = null)
     {
         Node = new ManualNode(settings, walKeepBytes, skewMax);
         var opening = Node.Local.OpenAsync();
@@ -40,9 +36,9 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
 
     private protected EffectExecutor Effects { get; }
 
-    protected ReplicaCore Core { get; }
+    private protected ReplicaCore Core { get; }
 
-    protected ShardStore Store => Node.Local.Store;
+    private protected ShardStore Store => Node.Local.Store;
 
     protected long Now => Node.Now;
 
@@ -52,7 +48,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
     /// <summary>What the parts have posted, up to the last <see cref="EndTurn"/>.</summary>
     protected List<object> Posted { get; } = [];
 
-    public void Completed(CommandBatch batch) => Replies.Add(TestClient.Text(batch, 0));
+    void IBatchOwner.Completed(CommandBatch batch) => Replies.Add(TestClient.Text(batch, 0));
 
     public void Dispose()
     {
@@ -60,7 +56,7 @@ public abstract class PartTestKit : IDisposable, IBatchOwner
         GC.SuppressFinalize(this);
     }
 
-    protected CommandBatch Batch(
+    private protected CommandBatch Batch(
         CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
         var batch = CommandBatch.Rent();

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Support;

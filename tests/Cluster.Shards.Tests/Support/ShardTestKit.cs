@@ -1,5 +1,5 @@
 using Akka.TestKit.Xunit2;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Support;

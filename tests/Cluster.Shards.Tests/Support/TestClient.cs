@@ -1,7 +1,11 @@
 using System.Buffers.Binary;
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Sessions;
 
 namespace Cluster.Shards.Tests.Support;
 

@@ -1,13 +1,23 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Cluster.Actors.Peers;
 using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Time;
+using Cluster.Platform.Threading;
+using Cluster.Replication;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Cluster.TestSupport.Storage;
 

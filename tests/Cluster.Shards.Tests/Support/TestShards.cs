@@ -1,5 +1,7 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Tests.Support;
 

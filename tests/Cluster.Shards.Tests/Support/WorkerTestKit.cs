@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Xunit;
 
@@ -8,7 +6,7 @@ namespace Cluster.Shards.Tests.Support;
 /// <summary>A leader whose workers run when the test says so. What has left the log's buffer of 64 KiB is on disk.</summary>
 public abstract class WorkerTestKit : PartTestKit
 {
-    protected WorkerTestKit(ShardSettings settings) : base(settings) => Lead();
+    private protected WorkerTestKit(ShardSettings settings) : base(settings) => Lead();
 
     protected int Fetches { get; private set; }
 
@@ -17,7 +15,7 @@ public abstract class WorkerTestKit : PartTestKit
     /// <summary>Submits a command on a connection of its own.</summary>
     protected Client Send(params string[] command) => Send(batch => TestClient.AddCall(batch, command));
 
-    protected Client Send(Action<CommandBatch> fill)
+    private protected Client Send(Action<CommandBatch> fill)
     {
         var (client, batch) = (new Client(), CommandBatch.Rent());
         (batch.Owner, batch.Progress.SubmittedAt) = (client, Now);
@@ -76,6 +74,6 @@ public abstract class WorkerTestKit : PartTestKit
     {
         public string? Reply { get; private set; }
 
-        public void Completed(CommandBatch batch) => Reply = TestClient.Text(batch, 0);
+        void IBatchOwner.Completed(CommandBatch batch) => Reply = TestClient.Text(batch, 0);
     }
 }

@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Reports;
 using Xunit;

@@ -1,6 +1,4 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
-using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology;

@@ -1,5 +1,5 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Topology.Bootstrap;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology;

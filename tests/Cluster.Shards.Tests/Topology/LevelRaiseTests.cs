@@ -1,6 +1,5 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.Wire;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Slots;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology;

@@ -1,11 +1,8 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Moves;
-using Cluster.Storage;
+using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology;
@@ -49,7 +46,7 @@ public sealed class ReaderTopologyTests
     [InlineData(AdminOperation.Role, 1, Reader.AllDatabases, "would lose a copy")]
     [InlineData(AdminOperation.AddVoter, 4, 0, "is a reader")]
     [InlineData(AdminOperation.Forget, 4, 0, "CLUSTER DRAIN n3 first")]
-    public void An_order_that_takes_a_reader_for_a_voter_is_refused(AdminOperation verb, int node, int argument, string error) =>
+    internal void An_order_that_takes_a_reader_for_a_voter_is_refused(AdminOperation verb, int node, int argument, string error) =>
         Assert.Contains(error, Apply(WithReader(voters: 3), verb, node, argument).Error);
 
     [Fact]

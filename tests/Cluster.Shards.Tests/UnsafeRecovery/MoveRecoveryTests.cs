@@ -1,5 +1,3 @@
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage.Keys;

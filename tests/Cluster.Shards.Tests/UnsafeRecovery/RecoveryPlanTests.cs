@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.UnsafeRecovery;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Shards.Tests.UnsafeRecovery;
@@ -96,7 +94,7 @@ public sealed class RecoveryPlanTests
     [Theory]
     [InlineData(90, ShardRecoveryKind.KeepsQuorum)]
     [InlineData(110, ShardRecoveryKind.GoesOn)]
-    public void A_learner_counts_for_a_quorum_only_if_a_newer_log_has_promoted_it(long learnerLsn, ShardRecoveryKind fate)
+    internal void A_learner_counts_for_a_quorum_only_if_a_newer_log_has_promoted_it(long learnerLsn, ShardRecoveryKind fate)
     {
         var voter = new SurvivorReport(Id(0), Topology, [new HeldShard(0, 3, 100, 0, 0, true, [Id(0), Id(1), Id(2)])]);
         var learner = new SurvivorReport(Id(1), Topology, [new HeldShard(0, 3, learnerLsn, 0, 0, true, [Id(0), Id(2)])]);

@@ -1,7 +1,5 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.UnsafeRecovery;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.UnsafeRecovery;

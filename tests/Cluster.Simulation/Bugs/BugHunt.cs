@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.PlantedBugs;
 using Cluster.Simulation.Scripts;
 using Cluster.Simulation.World;

@@ -1,21 +1,16 @@
-using Cluster.Actors.Peers;
-using Cluster.Actors.Peers.Parking;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
 using Cluster.PlantedBugs;
-using Cluster.Shards.Batches;
+using Cluster.Platform.Files;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Upkeep.Eviction;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Sessions;
@@ -58,7 +53,7 @@ internal sealed class BugInjector(SimulationOptions options)
             return;
         foreach (string name in node.Disk.Files.ListFiles(Folder))
             node.Disk.Files.Delete($"{Folder}/{name}");
-        node.Disk.Files.Open($"{Folder}/{SharedMarker.FileName}", Storage.Files.FileOpening.Create).Dispose();
+        node.Disk.Files.Open($"{Folder}/{SharedMarker.FileName}", FileOpening.Create).Dispose();
     }
 
     /// <summary>Block checksums that agree with the damaged bytes let every point read pass, as if it did not compare them.</summary>

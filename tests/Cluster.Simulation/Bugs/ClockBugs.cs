@@ -1,4 +1,4 @@
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Bugs;

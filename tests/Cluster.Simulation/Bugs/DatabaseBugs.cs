@@ -1,12 +1,9 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Bugs;

@@ -1,15 +1,16 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
+using Cluster.Commands.Execution;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Resharding;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Simulation.Bugs;

@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.Loader;
-using Cluster.Actors.Shards.Core;
 using Cluster.PlantedBugs;
 
 namespace Cluster.Simulation.Bugs;

@@ -1,6 +1,4 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.PlantedBugs;
 using Cluster.Shards.Execution;
 using Cluster.Simulation.Clients;

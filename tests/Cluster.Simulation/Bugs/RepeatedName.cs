@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Scripts;
 using Cluster.Storage.Sessions;

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Checks;

@@ -1,6 +1,8 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Shards.Status;
 using Cluster.Simulation.World;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Simulation.Checks;

@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Simulation.Checks;
 

@@ -1,9 +1,11 @@
 using System.Text;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Placement;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Slots;
 

@@ -1,5 +1,6 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Pages;
 

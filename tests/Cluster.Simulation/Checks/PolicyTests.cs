@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Xunit;
 
 namespace Cluster.Simulation.Checks;

@@ -1,9 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.Checks;
 

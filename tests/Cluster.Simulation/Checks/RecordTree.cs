@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards.Core;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Store;
 
 namespace Cluster.Simulation.Checks;
 

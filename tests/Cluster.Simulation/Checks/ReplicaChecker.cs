@@ -1,14 +1,14 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Replica;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Simulation.Checks;
 

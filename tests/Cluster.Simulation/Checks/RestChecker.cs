@@ -1,7 +1,6 @@
 using Cluster.Shards.Status;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.Checks;
 

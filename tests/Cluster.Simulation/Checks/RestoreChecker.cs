@@ -1,6 +1,7 @@
 using Cluster.Archive.Moves;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Resharding;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Platform.Checksums;
 using Cluster.Shards.Resharding;
-using Cluster.Storage;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Time;
 

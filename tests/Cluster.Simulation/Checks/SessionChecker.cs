@@ -1,6 +1,5 @@
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Sessions;
 
 namespace Cluster.Simulation.Checks;

@@ -1,9 +1,6 @@
 using System.Numerics;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.Checks;
 

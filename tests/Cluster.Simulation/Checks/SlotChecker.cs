@@ -1,7 +1,6 @@
 using Cluster.Shards.Slots;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Checks;

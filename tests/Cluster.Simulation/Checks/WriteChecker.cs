@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage.Keys.Pages;

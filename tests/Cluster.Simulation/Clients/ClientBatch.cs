@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

@@ -1,6 +1,5 @@
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Checks;

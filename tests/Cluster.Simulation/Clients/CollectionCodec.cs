@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using Cluster.Actors.Shards;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Simulation.Clients;
 

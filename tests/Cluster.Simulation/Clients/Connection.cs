@@ -1,5 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

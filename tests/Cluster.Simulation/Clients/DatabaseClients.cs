@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Clients;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Commands;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Simulation.Clients;
 

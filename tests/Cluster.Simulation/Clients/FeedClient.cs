@@ -1,8 +1,6 @@
-using Cluster.Actors.Slots;
 using Cluster.Shards.Slots;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Clients;

@@ -1,3 +1,4 @@
+using Cluster.Commands.SortedSets;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.World;
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-
 namespace Cluster.Simulation.Clients;
 
 internal enum OperationKind : byte

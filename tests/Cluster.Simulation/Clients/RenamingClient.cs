@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Commands.Protocol;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Clients;

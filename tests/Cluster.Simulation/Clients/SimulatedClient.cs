@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Simulation.World;
 using Cluster.Storage.Sessions;
 

@@ -1,6 +1,5 @@
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.Shards;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Threads;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 

@@ -1,8 +1,7 @@
-using Cluster.Actors.Slots;
+using Cluster.Platform.Checksums;
+using Cluster.Shards.Slots;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Simulation.Clients;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
 
 namespace Cluster.Simulation.Clients;
 

@@ -1,11 +1,11 @@
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
+using Cluster.Storage.Store;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Simulation.Faults;

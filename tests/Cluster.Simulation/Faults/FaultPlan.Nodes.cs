@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.Faults;

@@ -1,8 +1,6 @@
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.State;
 
 namespace Cluster.Simulation.Faults;

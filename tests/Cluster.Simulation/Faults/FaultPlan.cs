@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 

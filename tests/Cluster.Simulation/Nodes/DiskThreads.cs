@@ -1,6 +1,6 @@
+using Cluster.Platform.Threading;
 using Cluster.Simulation.World;
-using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Simulation.Nodes;
 

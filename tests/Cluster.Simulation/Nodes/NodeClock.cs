@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Shards.Clocks;
 using Cluster.Simulation.World;
 

@@ -1,12 +1,16 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Time;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Reports;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage.Integrity.Scrubbing;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -37,7 +41,7 @@ internal sealed class NodeProcess
         node.Clock.Process = this;
         _threads = new DiskThreads(world, this);
         // The cache is so small that it both hits and evicts.
-        var cache = new Cluster.Storage.Keys.CollectionCache(8 << 10, 32 << 10);
+        var cache = new CollectionCache(8 << 10, 32 << 10);
         var scrub = world.Settings.DamagesFiles ? new Scrub(node.Clock, 1 << 20, TimeSpan.FromSeconds(3)) : null;
         var environment = node.Disk.Environment(_threads, node.Clock) with { Cache = cache, Scrub = scrub };
         if (world.Settings.FillsDisks)

@@ -1,19 +1,19 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Upkeep.Eviction;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Simulation.Nodes;
 

@@ -1,9 +1,12 @@
-using Cluster.Actors.Shards;
+using Cluster.Platform.Files;
+using Cluster.Platform.Threading;
 using Cluster.Simulation.World;
 using Cluster.Storage;
-using Cluster.Storage.Files;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Simulation.Nodes;

@@ -1,9 +1,8 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Time;
+using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
 

@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
 using Cluster.Commands.Placement;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Status;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Nodes;

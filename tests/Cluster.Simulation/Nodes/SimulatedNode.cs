@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.World;
 using Cluster.Storage.State;

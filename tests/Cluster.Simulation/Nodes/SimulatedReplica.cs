@@ -1,13 +1,11 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Slots;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.World;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Simulation.Nodes;

@@ -1,7 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
 using Cluster.Shards.Retention;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Nodes;

@@ -1,9 +1,7 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Wire;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

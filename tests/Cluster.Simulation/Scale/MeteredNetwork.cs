@@ -1,8 +1,7 @@
 using Akka.Actor;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

@@ -1,9 +1,9 @@
 using System.Text;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Simulation.Scale;
 

@@ -1,5 +1,4 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Moves;
 using Cluster.Simulation.World;
 using Xunit;

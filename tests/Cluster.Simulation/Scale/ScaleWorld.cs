@@ -1,10 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
-using Cluster.Actors;
-using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
+using Cluster.Shards.Status;
 using Cluster.Simulation.World;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Simulation.Scale;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
 using Cluster.Simulation.World;
 
 namespace Cluster.Simulation.Scale;

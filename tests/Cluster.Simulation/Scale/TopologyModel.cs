@@ -1,14 +1,12 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Topology;
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Placement;
 using Cluster.Shards.Topology.Reports;
-using Cluster.Storage;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Simulation.Scale;
 

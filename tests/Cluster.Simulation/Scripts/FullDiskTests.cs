@@ -1,5 +1,4 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

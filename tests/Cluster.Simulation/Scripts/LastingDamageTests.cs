@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Numerics;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Slots;

@@ -1,8 +1,5 @@
-using Cluster.Actors.Membership.Recovery;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Shards.Batches;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
 using Cluster.Storage.State;

@@ -1,5 +1,4 @@
 using Cluster.Actors.Peers;
-using Cluster.Shards.Topology;
 using Xunit;
 
 namespace Cluster.Simulation.Scripts;

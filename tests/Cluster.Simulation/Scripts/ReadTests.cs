@@ -1,5 +1,4 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
@@ -29,7 +28,7 @@ public sealed class ReadTests(ITestOutputHelper output)
     [Theory, Trait("Guarantee", "G16")]
     [InlineData(ReadMode.Quorum, false)]
     [InlineData(ReadMode.Lease, true)]
-    public void A_frozen_clock_makes_a_read_stale_only_under_a_lease(ReadMode reads, bool isStale) =>
+    internal void A_frozen_clock_makes_a_read_stale_only_under_a_lease(ReadMode reads, bool isStale) =>
         Script.Run(ReadCases.Quorum with { Reads = reads }, script =>
             Assert.Equal(isStale, new ReadCases(script).AfterFreeze(OperationKind.Get).Result == 0));
 

@@ -1,11 +1,12 @@
 using System.Text;
 using Cluster.Actors.Peers;
 using Cluster.Commands.Hashes;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Status;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using Xunit;
 
 namespace Cluster.Simulation.Scripts;

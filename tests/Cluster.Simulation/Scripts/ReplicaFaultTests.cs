@@ -1,6 +1,6 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;

@@ -1,12 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
+using Cluster.Shards.Slots;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Slots;
 using Cluster.TestSupport;

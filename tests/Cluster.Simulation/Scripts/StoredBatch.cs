@@ -1,7 +1,5 @@
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
-using Cluster.Storage;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Segments;
 
 namespace Cluster.Simulation.Scripts;

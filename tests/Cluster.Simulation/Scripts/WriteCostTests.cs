@@ -1,6 +1,4 @@
 using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Nodes;
 using Cluster.Simulation.World;
@@ -90,7 +88,7 @@ public sealed class WriteCostTests(ITestOutputHelper output)
     [Theory]
     [InlineData(PeerItemKind.Pull, DrawnSettings.HeartbeatMicros)]
     [InlineData(PeerItemKind.PullAnswer, DrawnSettings.HeartbeatMicros * 5 / 2)]
-    public void A_write_commits_in_time_if_both_followers_lose_a_message(PeerItemKind kind, long micros) => Script.Run(Quiet, script =>
+    internal void A_write_commits_in_time_if_both_followers_lose_a_message(PeerItemKind kind, long micros) => Script.Run(Quiet, script =>
     {
         Prepare(script, FastSync, FastSync);
         HashSet<(int, int)> links = [];

@@ -1,12 +1,11 @@
 using System.Reflection;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Followers;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Parking;
 using Cluster.Simulation.Clients;
 using Cluster.Storage.Integrity.Mending;
 

@@ -1,12 +1,12 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Slots;
 using Cluster.Commands.Collections;
 using Cluster.Commands.Strings;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Slots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Simulation.World;
 

@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.World;
 

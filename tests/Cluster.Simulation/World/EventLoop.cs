@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Simulation.World;
 
 /// <summary>Something that happens at a moment of virtual time.</summary>

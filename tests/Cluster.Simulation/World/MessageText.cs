@@ -1,9 +1,4 @@
 using System.Reflection;
-using Cluster.Actors.Peers;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.World;
 

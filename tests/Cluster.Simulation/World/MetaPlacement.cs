@@ -1,10 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Topology.Placement;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage;
 using Cluster.Storage.Levels;
 
 namespace Cluster.Simulation.World;

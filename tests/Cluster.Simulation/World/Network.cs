@@ -1,4 +1,4 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 using Cluster.Simulation.Nodes;
 
 namespace Cluster.Simulation.World;

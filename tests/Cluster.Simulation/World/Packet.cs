@@ -1,8 +1,7 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
-using Cluster.Actors.Time;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Nodes;
 

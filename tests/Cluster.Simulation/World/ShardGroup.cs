@@ -1,5 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Status;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Nodes;
 

@@ -2,15 +2,13 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards.Core;
 using Cluster.PlantedBugs;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Simulation.Bugs;
 using Cluster.Simulation.Checks;
 using Cluster.Simulation.Clients;
 using Cluster.Simulation.Faults;
 using Cluster.Simulation.Nodes;
-using Cluster.Storage;
 
 namespace Cluster.Simulation.World;
 

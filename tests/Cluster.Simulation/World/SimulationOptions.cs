@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.PlantedBugs;
 using Cluster.Shards.Status;
 using Cluster.Simulation.Bugs;

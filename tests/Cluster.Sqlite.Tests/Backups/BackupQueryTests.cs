@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Age;
+using Cluster.ObjectStores.Age;
 using Microsoft.Data.Sqlite;
 using Xunit;
 

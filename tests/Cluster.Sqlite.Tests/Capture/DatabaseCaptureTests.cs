@@ -1,5 +1,4 @@
 using Cluster.Sqlite.Capture;
-using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,5 +1,4 @@
-using Cluster.Sqlite.Formats;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;

@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.ObjectStores.Age;
-using Cluster.Sqlite.Formats;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Sqlite;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;
 using static System.Buffers.Binary.BinaryPrimitives;

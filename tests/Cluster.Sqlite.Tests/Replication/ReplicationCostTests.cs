@@ -1,5 +1,5 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Sqlite.Restore;
-using Cluster.Storage.Archive.Age;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;

@@ -1,5 +1,5 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Sqlite.Replication;
-using Cluster.Storage.Archive.Age;
 using Xunit;
 
 namespace Cluster.Sqlite.Tests;

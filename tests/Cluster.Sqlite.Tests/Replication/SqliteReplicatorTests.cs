@@ -1,3 +1,4 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Archive.Age;

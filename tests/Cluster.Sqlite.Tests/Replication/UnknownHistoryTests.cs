@@ -1,6 +1,6 @@
+using Cluster.ObjectStores.Age;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Replication;
-using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Xunit;

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
+using Cluster.Platform;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Restore;
-using Cluster.Storage.Platform;
 using Cluster.Storage.Sqlite;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using System.Formats.Tar;
+using Cluster.ObjectStores.Age;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;
 

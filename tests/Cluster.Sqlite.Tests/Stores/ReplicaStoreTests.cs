@@ -1,6 +1,7 @@
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
-using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport.ObjectStores;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Sqlite.Formats;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Sqlite;
 
 namespace Cluster.Sqlite.Tests;

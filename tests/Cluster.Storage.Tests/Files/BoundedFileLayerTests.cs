@@ -1,5 +1,6 @@
+using Cluster.Platform;
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Files;

@@ -1,10 +1,9 @@
 using System.Text;
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Integrity.Mending;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport;
 using Xunit;

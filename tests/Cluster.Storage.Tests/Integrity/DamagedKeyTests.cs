@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
 using Xunit;
 using static Cluster.Storage.Tests.Integrity.DamageTests;

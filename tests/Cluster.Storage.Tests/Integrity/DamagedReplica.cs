@@ -2,7 +2,7 @@ using System.Text;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Integrity.Scrubbing;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;

@@ -1,6 +1,4 @@
 using System.Text;
-using Cluster.Storage.Log;
-using Cluster.Storage.Records;
 using Xunit;
 using static Cluster.Storage.Tests.Integrity.DamageTests;
 

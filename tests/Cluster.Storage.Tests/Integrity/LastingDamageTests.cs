@@ -1,5 +1,5 @@
 using Cluster.Archive.Tests.Support;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Slots;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -52,7 +52,7 @@ public sealed class FolderAndModeTests
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, true)]
     [Trait("Guarantee", "G13")]
-    public void A_reboot_under_a_weak_fsync_mode_marks_possible_loss_until_it_is_cleared(FsyncMode mode, bool doubtful)
+    internal void A_reboot_under_a_weak_fsync_mode_marks_possible_loss_until_it_is_cleared(FsyncMode mode, bool doubtful)
     {
         var bench = new LogBench { Fsync = mode }.Open().AppendFlushed(10);
         Assert.Equal(new Lsn(10), bench.Flushed);
@@ -120,7 +120,7 @@ public sealed class FolderAndModeTests
     [InlineData(FsyncMode.Interval, true)]
     [InlineData(FsyncMode.Os, false)]
     [Trait("Guarantee", "G13")]
-    public void A_weak_fsync_mode_acknowledges_after_the_write_without_a_sync(FsyncMode mode, bool syncs)
+    internal void A_weak_fsync_mode_acknowledges_after_the_write_without_a_sync(FsyncMode mode, bool syncs)
     {
         var bench = new LogBench { Fsync = mode, SegmentBytes = 1 << 20 }.Open();
         var before = bench.Files.SyncCount;

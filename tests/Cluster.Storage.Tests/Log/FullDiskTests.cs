@@ -1,6 +1,9 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Platform;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.State;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

@@ -1,10 +1,14 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Platform;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Support;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

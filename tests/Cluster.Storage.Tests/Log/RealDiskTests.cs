@@ -1,6 +1,8 @@
 using System.Diagnostics;
-using Cluster.Storage.Files;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

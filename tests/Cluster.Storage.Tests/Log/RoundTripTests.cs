@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

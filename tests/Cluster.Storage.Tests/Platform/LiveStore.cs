@@ -1,5 +1,9 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Platform;

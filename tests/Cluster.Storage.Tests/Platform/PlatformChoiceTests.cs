@@ -1,3 +1,4 @@
+using Cluster.Platform;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Platform;

@@ -1,6 +1,6 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Platform;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Xunit;

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Records;

@@ -1,5 +1,4 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;

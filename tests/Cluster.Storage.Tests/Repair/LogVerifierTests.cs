@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Repair;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,5 +1,4 @@
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Operations;
 using Cluster.TestSupport.Storage;
 
 namespace Cluster.Storage.Tests.Repair;

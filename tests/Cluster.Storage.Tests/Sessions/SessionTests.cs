@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Sessions;
 using Xunit;
 
@@ -242,7 +243,7 @@ public sealed class SessionTests
             // Sometimes fix the checksum, so that the other checks are reached.
             if (bytes.Length > 4 && random.Next(2) == 0)
                 BitConverter.TryWriteBytes(
-                    bytes.AsSpan(bytes.Length - 4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)));
+                    bytes.AsSpan(bytes.Length - 4), Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)));
             try
             {
                 SessionTableCodec.Read(bytes);

@@ -1,6 +1,6 @@
 using System.Buffers;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;

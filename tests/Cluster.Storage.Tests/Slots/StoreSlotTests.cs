@@ -1,3 +1,4 @@
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Slots;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Snapshots;
@@ -117,7 +118,7 @@ public sealed class StoreSlotTests
         using var follower = ReplicaBench.Empty(2).Open();
         leader.Store.AppendSlots(leader.Bench.Term, 1, [SlotOperation.Create("archive", ReplicationSlotKind.Archiver)]);
         leader.Flush();
-        Assert.Equal(Storage.Log.LogReadOutcome.Records, leader.Store.Log.TryRead(Lsn.None, 1000, out var slice));
+        Assert.Equal(LogReadOutcome.Records, leader.Store.Log.TryRead(Lsn.None, 1000, out var slice));
         var bytes = new byte[slice!.Length];
         slice.CopyTo(bytes);
         slice.Dispose();

@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

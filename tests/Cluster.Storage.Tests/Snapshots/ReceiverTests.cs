@@ -1,4 +1,3 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,8 +1,10 @@
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Keys;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
-using Cluster.Storage.Records;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,6 +1,8 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Snapshots;

@@ -1,6 +1,6 @@
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

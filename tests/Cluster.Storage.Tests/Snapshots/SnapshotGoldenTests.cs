@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.TestSupport.Storage;

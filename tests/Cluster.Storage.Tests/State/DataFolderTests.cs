@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Cluster.Platform;
+using Cluster.Platform.Linux;
 using Cluster.Storage.Files;
-using Cluster.Storage.Platform.Linux;
 using Cluster.Storage.State;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

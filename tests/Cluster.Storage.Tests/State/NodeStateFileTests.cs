@@ -1,4 +1,3 @@
-using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -111,7 +110,7 @@ public sealed class NodeStateFileTests
             bench.Files.FlipBit(path, bit);
         }
 
-        using (var truncated = bench.Files.Open(path, Cluster.Storage.Files.FileOpening.Write))
+        using (var truncated = bench.Files.Open(path, FileOpening.Write))
             truncated.Truncate(0);
         Assert.Throws<StateFileException>(() => Open(bench));
     }

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,8 +1,8 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Hints;
 
 namespace Cluster.Storage.Tests.Store;

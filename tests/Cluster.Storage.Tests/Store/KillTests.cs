@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Writer;
 using Xunit;

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys;
-using Cluster.Storage.Records;
 
 namespace Cluster.Storage.Tests.Store;
 

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Truncation;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;

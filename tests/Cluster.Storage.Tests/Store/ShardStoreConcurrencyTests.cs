@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Store;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Writing;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,4 +1,5 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.Tests.Support;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,5 +1,6 @@
 using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Time;
 using Xunit;
 

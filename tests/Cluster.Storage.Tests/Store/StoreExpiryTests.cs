@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.TestSupport.Storage;
 using Xunit;

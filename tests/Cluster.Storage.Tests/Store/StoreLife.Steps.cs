@@ -1,6 +1,5 @@
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
-using Cluster.Storage.Records;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Writing;
 using Cluster.Storage.State;
 using Cluster.Storage.Time;
 using Cluster.TestSupport.Storage;

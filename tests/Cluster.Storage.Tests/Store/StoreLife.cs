@@ -1,7 +1,9 @@
 using System.Globalization;
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,9 +1,7 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Operations;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Log.Truncation;

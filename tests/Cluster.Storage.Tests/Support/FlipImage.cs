@@ -1,5 +1,5 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;

@@ -1,8 +1,7 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
-using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 
 namespace Cluster.Storage.Tests.Support;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Storage.Tests.Support;
 

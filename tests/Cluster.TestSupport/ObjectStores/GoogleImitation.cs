@@ -3,7 +3,6 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cluster.ObjectStores.Stores;
-using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.TestSupport.ObjectStores;
 

@@ -1,6 +1,6 @@
+using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Storage;
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
 
 namespace Cluster.TestSupport.Storage;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.TestSupport.Storage;
 
@@ -6,7 +6,7 @@ namespace Cluster.TestSupport.Storage;
 /// Runs each round immediately on the caller's thread, so that a test can step through code that blocks until its write is durable. Delayed
 /// rounds never run.
 /// </summary>
-public sealed class ImmediateScheduler : IStorageScheduler, IStorageLane
+internal sealed class ImmediateScheduler : IStorageScheduler, IStorageLane
 {
     private readonly Queue<IStorageParticipant> _waiting = new();
     private bool _running;

@@ -1,8 +1,9 @@
-using Cluster.Storage;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 
 namespace Cluster.TestSupport.Storage;
 
-public static class KeyRecords
+internal static class KeyRecords
 {
     /// <summary>Counts committed records of keys. A difference of LSNs would include the control records of a leader's timer.</summary>
     public static int CountAfter(ShardStore store, Lsn after)

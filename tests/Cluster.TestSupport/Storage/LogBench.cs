@@ -1,6 +1,9 @@
-using Cluster.Storage;
+using Cluster.Platform.Portable;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Log;
-using Cluster.Storage.Platform.Portable;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
 
 namespace Cluster.TestSupport.Storage;

@@ -1,11 +1,11 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>
 /// Runs storage rounds on the caller's thread, one step at a time, in an order of the test's choice. One lane serves all participants.
 /// </summary>
-public sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler, IStorageLane
+internal sealed class ManualScheduler(ManualTimeProvider time) : IStorageScheduler, IStorageLane
 {
     private readonly List<IStorageParticipant> _waiting = [];
     private readonly List<(TimeSpan Due, IStorageParticipant Participant)> _later = [];

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.TestSupport.Storage;

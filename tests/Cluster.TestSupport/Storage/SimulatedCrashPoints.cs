@@ -1,9 +1,9 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>Records the crash points that are reached and stops the simulated machine at the one chosen.</summary>
-public sealed class SimulatedCrashPoints(SimulatedFileLayer files) : ICrashPoints
+internal sealed class SimulatedCrashPoints(SimulatedFileLayer files) : ICrashPoints
 {
     public HashSet<string> Seen { get; } = [];
 

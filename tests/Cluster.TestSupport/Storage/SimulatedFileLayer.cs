@@ -1,16 +1,16 @@
+using Cluster.Platform.Files;
 using Cluster.Storage;
-using Cluster.Storage.Files;
 
 namespace Cluster.TestSupport.Storage;
 
 /// <summary>What a simulated call is about to do; a fault rule decides whether it fails.</summary>
-public readonly record struct FileOperation(string Name, string Path);
+internal readonly record struct FileOperation(string Name, string Path);
 
 /// <summary>
 /// An in-memory file system that distinguishes written from synced data. <see cref="AfterPowerLoss"/> returns the disk as the next boot
 /// finds it. A seed decides which unsynced sectors, lengths and names are kept, lost, torn or reordered. Single-threaded.
 /// </summary>
-public sealed class SimulatedFileLayer : IFileLayer
+internal sealed class SimulatedFileLayer : IFileLayer
 {
     private readonly SimulatedFolder _root;
     private bool _halted;

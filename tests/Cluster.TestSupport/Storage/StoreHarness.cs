@@ -1,7 +1,14 @@
 using System.Text;
-using Cluster.Storage;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Records;
+using Cluster.Storage.Store;
 using Xunit;
 
 namespace Cluster.TestSupport.Storage;

@@ -1,5 +1,5 @@
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Records;
 
 namespace Cluster.TestSupport.Storage;
 

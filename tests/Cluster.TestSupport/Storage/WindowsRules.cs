@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform;
-using Cluster.Storage.Platform.Portable;
+using Cluster.Platform;
+using Cluster.Platform.Files;
+using Cluster.Platform.Portable;
 
 namespace Cluster.TestSupport.Storage;
 
@@ -10,7 +10,7 @@ namespace Cluster.TestSupport.Storage;
 /// A simulated disk that promises only what Windows documents. Nothing open can be renamed, replaced or deleted. A name becomes durable
 /// through its own rename or the sync of its file, and through nothing else. Names are not reserved, and differ in more than case.
 /// </summary>
-public sealed class WindowsRules(SimulatedFileLayer disk) : IFileLayer
+internal sealed class WindowsRules(SimulatedFileLayer disk) : IFileLayer
 {
     private static readonly AsyncLocal<Trial?> Current = new();
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Wire;
+using Cluster.Replication;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Peers.Requests;
 

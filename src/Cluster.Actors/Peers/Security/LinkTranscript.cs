@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Cluster.Actors.Membership;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Actors.Peers.Security;
 
@@ -13,8 +13,7 @@ namespace Cluster.Actors.Peers.Security;
 /// The asker proves first, so merely connecting yields nothing to guess secrets against. The nonces prevent replay. The roles and node ids
 /// prevent reflection and relaying.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkTranscript(
+internal sealed record LinkTranscript(
     int Version, ClusterLineage Lineage, Guid Asker, long AskerProcess, Guid AskerNonce, Guid Answerer, long AnswererProcess,
     Guid AnswererNonce)
 {

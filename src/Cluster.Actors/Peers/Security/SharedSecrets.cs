@@ -8,8 +8,7 @@ namespace Cluster.Actors.Peers.Security;
 /// The cluster's shared secrets. The first signs and all are accepted, which allows a rolling rotation. They can be replaced at run time.
 /// Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SharedSecrets
+internal sealed class SharedSecrets
 {
     /// <summary>An observed proof allows a dictionary attack, so a secret must be long.</summary>
     public const int LengthMin = 16;
@@ -106,8 +105,7 @@ public sealed class SharedSecrets
 }
 
 /// <summary>Gives the secrets to the serializer of an ActorSystem, which Akka creates by itself.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SharedSecretsSetup(SharedSecrets secrets) : Setup
+internal sealed class SharedSecretsSetup(SharedSecrets secrets) : Setup
 {
     public SharedSecrets Secrets { get; } = secrets;
 }

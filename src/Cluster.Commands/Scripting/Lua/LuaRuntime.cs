@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 using static Cluster.Commands.Scripting.Lua.LuaNative;
 
 namespace Cluster.Commands.Scripting.Lua;

@@ -1,4 +1,5 @@
 using Cluster.Commands.Placement;
+using Cluster.Commands.Table;
 
 namespace Cluster.Node.Import.Source;
 

@@ -1,3 +1,6 @@
+using Cluster.Commands.Access;
+using Cluster.Commands.Table;
+
 namespace Cluster.Node.Import.Source;
 
 /// <summary>What a command means for the selected keys.</summary>

@@ -1,7 +1,8 @@
 using System.Collections;
 using System.Runtime.InteropServices;
 using Cluster.Commands.Placement;
-using Cluster.Node.Resp;
+using Cluster.Commands.Table;
+using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Node.Import.Source;
 

@@ -1,5 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Table;
 
 namespace Cluster.Node.Import.Source;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Table;
+
 namespace Cluster.Node.Import.Source;
 
 /// <summary>The names that may belong to keys of modules, vector sets and arrays, which never come. One thread.</summary>

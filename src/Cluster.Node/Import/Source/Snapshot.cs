@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Text;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Node.Import.Source;
 

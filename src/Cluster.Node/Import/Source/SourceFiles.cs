@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text;
-using Cluster.Node.Resp;
+using Cluster.Commands.Execution;
+using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Node.Import.Source;
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Cluster.Commands.Scripting;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Source;
 

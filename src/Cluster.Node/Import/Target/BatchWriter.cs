@@ -1,4 +1,5 @@
 using System.Text.Json;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Target;
 

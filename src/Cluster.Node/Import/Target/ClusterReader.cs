@@ -1,4 +1,5 @@
 using Cluster.Commands.Scripting;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Target;
 

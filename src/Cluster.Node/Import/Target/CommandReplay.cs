@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Security.Cryptography;
+using Cluster.Commands.Access;
 using Cluster.Commands.Streams;
 using Cluster.Commands.Strings;
+using Cluster.Commands.Table;
 
 namespace Cluster.Node.Import.Target;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Execution;
+
 namespace Cluster.Node.Import.Target;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Target;
 

@@ -3,10 +3,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
-using Cluster.Server.Settings;
 using Cluster.Server.Users;
 
 namespace Cluster.Node.Verbs.Administration;

@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Node.Verbs.Administration;
 
 /// <summary>Sends commands that are safe to repeat. If its node dies, hangs or cannot answer now, it turns to the next one.</summary>

@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Remoting;
-using Cluster.Server.Resources;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Redis.Config;
-using Cluster.Server.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Node.Verbs.Administration;

@@ -6,8 +6,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.Configuration;
-using Cluster.Server.Resources;
 using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;

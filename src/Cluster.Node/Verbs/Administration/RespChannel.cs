@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Security;
 using System.Text;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.Administration;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Cluster.Server.Api.Joining;
-using Cluster.Server.Settings;
 
 namespace Cluster.Node.Verbs.Administration;
 

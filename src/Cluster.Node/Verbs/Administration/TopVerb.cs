@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Platform;
 using Cluster.Server.Api.Overview;
 
 namespace Cluster.Node.Verbs.Administration;

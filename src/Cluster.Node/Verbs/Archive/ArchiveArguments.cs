@@ -1,10 +1,12 @@
 using System.CommandLine;
+using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
+using Cluster.ObjectStores.Age;
+using Cluster.ObjectStores.Stores;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Storage.Errors;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,13 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Archive.Restore;
 using Cluster.Server.Redis.Shared;
-using Cluster.Server.Resources;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.Archive;
 

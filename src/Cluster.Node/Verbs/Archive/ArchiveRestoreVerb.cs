@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Archive.Restore;
+using Cluster.Commands.Collections;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.Recovery;
@@ -9,13 +9,12 @@ using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Redis.Shared;
-using Cluster.Server.Resources;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Shards.Upkeep.Expiry;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Retention;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Retention;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Cluster.Archive.Layout;
 using Cluster.ObjectStores.Stores;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Http.Documents;
 using Cluster.Shards.Topology.Moves;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Cluster.Archive.Verify;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,10 +1,8 @@
-using Cluster.Actors.PageLogs;
-using Cluster.Actors.Shards;
 using Cluster.Archive.Restore;
+using Cluster.Shards.Batches;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
 

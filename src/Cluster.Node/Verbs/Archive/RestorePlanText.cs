@@ -1,7 +1,7 @@
 using System.Globalization;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Archive;
 

@@ -1,13 +1,12 @@
 using System.Text;
-using Cluster.Actors.Shards;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Redis.Shared;
-using Cluster.Server.Settings;
+using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
 

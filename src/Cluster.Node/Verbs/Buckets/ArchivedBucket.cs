@@ -1,7 +1,7 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Buckets;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Buckets;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Node.Verbs.Buckets;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
-using Cluster.Node.Configuration;
 using MongoDB.Bson;
 
 namespace Cluster.Node.Verbs.Buckets;

@@ -5,7 +5,7 @@ using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Writes;
-using Cluster.Node.Configuration;
+using Cluster.Commands.Collections;
 using Cluster.Server.Buckets;
 using Cluster.Server.Http;
 using MongoDB.Bson;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Commands;
-using Cluster.Node.Configuration;
+using Cluster.Commands.Collections;
 using Cluster.Storage;
 using MongoDB.Bson;
 

@@ -1,13 +1,12 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.PageLogs;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Buckets;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Buckets;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Buckets;
 

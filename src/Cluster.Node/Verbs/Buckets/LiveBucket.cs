@@ -1,7 +1,7 @@
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Documents;
 using Cluster.Server.PageLogs;
-using Cluster.Sqlite.Client;
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Node.Verbs.Buckets;

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Finding;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Sqlite;
+using Cluster.Sqlite.Formats;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Finding;

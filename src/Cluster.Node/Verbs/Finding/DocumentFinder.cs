@@ -1,10 +1,10 @@
 using System.Text;
-using Cluster.Actors.PageLogs;
+using Cluster.Archive.Restore;
 using Cluster.Buckets;
 using Cluster.Buckets.Documents;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Buckets;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Node.Verbs.Finding;
 

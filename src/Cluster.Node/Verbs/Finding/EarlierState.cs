@@ -1,6 +1,6 @@
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Archive;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.Finding;
 

@@ -1,12 +1,11 @@
 using System.Text;
 using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Commands.Journals;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Journals;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 
 namespace Cluster.Node.Verbs.Finding;

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Keys.Expiry;
-using static Cluster.Storage.Archive.Restore.RestorePlanner;
+using static Cluster.Archive.Restore.RestorePlanner;
 
 namespace Cluster.Node.Verbs.Finding;
 

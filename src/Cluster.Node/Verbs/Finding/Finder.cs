@@ -1,5 +1,5 @@
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Finding;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Restore;
 
 namespace Cluster.Node.Verbs.Finding;
 

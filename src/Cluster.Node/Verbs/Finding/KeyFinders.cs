@@ -1,9 +1,8 @@
 using System.Text;
 using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Expiry;
 

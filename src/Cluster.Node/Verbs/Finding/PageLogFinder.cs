@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.PageLogs;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Api.Archive;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Finding;
 

@@ -1,9 +1,8 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.PageLogs;
 using Cluster.Sqlite;
-using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.Verbs.Finding;
 

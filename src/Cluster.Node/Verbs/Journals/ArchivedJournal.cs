@@ -1,5 +1,6 @@
 using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Queries;
+using Cluster.Commands.Collections;
 using Cluster.Commands.Journals;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Storage.Keys;

@@ -1,4 +1,5 @@
 using Akka.Persistence.Replicated.Client;
+using Cluster.Commands.Collections;
 using Entry = Akka.Persistence.Replicated.Client.Entry;
 
 namespace Cluster.Node.Verbs.Journals;

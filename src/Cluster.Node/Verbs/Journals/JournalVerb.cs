@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json;
 using Akka.Persistence.Replicated;
 using Akka.Persistence.Replicated.Queries;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Journals;
 

@@ -1,6 +1,7 @@
 using Akka.Persistence;
 using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Snapshots;
+using Cluster.Commands.Collections;
 using Entry = Akka.Persistence.Replicated.Client.Entry;
 
 namespace Cluster.Node.Verbs.Journals;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Data.Common;
 using System.Net.Sockets;
 using Akka.Persistence.Replicated.Client;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Node.Verbs.Journals;
 

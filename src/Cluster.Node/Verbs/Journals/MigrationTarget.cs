@@ -4,7 +4,6 @@ using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Events;
 using Akka.Persistence.Replicated.Queries;
 using Cluster.Commands.Journals;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Node.Verbs.Journals;
 

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Cluster.Node.Configuration;
 using Microsoft.Data.SqlClient;
 using Microsoft.Data.Sqlite;
 using Npgsql;

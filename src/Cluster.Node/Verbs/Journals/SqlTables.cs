@@ -1,5 +1,3 @@
-using Cluster.Node.Configuration;
-
 namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>A table of the source. Its columns are found by the names that the plugin's mappings give them.</summary>

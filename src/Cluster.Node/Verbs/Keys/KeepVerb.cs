@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Cluster.Server.Api.Keys;
-using Cluster.Server.Settings;
 using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs.Keys;

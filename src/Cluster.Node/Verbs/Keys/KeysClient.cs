@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Keys;
-using Cluster.Server.Resources;
 
 namespace Cluster.Node.Verbs.Keys;
 

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.Keys;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Server.Resources;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
 

@@ -1,9 +1,8 @@
-using Cluster.Actors.Membership;
+using Cluster.Archive.Restore;
 using Cluster.Server.Api.ConsoleRoutes;
-using Cluster.Server.Resources;
 using Cluster.Shards.Reads;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Log;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Storage.Log.Folder;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.Verbs.Offline;

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Server.Resources;
+using Cluster.Platform;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
 using Cluster.Storage.State;
 
 namespace Cluster.Node.Verbs.Offline;

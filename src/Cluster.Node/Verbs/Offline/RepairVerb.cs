@@ -2,6 +2,7 @@ using System.CommandLine;
 using Cluster.Storage.Log;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using AcceptedLoss = Cluster.Shards.Replica.Opening.AcceptedLoss;
 
 namespace Cluster.Node.Verbs.Offline;

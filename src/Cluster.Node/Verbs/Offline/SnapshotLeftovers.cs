@@ -1,4 +1,5 @@
-using Cluster.Server.Resources;
+using Cluster.Commands.SortedSets;
+using Cluster.Platform;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Node.Verbs.Offline;

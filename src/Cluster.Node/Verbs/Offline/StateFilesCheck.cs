@@ -1,8 +1,8 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
-using Cluster.Server.Resources;
+using Cluster.Archive.Restore;
+using Cluster.Platform;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
-using Cluster.Actors.Membership.Recovery;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Offline;
 

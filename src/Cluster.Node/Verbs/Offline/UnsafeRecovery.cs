@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Membership.Recovery;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
-using Cluster.Server.Resources;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Shards.UnsafeRecovery;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Log;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.State;

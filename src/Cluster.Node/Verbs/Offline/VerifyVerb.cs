@@ -1,5 +1,8 @@
 using System.CommandLine;
+using Cluster.Platform;
 using Cluster.Storage;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Records;
 using Cluster.Storage.Repair;
 
 namespace Cluster.Node.Verbs.Offline;

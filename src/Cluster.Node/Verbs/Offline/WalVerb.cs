@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Platform;
 using Cluster.Storage;
 using Cluster.Storage.Repair;
 

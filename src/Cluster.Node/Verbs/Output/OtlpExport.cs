@@ -1,9 +1,7 @@
 using System.Diagnostics.Tracing;
 using System.Globalization;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
 using Cluster.Server;
-using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Telemetry;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Output;

@@ -1,14 +1,14 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Node.Verbs.Recovery;
 

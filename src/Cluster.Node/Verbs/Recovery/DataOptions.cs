@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Node.Verbs.Recovery;
 

@@ -1,7 +1,7 @@
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Api.Recovery;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Log;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

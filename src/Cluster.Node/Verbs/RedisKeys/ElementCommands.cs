@@ -1,4 +1,6 @@
+using Cluster.Commands.Execution;
 using Cluster.Server.Api.Recovery;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

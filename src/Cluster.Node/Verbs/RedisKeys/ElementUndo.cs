@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Streams;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.ConsoleRoutes;

@@ -1,3 +1,4 @@
+using Cluster.Commands.Execution;
 using Cluster.Node.Import;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Recovery;

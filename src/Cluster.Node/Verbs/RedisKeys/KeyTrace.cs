@@ -1,8 +1,9 @@
-using Cluster.Actors.PubSub;
 using Cluster.Archive.Restore;
 using Cluster.Commands.Collections;
-using Cluster.Storage.Keys;
+using Cluster.Commands.Execution;
+using Cluster.Shards.PubSub;
 using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

@@ -1,10 +1,11 @@
-using Cluster.Actors.PubSub;
 using Cluster.Archive.Restore;
+using Cluster.Commands.Execution;
 using Cluster.Server.Api.Recovery;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Shards.PubSub;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
-using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

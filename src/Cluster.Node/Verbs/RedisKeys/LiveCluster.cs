@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Recovery;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

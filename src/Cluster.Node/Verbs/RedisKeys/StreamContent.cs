@@ -1,7 +1,9 @@
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Streams;
 using Cluster.Node.Import;
 using Cluster.Server.Api.Recovery;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

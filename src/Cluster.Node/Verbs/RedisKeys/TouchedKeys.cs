@@ -1,8 +1,8 @@
-using Cluster.Actors.PubSub;
-using Cluster.Storage;
+using Cluster.Shards.PubSub;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
-using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 

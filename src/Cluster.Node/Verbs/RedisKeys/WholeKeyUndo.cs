@@ -1,4 +1,5 @@
 using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Recovery;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Sqlite;
-using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.Verbs.Sqlite;
 

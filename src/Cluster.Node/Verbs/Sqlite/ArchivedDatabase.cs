@@ -1,6 +1,6 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Sqlite;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite;
 
 namespace Cluster.Node.Verbs.Sqlite;

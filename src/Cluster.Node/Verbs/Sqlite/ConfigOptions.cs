@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Replication;

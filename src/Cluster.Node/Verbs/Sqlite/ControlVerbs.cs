@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Cluster.Node.Configuration;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Daemon.Service;

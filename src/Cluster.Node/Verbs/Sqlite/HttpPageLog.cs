@@ -2,9 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
-using Cluster.Node.Configuration;
 using Cluster.Server.Sqlite;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Node.Verbs.Sqlite;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Node.Configuration;
 using Cluster.Server.Logging;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Restore;
 using SQLitePCL;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Cluster.Node.Configuration;
 using Cluster.Server.Sqlite;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Daemon.Configuration;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Cluster.Node.Configuration;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Replication;
 using Cluster.Storage.Sqlite;

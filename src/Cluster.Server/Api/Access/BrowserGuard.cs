@@ -1,5 +1,5 @@
 using System.Net;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Access;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Commands;
 

@@ -1,4 +1,3 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;

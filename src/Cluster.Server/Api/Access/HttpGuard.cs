@@ -1,11 +1,10 @@
 using System.Net;
 using Cluster.Actors.Peers.Requests;
-using Cluster.Actors.Peers.Security;
-using Cluster.Node.Configuration;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
+using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Users;
 using Cluster.Storage.Keys.Spaces;
 using Microsoft.AspNetCore.Http;

@@ -1,7 +1,8 @@
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
+using Cluster.Commands.Execution;
 using Cluster.Shards.Resharding;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
 
 namespace Cluster.Server.Api.Archive;
 

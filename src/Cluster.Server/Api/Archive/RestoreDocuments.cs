@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 
 namespace Cluster.Server.Api.Archive;
 

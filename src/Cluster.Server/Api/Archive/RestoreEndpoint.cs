@@ -1,11 +1,11 @@
 using System.Globalization;
-using Cluster.Node.CommandLine;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Archive;

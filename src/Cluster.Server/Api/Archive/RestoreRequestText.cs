@@ -1,7 +1,8 @@
 using System.Globalization;
-using Cluster.Node.CommandLine;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Restore;
+using Cluster.Server.Resources;
+using Cluster.Shards.Contracts;
+using Cluster.Storage.Records;
 
 namespace Cluster.Server.Api.Archive;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Cluster.Node.CommandLine;
+using Cluster.Server.Resources;
 
 namespace Cluster.Server.Api.Archive;
 

@@ -1,13 +1,13 @@
 using System.Text;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
+using ClusterConnections;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

@@ -4,6 +4,7 @@ using Cluster.Server.Backend;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Settings;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.ClusterConfig;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Configuration;
+using Cluster.Replication;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
@@ -8,6 +7,7 @@ using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Api.ClusterConfig;

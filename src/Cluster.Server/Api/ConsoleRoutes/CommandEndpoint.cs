@@ -1,11 +1,14 @@
 using System.Text;
 using System.Text.Json;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Batches;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 

@@ -1,6 +1,4 @@
 using Cluster.Actors;
-using Cluster.Node.Configuration;
-using Cluster.Node.Http;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Journals;
@@ -11,8 +9,9 @@ using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Microsoft.AspNetCore.Http;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
 using static Cluster.Server.Http.Serving.HttpRoute;

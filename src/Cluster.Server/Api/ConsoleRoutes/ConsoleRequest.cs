@@ -3,6 +3,7 @@ using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Batches;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -33,7 +34,7 @@ internal sealed class ConsoleRequest(HttpContext context)
     /// <summary>A key that the caller may read.</summary>
     public byte[] Key => ByteText.Parse(Text("key")) switch
     {
-        var key when Actors.Shards.Command.IsReserved(key) => throw Invalid("the key begins with the reserved prefix of system keys"),
+        var key when Command.IsReserved(key) => throw Invalid("the key begins with the reserved prefix of system keys"),
         var key when Caller.MayRead(Database, key) => key,
         _ => throw new RequestRefusedException(Status403Forbidden, $"the user {Caller.Name} may not read that key"),
     };

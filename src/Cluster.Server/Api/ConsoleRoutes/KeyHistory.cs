@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Cluster.Archive.Restore;
+using Cluster.Platform.Memory;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Recovery;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Records;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ConsoleRoutes;

@@ -1,8 +1,9 @@
+using Cluster.Commands.Execution;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Shards.Status;
-using Cluster.Storage;
+using Cluster.Storage.Store;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 

@@ -6,6 +6,7 @@ using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 

@@ -1,8 +1,10 @@
 using System.IO.Pipelines;
 using System.Net;
 using Cluster.Commands.Dump;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Api.Recovery;
 using Cluster.Server.Redis;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

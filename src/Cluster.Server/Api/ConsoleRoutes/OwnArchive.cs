@@ -1,15 +1,20 @@
-using Cluster.Actors.Membership;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
+using Cluster.Commands.Execution;
+using Cluster.Platform.Memory;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Recovery;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
 using Cluster.Storage.Archive.Stores;
-using Cluster.Storage.Archive.Verify;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
+using Cluster.Storage.Threading;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ConsoleRoutes;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.IO.Pipelines;
-using Cluster.Commands.Protocol;
+using ClusterConnections;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ConsoleRoutes;

@@ -1,10 +1,11 @@
 using System.Buffers.Text;
 using System.IO.Hashing;
 using System.Text;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Topology.Bootstrap;
 
 namespace Cluster.Server.Api.Feeds;
 

@@ -1,14 +1,15 @@
 using System.Buffers;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Archive.Upload;
 using Cluster.Commands.Placement;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Storage.Records;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

@@ -4,10 +4,10 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Commands.Notes;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Slots.Changes;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Server.Api.Feeds;

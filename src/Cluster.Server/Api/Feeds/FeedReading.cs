@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
-using Cluster.Storage;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Records;
 
 namespace Cluster.Server.Api.Feeds;
 

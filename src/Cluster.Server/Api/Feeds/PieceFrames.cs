@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Shards.Slots.Changes;
 using Microsoft.AspNetCore.Http;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Feeds;
 

@@ -1,3 +1,5 @@
+using Cluster.Server.Redis;
+
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>What happens to a feed's consumer that takes no bytes.</summary>

@@ -1,5 +1,6 @@
 using Cluster.Commands.Placement;
 using Cluster.Server.Resources;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Health;
 

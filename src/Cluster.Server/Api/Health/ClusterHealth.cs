@@ -1,6 +1,6 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology.Placement;
 using Cluster.Commands.Placement;
+using Cluster.Replication;
+using Cluster.Shards.Topology.Placement;
 
 namespace Cluster.Server.Api.Health;
 

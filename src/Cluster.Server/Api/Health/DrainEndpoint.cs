@@ -1,5 +1,5 @@
-using Cluster.Node.Http;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Commands;

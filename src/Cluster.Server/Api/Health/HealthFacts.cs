@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Health;
 

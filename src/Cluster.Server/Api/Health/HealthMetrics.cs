@@ -1,4 +1,4 @@
-using Cluster.Node.Http;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;

@@ -1,12 +1,17 @@
 using System.Text;
 using Cluster.Actors;
-using Cluster.Actors.Shards.Core;
 using Cluster.Commands.Placement;
+using Cluster.Replication;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Server.Api.Health;
 

@@ -1,11 +1,12 @@
-using Cluster.Actors.Slots;
-using Cluster.Node.Http;
+using Cluster.Archive.Upload;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Resources;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
-using Cluster.Storage.Archive.Upload;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Server.Api.Health;

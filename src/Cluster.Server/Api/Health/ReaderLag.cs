@@ -1,3 +1,5 @@
+using Cluster.Shards.Status;
+
 namespace Cluster.Server.Api.Health;
 
 /// <summary>What a reader has not applied yet, as the shards' leaders see it.</summary>

@@ -1,4 +1,6 @@
 using Cluster.Actors;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Api.Health;
 

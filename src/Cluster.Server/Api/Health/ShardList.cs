@@ -1,3 +1,5 @@
+using Cluster.Shards.Contracts;
+
 namespace Cluster.Server.Api.Health;
 
 /// <summary>One short line for all shards that share a problem; null without shards.</summary>

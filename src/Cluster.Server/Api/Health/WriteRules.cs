@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards.Core;
 using Cluster.Replication;
 
 namespace Cluster.Server.Api.Health;

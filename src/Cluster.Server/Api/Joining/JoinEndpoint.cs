@@ -8,6 +8,7 @@ using Cluster.Server.Redis.Access;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

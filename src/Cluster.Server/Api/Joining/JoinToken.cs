@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Text;
 using Cluster.Actors.Peers.Security;
+using Cluster.Platform.Checksums;
 using Cluster.Server.Resources;
-using Cluster.Storage.Checksums;
 
 namespace Cluster.Server.Api.Joining;
 

@@ -1,4 +1,5 @@
 using Cluster.Commands.Journals;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Api.ConsoleRoutes;
 
 namespace Cluster.Server.Api.Journals;

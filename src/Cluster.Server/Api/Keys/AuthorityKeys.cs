@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Http;
 using Cluster.Server.Resources;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.ObjectStores.Stores;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Http.Serving;

@@ -1,8 +1,8 @@
 using System.Text;
+using Cluster.Platform;
 using Cluster.Server.Settings;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Files;
-using Cluster.Storage.Log;
-using Cluster.Storage.Platform;
 using Cluster.Storage.State;
 
 namespace Cluster.Server.Api.Keys;

@@ -4,7 +4,7 @@ using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Settings;
 using Cluster.Storage;
-using Cluster.Storage.Log;
+using Cluster.Storage.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Api.Keys;

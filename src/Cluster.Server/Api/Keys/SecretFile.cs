@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Cluster.Actors.Peers.Security;
-using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;

@@ -3,6 +3,7 @@ using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
+using Cluster.Shards.Topology;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.Keys;

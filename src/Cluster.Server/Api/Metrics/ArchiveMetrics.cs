@@ -1,6 +1,6 @@
 using Cluster.Actors.Archive;
+using Cluster.Archive.Upload;
 using Cluster.Server.Http;
-using Cluster.Storage.Archive.Upload;
 
 namespace Cluster.Server.Api.Metrics;
 

@@ -1,8 +1,12 @@
-using Cluster.Node.Http;
+using Cluster.Platform.Files;
+using Cluster.Platform.Memory;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
-using Cluster.Storage.Files;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Metrics;
 
@@ -131,7 +135,7 @@ internal sealed class NodeMetrics(NodeHandle node, string version, NodeHealth he
         var memory = MemoryBudget.OfProcess;
         to.Gauge("cluster_memory_limit_bytes", "Memory that the node may use.").Sample(memory.Plan.Bytes);
         to.Gauge("cluster_memory_used_bytes", "Memory that the node uses.").Sample(memory.UsedBytes);
-        to.Gauge("cluster_memory_cache_bytes", "Memory of the cache of values.").Sample(MemoryBudget.CacheBytes);
+        to.Gauge("cluster_memory_cache_bytes", "Memory of the cache of values.").Sample(ValueCache.Bytes);
         to.Gauge("cluster_memory_keys_bytes", "Memory of keys, pages and expiry times.").Sample(memory.KeyBytes);
         to.Gauge("cluster_memory_keys_limit_bytes", "At this much, writes that add keys are refused.").Sample(memory.Plan.KeyBytesMax);
         to.Gauge("dotnet_heap_bytes", "Managed heap.").Sample(GC.GetTotalMemory(false));

@@ -1,5 +1,8 @@
 using Cluster.Actors.Peers;
+using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Metrics;
 

@@ -1,4 +1,5 @@
 using Cluster.Server.Http;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Api.Metrics;
 

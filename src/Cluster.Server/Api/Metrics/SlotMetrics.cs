@@ -1,5 +1,6 @@
-using Cluster.Actors.Slots;
 using Cluster.Server.Http;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Api.Metrics;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches;
+
 namespace Cluster.Server.Api.OpenApi;
 
 /// <summary>A parameter of a request, or a field of a JSON object that has no record.</summary>

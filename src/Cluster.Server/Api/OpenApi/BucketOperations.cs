@@ -1,5 +1,7 @@
 using Cluster.Buckets;
 using Cluster.Buckets.Commands;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Batches;
 using static Cluster.Server.Api.OpenApi.ApiBody;
 using static Cluster.Server.Api.OpenApi.ApiField;
 

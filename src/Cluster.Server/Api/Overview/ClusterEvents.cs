@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Overview;
 

@@ -1,13 +1,12 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
-using Cluster.Node.Configuration;
-using Cluster.Node.Http;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Api.Overview;

@@ -1,7 +1,10 @@
 using System.Diagnostics;
+using Cluster.Platform.Memory;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Backend;
+using Cluster.Server.Redis;
 using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Api.Overview;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Http.Documents;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Api.Overview;

@@ -1,5 +1,5 @@
 using System.Reflection;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Api.Overview;

@@ -1,4 +1,5 @@
 using Cluster.Commands.Protocol;
+using ClusterConnections;
 
 namespace Cluster.Server.Api.Recovery;
 

@@ -1,5 +1,7 @@
 using Cluster.Commands.Dump;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Protocol;
+using ClusterConnections;
 
 namespace Cluster.Server.Api.Recovery;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Commands.Protocol;
+using ClusterConnections;
 
 namespace Cluster.Server.Api.Recovery;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Commands.Protocol;
+using ClusterConnections;
 
 namespace Cluster.Server.Api.Recovery;
 

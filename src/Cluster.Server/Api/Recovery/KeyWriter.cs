@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Commands.Dump;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Api.Recovery;
 

@@ -1,9 +1,8 @@
 using Cluster.Archive.Restore;
 using Cluster.Commands.Placement;
-using Cluster.Commands.Protocol;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Resharding;
-using Cluster.Storage.Archive.Restore;
+using ClusterConnections;
 
 namespace Cluster.Server.Api.Recovery;
 

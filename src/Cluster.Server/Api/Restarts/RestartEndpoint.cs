@@ -1,6 +1,6 @@
-using Cluster.Node.Http;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;

@@ -1,4 +1,3 @@
-using Cluster.Node.Http;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;

@@ -2,6 +2,10 @@ using System.Runtime.InteropServices;
 using Cluster.Actors.Slots;
 using Cluster.Commands.Placement;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Slots;
 

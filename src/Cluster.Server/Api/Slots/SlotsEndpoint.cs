@@ -1,10 +1,11 @@
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Archive.Upload;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Slots.Changes;
 using Cluster.Storage.Slots;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;

@@ -2,7 +2,7 @@ using Cluster.Server.Api.Health;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Commands;
-using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Api.Status;

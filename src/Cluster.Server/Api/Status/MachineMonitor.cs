@@ -1,7 +1,8 @@
-using Cluster.Actors.Time;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Resources;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Status;
 

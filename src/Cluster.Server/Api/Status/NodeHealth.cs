@@ -4,11 +4,10 @@ using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Http;
 
-namespace Cluster.Node.Http;
+namespace Cluster.Server.Api.Status;
 
 /// <summary>Whether the node is ready, and if not, why.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeHealth
+internal sealed class NodeHealth
 {
     private volatile string? _notReadyBecause = "starting";
     private volatile bool _hasCaughtUp;

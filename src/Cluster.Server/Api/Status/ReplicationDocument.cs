@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using Cluster.Server.Backend;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Status;
 

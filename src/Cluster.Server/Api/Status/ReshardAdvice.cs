@@ -1,4 +1,6 @@
+using Cluster.Commands.Placement;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Status;
 

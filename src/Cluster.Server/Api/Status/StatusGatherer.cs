@@ -1,10 +1,10 @@
-using Cluster.Node.Http;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Status;

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Api.Status;

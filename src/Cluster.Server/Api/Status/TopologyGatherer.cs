@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Status;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net;
+using Cluster.Server.Redis;
 using Microsoft.AspNetCore.Connections;
 
 namespace Cluster.Server.Hosting.Network;

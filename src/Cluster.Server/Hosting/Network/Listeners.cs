@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Cluster.Actors.Dispatch;
-using Cluster.Node.Configuration;
+using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Server.Api;
 using Cluster.Server.Hosting.Network.Loops;
 using Cluster.Server.Http;
@@ -10,8 +11,8 @@ using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
-using Cluster.Storage.Platform;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -19,7 +20,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Endpoint = Cluster.Node.Configuration.Endpoint;
+using Endpoint = Cluster.Server.Settings.Endpoint;
 
 namespace Cluster.Server.Hosting.Network;
 

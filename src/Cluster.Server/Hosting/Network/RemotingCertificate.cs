@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Cluster.Actors.Remoting;
-using Cluster.Node.Configuration;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Hosting.Network;

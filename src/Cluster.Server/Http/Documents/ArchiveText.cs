@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Cluster.Actors.Archive;
+using Cluster.Archive.Layout;
 using Cluster.Server.Http.Serving;
-using Cluster.Storage.Archive.Layout;
 
 namespace Cluster.Server.Http.Documents;
 

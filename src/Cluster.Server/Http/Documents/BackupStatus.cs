@@ -1,5 +1,5 @@
 using Cluster.Actors.Archive;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Archive.Restore;
 
 namespace Cluster.Server.Http.Documents;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;

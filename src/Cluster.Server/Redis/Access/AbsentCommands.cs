@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Access;
 

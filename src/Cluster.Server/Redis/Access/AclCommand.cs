@@ -1,5 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.Shared;

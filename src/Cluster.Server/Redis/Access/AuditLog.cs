@@ -1,10 +1,13 @@
 using System.Net;
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Threads;
 using Microsoft.Extensions.Logging;
 

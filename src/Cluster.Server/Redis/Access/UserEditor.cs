@@ -1,6 +1,9 @@
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Users;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Access;
 

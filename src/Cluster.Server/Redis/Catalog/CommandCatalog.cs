@@ -1,4 +1,7 @@
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 

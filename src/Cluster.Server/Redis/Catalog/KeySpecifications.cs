@@ -1,3 +1,6 @@
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Redis.Catalog;

@@ -1,5 +1,10 @@
-using Cluster.Actors.Slots;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Slots;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Commands;
 

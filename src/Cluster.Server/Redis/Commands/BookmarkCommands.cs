@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,4 +1,6 @@
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Scripting;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Config;
 
 namespace Cluster.Server.Redis.Commands;

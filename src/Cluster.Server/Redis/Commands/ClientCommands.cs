@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.PubSub;
 
 namespace Cluster.Server.Redis.Commands;

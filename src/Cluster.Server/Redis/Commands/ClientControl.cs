@@ -1,4 +1,6 @@
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Redis.Commands;
 

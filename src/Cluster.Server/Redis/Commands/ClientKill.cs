@@ -1,3 +1,4 @@
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Redis.Commands;

@@ -1,5 +1,6 @@
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,5 +1,9 @@
 using System.Buffers;
 using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Memory;
+using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

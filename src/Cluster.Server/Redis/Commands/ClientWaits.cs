@@ -1,5 +1,9 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Server.Redis.Commands;
 

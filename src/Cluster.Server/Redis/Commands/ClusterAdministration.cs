@@ -1,5 +1,7 @@
 using System.Globalization;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Commands;

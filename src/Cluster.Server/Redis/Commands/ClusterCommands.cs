@@ -1,5 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Settings;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,4 +1,6 @@
 using System.Buffers.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches.Sessions;
 
 namespace Cluster.Server.Redis.Commands;
 

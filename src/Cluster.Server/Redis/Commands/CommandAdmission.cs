@@ -1,8 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,4 +1,7 @@
 using System.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,9 +1,17 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Redis.Commands;
 

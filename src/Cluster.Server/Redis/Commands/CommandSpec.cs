@@ -1,4 +1,7 @@
 using System.Text;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Access;
 
 namespace Cluster.Server.Redis.Commands;

@@ -1,12 +1,15 @@
 using System.Text;
+using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Catalog;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
-using static Cluster.Commands.CommandTraits;
-using static Cluster.Commands.KeyPositions;
+using static Cluster.Commands.Table.CommandTraits;
+using static Cluster.Commands.Table.KeyPositions;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,5 +1,7 @@
 using System.Text;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Steering;

@@ -1,8 +1,13 @@
 using System.Buffers;
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Scripting;
+using Cluster.Replication;
+using Cluster.Server.Settings;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis.Commands;
 

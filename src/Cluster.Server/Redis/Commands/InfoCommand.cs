@@ -2,9 +2,14 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Memory;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Settings;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -153,7 +158,7 @@ internal static class InfoCommand
         line("used_memory_process", budget.UsedBytes);
         line("used_memory_keys", budget.KeyBytes);
         line("used_memory_work", budget.ClientBytes + budget.LeasedBytes);
-        line("used_memory_cache", MemoryBudget.CacheBytes);
+        line("used_memory_cache", ValueCache.Bytes);
         line("memory_limit", budget.Plan.Bytes);
         line("memory_limit_keys", budget.Plan.KeyBytesMax);
         line("memory_limit_cache", budget.Plan.CacheBytesMax);

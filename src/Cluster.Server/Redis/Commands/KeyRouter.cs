@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using Cluster.Commands.Journals;
+using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Contracts;
 

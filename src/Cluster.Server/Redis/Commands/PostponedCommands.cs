@@ -1,3 +1,5 @@
+using Cluster.Commands.Table;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>

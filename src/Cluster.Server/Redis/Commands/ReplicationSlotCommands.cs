@@ -1,5 +1,7 @@
 using System.Globalization;
-using Cluster.Actors.Slots;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Slots;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,5 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,3 +1,7 @@
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+using Cluster.Shards.Topology;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>

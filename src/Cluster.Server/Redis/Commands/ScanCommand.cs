@@ -1,4 +1,7 @@
+using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

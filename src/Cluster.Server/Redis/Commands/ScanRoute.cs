@@ -1,4 +1,7 @@
 using Cluster.Commands.Placement;
+using Cluster.Server.Settings;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Protocol;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>Small commands that describe the node.</summary>

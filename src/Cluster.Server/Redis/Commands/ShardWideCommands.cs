@@ -1,3 +1,9 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Redis.Protocol;
+using Cluster.Shards.Batches;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>Commands that go to every shard of a database (C2). The round combines the replies.</summary>

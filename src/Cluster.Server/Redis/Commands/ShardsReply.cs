@@ -1,3 +1,7 @@
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Commands;
 

@@ -1,3 +1,6 @@
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+
 namespace Cluster.Server.Redis.Commands;
 
 /// <summary>What the commands with subcommands have in common.</summary>

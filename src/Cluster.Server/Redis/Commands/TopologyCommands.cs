@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Contracts;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Commands;

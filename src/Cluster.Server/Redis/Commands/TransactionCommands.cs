@@ -1,4 +1,6 @@
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Commands;

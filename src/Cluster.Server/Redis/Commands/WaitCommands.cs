@@ -1,4 +1,8 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Server.Redis.Commands;
 

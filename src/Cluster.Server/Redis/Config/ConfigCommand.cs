@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Server.Redis.Shared;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Redis.Config;
 

@@ -1,6 +1,8 @@
 using Cluster.Commands.Keys;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
+using Cluster.Server.Redis.Protocol;
+using Cluster.Server.Settings;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;

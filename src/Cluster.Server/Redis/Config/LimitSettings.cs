@@ -1,3 +1,5 @@
+using Cluster.Commands.Execution;
+using Cluster.Server.Settings;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;

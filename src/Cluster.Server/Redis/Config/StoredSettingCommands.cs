@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Node.Configuration;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;

@@ -1,4 +1,5 @@
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.Diagnostics;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.Diagnostics;

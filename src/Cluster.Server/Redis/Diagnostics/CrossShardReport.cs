@@ -1,4 +1,6 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Placement;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Redis.Diagnostics;

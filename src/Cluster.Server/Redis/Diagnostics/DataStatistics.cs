@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Status;
 
 namespace Cluster.Server.Redis.Diagnostics;
 

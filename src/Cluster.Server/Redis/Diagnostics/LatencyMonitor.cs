@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 
 namespace Cluster.Server.Redis.Diagnostics;

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
 

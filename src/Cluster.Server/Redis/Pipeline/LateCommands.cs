@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.Pipeline;
 

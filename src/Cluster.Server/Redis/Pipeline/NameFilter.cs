@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -1,6 +1,9 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Waiting;
 
 namespace Cluster.Server.Redis.Pipeline;
 

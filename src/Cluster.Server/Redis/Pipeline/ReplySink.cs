@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
+using Cluster.Platform.Memory;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using Cluster.Actors.Dispatch;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Pipeline;
 

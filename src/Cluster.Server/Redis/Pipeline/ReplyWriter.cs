@@ -2,6 +2,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Text;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Pipeline;
 

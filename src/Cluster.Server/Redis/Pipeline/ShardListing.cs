@@ -1,7 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Redis.Pipeline;
 

@@ -1,3 +1,5 @@
+using Cluster.Commands.Protocol;
+
 namespace Cluster.Server.Redis.Protocol;
 
 /// <summary>

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Server.Redis.Protocol;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Redis.Protocol;
 
 /// <summary>Input limits. A client that exceeds one gets a protocol error and is disconnected.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RespLimits
+internal static class RespLimits
 {
     /// <summary>One bulk string; also the limit of a value.</summary>
     public const int BulkBytesMax = 64 * 1024 * 1024;

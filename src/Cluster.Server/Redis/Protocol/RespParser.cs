@@ -1,9 +1,9 @@
-using Cluster.Server.Redis.Protocol;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 
-namespace Cluster.Node.Resp;
+namespace Cluster.Server.Redis.Protocol;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ParseStatus
+internal enum ParseStatus
 {
     /// <summary>More bytes are needed; <see cref="RespParser.BytesNeeded"/> says how many at least.</summary>
     Incomplete,
@@ -22,8 +22,7 @@ public enum ParseStatus
 /// I1 data[0] is the current command's first byte until Command is returned and <see cref="Next"/> is called.
 /// I2 Nothing is sized by a number from the client: the argument list grows as arguments arrive.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RespParser
+internal sealed class RespParser
 {
     private ArgumentRange[] _arguments = new ArgumentRange[8];
     private int _count;

@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.PubSub;
 

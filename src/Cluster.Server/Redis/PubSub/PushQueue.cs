@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Shards.Threads;
 

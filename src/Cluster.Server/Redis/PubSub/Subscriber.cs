@@ -1,4 +1,6 @@
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Access;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.PubSub;
 

@@ -1,6 +1,7 @@
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Pipeline;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.PubSub;
 

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Collections;
+using Cluster.Platform.Memory;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.PubSub;
 

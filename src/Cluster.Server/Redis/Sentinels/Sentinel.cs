@@ -1,6 +1,7 @@
 using System.Text;
-using Cluster.Actors.PubSub;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Sentinels;
 

@@ -1,5 +1,8 @@
 using System.Collections.Frozen;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Sentinels;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Node.Configuration;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cluster.Commands.Collections;
 using Cluster.Server.Redis.Access;
 
 namespace Cluster.Server.Redis.Shared;

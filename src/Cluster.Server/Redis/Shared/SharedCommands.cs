@@ -1,3 +1,4 @@
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;

@@ -2,6 +2,7 @@ using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Config;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Redis.Shared;

@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Redis.Shared;
 

@@ -1,4 +1,5 @@
 using Cluster.Server.Redis.Commands;
+using Cluster.Server.Settings;
 
 namespace Cluster.Server.Redis.Steering;
 

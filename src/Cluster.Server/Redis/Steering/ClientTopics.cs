@@ -1,4 +1,4 @@
-using Cluster.Actors.PubSub;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.Steering;
 

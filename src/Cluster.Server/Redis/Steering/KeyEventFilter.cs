@@ -1,5 +1,5 @@
-using Cluster.Actors.PubSub;
 using Cluster.Server.Redis.PubSub;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Server.Redis.Steering;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Cluster.Node.Configuration;
 
 namespace Cluster.Server.Settings.Hocon;
 

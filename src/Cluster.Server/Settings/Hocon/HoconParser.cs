@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Cluster.Commands.Collections;
 
 namespace Cluster.Server.Settings.Hocon;
 

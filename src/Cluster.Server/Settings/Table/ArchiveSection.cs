@@ -1,6 +1,5 @@
 using Cluster.Actors.Archive;
-using Cluster.Node.Configuration;
-using Cluster.Storage.Archive.Age;
+using Cluster.ObjectStores.Age;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

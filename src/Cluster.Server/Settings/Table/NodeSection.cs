@@ -1,4 +1,4 @@
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

@@ -1,5 +1,5 @@
-using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

@@ -1,5 +1,6 @@
+using Cluster.Platform.Memory;
 using Cluster.Shards.Status;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Pages;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

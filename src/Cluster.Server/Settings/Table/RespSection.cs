@@ -1,5 +1,5 @@
 using Cluster.Actors.Peers.Security;
-using Cluster.Actors.PubSub;
+using Cluster.Shards.PubSub;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

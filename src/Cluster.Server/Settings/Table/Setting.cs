@@ -38,7 +38,7 @@ internal abstract class Setting(string key, string text) : SettingEntry(key, tex
 
     public abstract SettingType Type { get; }
 
-    /// <exception cref="Cluster.Node.Configuration.SettingsException">The value is not of its type.</exception>
+    /// <exception cref="Cluster.Server.Settings.SettingsException">The value is not of its type.</exception>
     public abstract object? Parse(SettingsReader reader);
 }
 

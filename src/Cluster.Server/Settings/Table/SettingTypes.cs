@@ -1,5 +1,4 @@
-using Cluster.Actors.Shards.Core;
-using Cluster.Node.Configuration;
+using Cluster.Replication;
 using Cluster.Storage.Log;
 
 namespace Cluster.Server.Settings.Table;

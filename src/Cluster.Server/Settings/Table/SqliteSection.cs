@@ -1,4 +1,3 @@
-using Cluster.Node.SqliteCluster;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.PageLogs;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite.Capture;
 
 namespace Cluster.Server.Sqlite.Sql;

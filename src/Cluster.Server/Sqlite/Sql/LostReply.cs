@@ -1,5 +1,5 @@
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogHosting;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite.Sql;
 

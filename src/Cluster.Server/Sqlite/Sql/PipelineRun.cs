@@ -1,4 +1,3 @@
-using Cluster.Server.Http;
 using Cluster.Server.Settings;
 using static SQLitePCL.raw;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cluster.Platform.Memory;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
 using Microsoft.AspNetCore.Http;

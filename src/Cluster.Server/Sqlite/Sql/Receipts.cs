@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Sqlite.Sql;
 

@@ -1,3 +1,5 @@
+using Cluster.Platform.Memory;
+
 namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>A set that forgets its older half when it is full. One caller at a time.</summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using Cluster.Sqlite.Client;
 using SQLitePCL;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Client;

@@ -1,10 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
+using Cluster.Platform.Memory;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite.Client;
 using Microsoft.AspNetCore.Http;
 

@@ -1,3 +1,4 @@
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using static SQLitePCL.raw;
 

@@ -1,3 +1,4 @@
+using Cluster.Platform.Memory;
 using Cluster.Sqlite.Client;
 
 namespace Cluster.Server.Sqlite.Sql;

@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
+using Cluster.Shards.Batches;
 
 namespace Cluster.Server.Sqlite.Sql;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Server.Sqlite.Sql;
 

@@ -1,6 +1,7 @@
+using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using Cluster.Storage;
-using Cluster.Storage.Platform;
 using SQLitePCL;
 using static SQLitePCL.raw;
 

@@ -1,11 +1,10 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Forwarding;
 
 /// <summary>
 /// The arguments of a large batch, sent from the client's node to a voter before the batch is submitted. The reply, if any, is
 /// <see cref="ArgumentsHeld"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArgumentsAhead : IShardMessage
+internal sealed class ArgumentsAhead : IShardMessage
 {
     private int _sent;
 
@@ -39,15 +38,13 @@ public sealed class ArgumentsAhead : IShardMessage
 }
 
 /// <summary>The sender has the arguments of that write, in memory and for a while.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ArgumentsHeld(SessionStamp stamp) : IShardMessage
+internal sealed class ArgumentsHeld(SessionStamp stamp) : IShardMessage
 {
     public SessionStamp Stamp { get; } = stamp;
 }
 
 /// <summary>A record whose last bytes the receiver has already, among the arguments of the write that it belongs to.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RecordByReference(ReadOnlyMemory<byte> head, SessionStamp stamp, int offset, int length) : RecordBytes
+internal sealed class RecordByReference(ReadOnlyMemory<byte> head, SessionStamp stamp, int offset, int length) : RecordBytes
 {
     /// <summary>The record up to the value.</summary>
     public ReadOnlyMemory<byte> Head { get; } = head;

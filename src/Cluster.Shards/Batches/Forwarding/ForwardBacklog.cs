@@ -1,4 +1,4 @@
-using Cluster.Replication;
+using Cluster.Shards.Clocks;
 
 namespace Cluster.Shards.Batches.Forwarding;
 

@@ -1,14 +1,11 @@
-using Cluster.Shards.Batches.Forwarding;
-
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Forwarding;
 
 /// <summary>
 /// A client's batch, sent to the presumed leader. The batches of one node and shard form streams, numbered from 1 without gaps. A rejected
 /// batch and all later ones of its stream were not appended (<see cref="ForwardReceiver"/>). They may be sent again in order, in a new
 /// stream.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ForwardRequest(long stream, long number, long term, CommandBatch batch, bool withoutArguments = false) : IShardMessage
+internal sealed class ForwardRequest(long stream, long number, long term, CommandBatch batch, bool withoutArguments = false) : IShardMessage
 {
     /// <summary>Increases with each stream, even across restarts, so that late duplicates are recognised.</summary>
     public long Stream { get; } = stream;
@@ -51,8 +48,7 @@ public sealed class ForwardRequest(long stream, long number, long term, CommandB
 }
 
 /// <summary>Append only: travels between nodes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ForwardOutcome : byte
+internal enum ForwardOutcome : byte
 {
     /// <summary>Every command has its reply.</summary>
     Answered = 1,
@@ -77,8 +73,7 @@ public enum ForwardOutcome : byte
 }
 
 /// <summary>The reply to one <see cref="ForwardRequest"/>, or the rejection of it and all later ones.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ForwardReply(long stream, long number, ForwardOutcome outcome, long term, Guid leader, CommandBatch? batch,
+internal sealed class ForwardReply(long stream, long number, ForwardOutcome outcome, long term, Guid leader, CommandBatch? batch,
     ReadOnlyMemory<byte> replies) : IShardMessage
 {
     public long Stream { get; } = stream;

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Threads;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches.Forwarding;
 

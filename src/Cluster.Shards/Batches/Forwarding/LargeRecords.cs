@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+
 namespace Cluster.Shards.Batches.Forwarding;
 
 /// <summary>

@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Sessions;
+
 namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>

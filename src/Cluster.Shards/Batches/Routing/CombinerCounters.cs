@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>What the combiners of a node have done since its start. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CombinerCounters
+internal sealed class CombinerCounters
 {
     private long _combined;
     private long _refused;

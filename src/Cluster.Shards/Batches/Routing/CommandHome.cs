@@ -1,4 +1,6 @@
 using Cluster.Commands.Keys;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
 
 namespace Cluster.Shards.Batches.Routing;
 

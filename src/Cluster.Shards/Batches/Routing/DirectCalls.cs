@@ -1,4 +1,10 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Commands.Table;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Batches.Routing;
 

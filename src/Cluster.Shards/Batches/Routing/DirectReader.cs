@@ -1,7 +1,12 @@
 using System.Runtime.CompilerServices;
+using Cluster.Commands.Execution;
 using Cluster.Shards.Batches.Telemetry;
+using Cluster.Shards.Clocks;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches.Routing;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Keys;
+using Cluster.Shards.Batches.Sessions;
 
 namespace Cluster.Shards.Batches.Routing;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Shards.Batches.Routing;
 

@@ -1,14 +1,13 @@
-using Cluster.Shards.Batches;
-using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Clocks;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>
 /// The bounded queue in front of one shard: many connections put batches, the shard's actor on this node takes them.
 /// The actor is woken once per burst: by the put that finds no wake pending. Order is kept per putting thread.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
+internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Queue<CommandBatch> _batches = new();

@@ -1,15 +1,12 @@
-using Cluster.Actors.PubSub;
-using Cluster.Shards.Batches;
-using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.PubSub;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>
 /// The queues through which all commands enter shards. They live as long as the process, and a rebuilt ActorSystem attaches new actors.
 /// The shard decides whether a batch is served here or forwarded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardRouter
+internal sealed class ShardRouter
 {
     private readonly Lock _gate = new();
     private readonly ShardQueue _administration;

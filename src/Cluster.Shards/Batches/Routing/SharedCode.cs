@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Cluster.Actors.PubSub;
-using Cluster.Storage.Memory;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Shards.Batches.Routing;
 

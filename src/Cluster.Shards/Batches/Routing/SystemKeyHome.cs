@@ -1,4 +1,5 @@
 using Cluster.Commands.Journals;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Shards.Batches.Routing;
 

@@ -1,4 +1,5 @@
-using Cluster.Actors.Dispatch;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Shards.Batches.Routing;
 

@@ -1,11 +1,9 @@
-using Cluster.Actors.Dispatch;
-using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Threads;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Routing;
 
 /// <summary>The <see cref="WriteCombiner"/>s of a node, and the writes that they may take. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteCombiners(ShardRouter router, TimeProvider time)
+internal sealed class WriteCombiners(ShardRouter router, TimeProvider time)
 {
     private const int ArgumentBytesMax = 2048;
 

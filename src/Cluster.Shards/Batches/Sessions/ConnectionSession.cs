@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Cluster.Shards.Batches.Sessions;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Sessions;
 
 /// <summary>
 /// Makes the writes of one connection repeatable (R11). It has one session per shard, and each batch with writes takes the next sequence
@@ -13,8 +12,7 @@ namespace Cluster.Actors.Shards;
 /// I3 A read is not evaluated again after a later write of its connection was answered, because it would see that write.
 /// Different shards may use it concurrently.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConnectionSession
+internal sealed class ConnectionSession
 {
     private readonly Lock _growing = new();
     private Towards?[] _shards = [];

@@ -2,11 +2,10 @@ using System.Text;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Sessions;
 
 /// <summary>A write whose session and sequence number the client chose.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct NamedWrite(Guid Session, long Sequence)
+internal readonly record struct NamedWrite(Guid Session, long Sequence)
 {
     private const int IdDigits = 32;
 

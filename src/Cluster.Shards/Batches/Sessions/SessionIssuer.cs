@@ -2,11 +2,10 @@ using System.Security.Cryptography;
 using Cluster.Storage.Sessions;
 using Cluster.Storage.Time;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Sessions;
 
 /// <summary>Issues and reads the ids of named sessions for the client protocol, which knows no clock of the storage.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SessionIssuer(HybridClock clock)
+internal sealed class SessionIssuer(HybridClock clock)
 {
     /// <summary>On a clock of its own, for a server without a cluster.</summary>
     public SessionIssuer()

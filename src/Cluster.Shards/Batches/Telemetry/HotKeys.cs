@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Protocol;
 
 namespace Cluster.Shards.Batches.Telemetry;
 

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Scripting;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Telemetry;
 
 /// <param name="Command">The first arguments of the client's command, in printable form. Empty within a transaction.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LongScript(ScriptKind Kind, TimeSpan Duration, string[] Command);
+internal sealed record LongScript(ScriptKind Kind, TimeSpan Duration, string[] Command);
 
 /// <summary>The scripts that run on this node's workers, for BUSY replies and FUNCTION STATS. Any thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LongScripts
+internal sealed class LongScripts
 {
     private const int ShownArgumentsMax = 32;
 

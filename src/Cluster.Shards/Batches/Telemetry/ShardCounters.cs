@@ -1,8 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Batches.Telemetry;
 
 /// <summary>What has happened to a shard's local replica since the node started. One writer (the shard's actor), any reader.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardCounters
+internal sealed class ShardCounters
 {
     private long _reads;
     private long _directReads;

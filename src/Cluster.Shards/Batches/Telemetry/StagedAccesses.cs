@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using Cluster.Commands.Table;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Batches.Telemetry;
 

@@ -1,8 +1,9 @@
-namespace Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Routing;
+
+namespace Cluster.Shards.Batches.Waiting;
 
 /// <summary>Why a wait ends before its timeout.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum WaitEnd
+internal enum WaitEnd
 {
     None,
 
@@ -22,8 +23,7 @@ public enum WaitEnd
 /// </summary>
 /// <param name="timeoutMillis">0 for ever.</param>
 /// <param name="sibling">The same command's call at another shard. The public members cover it too.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCall? sibling = null, IWaitingClient? client = null)
+internal sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedCall? sibling = null, IWaitingClient? client = null)
     : IBatchOwner
 {
     /// <summary>About 70 years. A longer timeout is none, so that a deadline cannot overflow.</summary>

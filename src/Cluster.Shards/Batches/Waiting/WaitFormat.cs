@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Execution;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches.Waiting;
 

@@ -1,4 +1,3 @@
-using Cluster.Commands;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Status;

@@ -1,6 +1,8 @@
 using Cluster.Commands.Requests;
 using Cluster.Commands.Table;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Status;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Admission;
 

@@ -1,6 +1,10 @@
 using Cluster.Commands.Journals;
+using Cluster.Commands.Table;
+using Cluster.Platform.Memory;
+using Cluster.Shards.Status;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Admission;
 

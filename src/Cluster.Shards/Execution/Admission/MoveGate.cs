@@ -1,7 +1,11 @@
+using Cluster.Commands.Execution;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Sessions;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Admission;
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Cluster.Replication;
 using Cluster.Shards.Followers.Snapshots;
 
 namespace Cluster.Shards.Execution.Admission;

@@ -1,7 +1,7 @@
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Admission;
 

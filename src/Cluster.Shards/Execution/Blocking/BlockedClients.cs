@@ -1,9 +1,10 @@
-using Cluster.Actors.Peers;
+using Cluster.Commands.SortedSets;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Waiting;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
 
 namespace Cluster.Shards.Execution.Blocking;
 

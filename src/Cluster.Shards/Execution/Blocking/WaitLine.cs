@@ -1,3 +1,7 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.SortedSets;
+using Cluster.Storage.Keys.Hashing;
+
 namespace Cluster.Shards.Execution.Blocking;
 
 /// <summary>Tells the lines of one key apart.</summary>

@@ -1,7 +1,11 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Journals;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Waiting;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Shards.Execution.Blocking;
 

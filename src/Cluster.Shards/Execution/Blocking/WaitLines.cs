@@ -1,5 +1,7 @@
+using Cluster.Commands.Execution;
 using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution.Blocking;

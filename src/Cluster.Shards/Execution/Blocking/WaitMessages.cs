@@ -1,9 +1,7 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Execution.Blocking;
 
 /// <summary>From a leader: these waiters are to try again, in this order. Without any: it has forgotten the node's waiters.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitersWoken(long[] Ids) : IShardMessage;
+internal sealed record WaitersWoken(long[] Ids) : IShardMessage;
 
 /// <summary>To a leader: these waiters will not try again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitersLeft(long[] Ids) : IShardMessage;
+internal sealed record WaitersLeft(long[] Ids) : IShardMessage;

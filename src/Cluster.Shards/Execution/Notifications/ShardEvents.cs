@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
-using Cluster.Actors.PubSub;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.PubSub;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Shards.Execution.Notifications;
 

@@ -1,6 +1,9 @@
 using System.Buffers.Binary;
-using Cluster.Actors.PubSub;
-using Cluster.Storage.Memory;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Memory;
+using Cluster.Shards.PubSub;
 
 namespace Cluster.Shards.Execution.Notifications;
 

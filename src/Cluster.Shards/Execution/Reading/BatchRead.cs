@@ -1,6 +1,9 @@
+using Cluster.Platform.Threading;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Clocks;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

@@ -1,3 +1,8 @@
+using Cluster.Shards.Batches;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
+
 namespace Cluster.Shards.Execution.Reading;
 
 /// <summary>A value on disk, or a scan, which must be read on a blocking thread.</summary>

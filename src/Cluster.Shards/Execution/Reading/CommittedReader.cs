@@ -1,5 +1,9 @@
+using Cluster.Commands.Execution;
 using Cluster.Shards.Batches;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

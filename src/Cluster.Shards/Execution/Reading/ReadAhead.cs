@@ -1,4 +1,8 @@
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

@@ -1,5 +1,6 @@
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

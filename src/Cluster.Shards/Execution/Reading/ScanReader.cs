@@ -1,5 +1,10 @@
 using System.Buffers.Binary;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

@@ -1,7 +1,12 @@
+using Cluster.Commands.Collections;
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Contracts;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Reading;
 

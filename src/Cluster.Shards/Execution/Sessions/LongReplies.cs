@@ -1,4 +1,6 @@
 using System.Collections;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
 
 namespace Cluster.Shards.Execution.Sessions;

@@ -1,7 +1,11 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Checksums;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Staging;
-using Cluster.Storage.Checksums;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Sessions;
 

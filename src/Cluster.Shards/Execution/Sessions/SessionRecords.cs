@@ -1,12 +1,17 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Unicode;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Sessions;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution.Sessions;

@@ -1,6 +1,12 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Execution.Reading;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Staging;
 

@@ -1,4 +1,9 @@
-using Cluster.Storage.Log;
+using Cluster.Shards.Batches;
+using Cluster.Storage.Errors;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Log.Reading;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Staging;
 

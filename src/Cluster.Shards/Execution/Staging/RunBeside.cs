@@ -1,3 +1,5 @@
+using Cluster.Commands.Execution;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Pending;
 
 namespace Cluster.Shards.Execution.Staging;

@@ -1,14 +1,22 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Notes;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Execution.Staging;

@@ -1,5 +1,11 @@
+using Cluster.Commands.Execution;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Storage.Keys.Names;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Staging;
 

@@ -1,6 +1,15 @@
 using System.Runtime.InteropServices;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Commands.SortedSets;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Execution.Staging;
 

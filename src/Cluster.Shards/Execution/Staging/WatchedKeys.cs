@@ -1,4 +1,6 @@
+using Cluster.Commands.Collections;
 using Cluster.Shards.Execution.Blocking;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Shards.Execution.Staging;
 

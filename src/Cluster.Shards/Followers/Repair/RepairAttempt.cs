@@ -1,3 +1,4 @@
+using Cluster.Commands.SortedSets;
 using Cluster.Shards.Replica;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Checks;

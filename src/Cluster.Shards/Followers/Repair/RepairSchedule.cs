@@ -1,4 +1,3 @@
-using Cluster.Shards.Contracts;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 

@@ -1,4 +1,5 @@
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Replica.Opening;
 
 namespace Cluster.Shards.Followers.Repair;
 

@@ -1,6 +1,7 @@
-using Cluster.Actors.Peers;
-using Cluster.Shards.Contracts;
+using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Shards.Followers.Repair;

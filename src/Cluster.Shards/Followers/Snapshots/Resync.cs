@@ -1,6 +1,8 @@
 using Cluster.Shards.Batches;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Followers.Snapshots;
 

@@ -1,6 +1,10 @@
 using System.Collections.Concurrent;
-using Cluster.Shards.Contracts;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Followers.Snapshots;

@@ -1,6 +1,6 @@
 using Cluster.Storage.Snapshots;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Followers.Snapshots;
 
 /// <summary>
 /// Asks for a snapshot or its rest, and acknowledges received chunks. It may be lost or repeated. For a new stream the source seeks to
@@ -11,8 +11,8 @@ namespace Cluster.Actors.Shards;
 /// <param name="position">The first missing byte.</param>
 /// <param name="receivedBytes">Bytes received in this stream. The source stays within a window of them.</param>
 /// <param name="commit">The receiver's commit LSN. Only a later snapshot is useful.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit) : IShardMessage
+internal sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition position, long receivedBytes, long commit)
+    : IShardMessage
 {
     public long Stream { get; } = stream;
 
@@ -26,8 +26,7 @@ public sealed class SnapshotRequest(long stream, Guid snapshot, SnapshotPosition
 }
 
 /// <summary>What a source says to a <see cref="SnapshotRequest"/>. The numbers are on the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotOutcome : byte
+internal enum SnapshotOutcome : byte
 {
     /// <summary>The next chunk of the stream.</summary>
     Chunk = 0,
@@ -46,8 +45,7 @@ public enum SnapshotOutcome : byte
 }
 
 /// <summary>A snapshot chunk (docs/formats/snapshot.md), or the reason for none. It has the lowest priority on a link.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : IShardMessage
+internal sealed class SnapshotAnswer(long stream, SnapshotOutcome outcome, RecordBytes? chunk = null) : IShardMessage
 {
     public long Stream { get; } = stream;
 

@@ -1,5 +1,7 @@
 using System.Buffers;
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Shards.Clocks;
+using Cluster.Shards.Replica;
 using Cluster.Storage.Snapshots;
 
 namespace Cluster.Shards.Followers.Snapshots;

@@ -1,6 +1,7 @@
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Replica;
 using Cluster.Storage.Snapshots;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Followers.Snapshots;
 

@@ -1,12 +1,11 @@
 using Cluster.Storage.Snapshots;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Followers.Snapshots;
 
 /// <summary>
 /// From the node's archiver: start a snapshot. A snapshot holds files, so it is disposed if the archiver has stopped waiting.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotWanted
+internal sealed class SnapshotWanted
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 

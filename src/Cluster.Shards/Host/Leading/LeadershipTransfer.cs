@@ -1,10 +1,10 @@
-using Cluster.Actors.Topology;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Host.Leading;

@@ -3,6 +3,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Opening;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Host.Leading;
 

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Placement;
 
 namespace Cluster.Shards.Host.Leading;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Files;
+using Cluster.Platform.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Shards.Replica.Opening;

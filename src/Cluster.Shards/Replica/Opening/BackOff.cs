@@ -1,11 +1,10 @@
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica.Opening;
 
 /// <summary>
 /// Waits that double from 50 ms: up to 1 s for transient causes, and up to 30 s for rejections that need an operator. A new cause or
 /// <see cref="Cancel"/> resets the wait.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackOff
+internal sealed class BackOff
 {
     public static readonly TimeSpan First = TimeSpan.FromMilliseconds(50);
 

@@ -1,12 +1,11 @@
-using Cluster.Shards.Contracts;
-using Cluster.Shards.Replica;
-using Cluster.Shards.Replica.Opening;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica.Opening;
 
 /// <summary>
 /// The part of a shard that outlives its host and its ActorSystem: the open store, the saved term and vote, and
@@ -14,8 +13,7 @@ namespace Cluster.Actors.Shards;
 /// Invariant: no host attaches while an operation of an earlier one is in progress, so no completion reaches the wrong host.
 /// An operation ends only after its completion is posted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LocalShard(LocalShardOptions options) : ILogListener
+internal sealed class LocalShard(LocalShardOptions options) : ILogListener
 {
     private readonly Lock _opening = new();
     private readonly CancellationTokenSource _closing = new();

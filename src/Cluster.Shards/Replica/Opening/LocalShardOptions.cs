@@ -1,13 +1,15 @@
+using Cluster.Platform.Threading;
+using Cluster.Shards.Batches;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
-using Cluster.Storage.Threading;
+using Cluster.Storage.Store;
 
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica.Opening;
 
 /// <summary>What a replica on this node is opened with.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LocalShardOptions
+internal sealed record LocalShardOptions
 {
     public required int Shard { get; init; }
 

@@ -1,10 +1,7 @@
-using Cluster.Actors.Peers.Parking;
-
-namespace Cluster.Actors.Shards;
+namespace Cluster.Shards.Replica.Parking;
 
 /// <summary>Lets the heartbeat between two nodes vouch for all replicas that are parked on them. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IShardParking
+internal interface IShardParking
 {
     /// <summary>Later heartbeats report to that node that this replica is parked in this term. Returns false without a link.</summary>
     bool Vouch(Guid node, int shard, long term);
@@ -21,12 +18,10 @@ public interface IShardParking
 
 /// <summary>From the peer layer: that node's replica is parked in this term.</summary>
 /// <param name="HeardAt">When the heartbeat arrived, in monotonic µs.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardVouched(Guid Node, long Term, long HeardAt) : IShardEvent;
+internal sealed record ShardVouched(Guid Node, long Term, long HeardAt) : IShardEvent;
 
 /// <summary>From the peer layer: some node's heartbeats no longer vouch for this parked shard, so it must unpark.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardDoubted : IShardEvent
+internal sealed class ShardDoubted : IShardEvent
 {
     public static readonly ShardDoubted Instance = new();
 }

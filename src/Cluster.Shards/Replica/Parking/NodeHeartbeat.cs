@@ -1,4 +1,4 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Replica.Parking;
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Peers.Parking;
-
 namespace Cluster.Shards.Replica.Parking;
 
 /// <summary>

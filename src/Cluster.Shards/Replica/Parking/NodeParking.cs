@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Peers.Parking;
+using Cluster.Shards.Clocks;
 
 namespace Cluster.Shards.Replica.Parking;
 

@@ -1,3 +1,5 @@
+using Cluster.Shards.Status;
+
 namespace Cluster.Shards.Replica.Parking;
 
 /// <summary>Parks an idle replica: it stops its ticks and messages, and the heartbeats between the nodes vouch for it.</summary>

@@ -1,7 +1,7 @@
-namespace Cluster.Actors.Slots.Changes;
+namespace Cluster.Shards.Slots.Changes;
 
 /// <summary>The feed cannot continue on this node. The message says what to do.</summary>
-public sealed class ChangeFeedException(string message, bool isTransient) : Exception(message)
+internal sealed class ChangeFeedException(string message, bool isTransient) : Exception(message)
 {
     /// <summary>
     /// Whether a retry here or on another node may succeed. If false, the slot is lost, missing or at its end, or the feed cannot

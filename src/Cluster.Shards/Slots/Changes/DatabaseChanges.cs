@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Operations;
+
 namespace Cluster.Shards.Slots.Changes;
 
 /// <summary>A flush, or a swap of two databases.</summary>

@@ -1,9 +1,9 @@
-using Cluster.Actors.Slots;
-using Cluster.Actors.Slots.Changes;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Journals;
 using Cluster.Commands.Notes;
 using Cluster.Commands.Scripting;
 using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Time;
 

@@ -1,4 +1,5 @@
 using Cluster.Commands.Notes;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Shards.Slots.Changes;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Batches;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>
 /// The protocol by which new nodes agree on their first topology, exactly once. Pure except for the store. When <c>expect</c> or more
@@ -18,8 +18,7 @@ namespace Cluster.Actors.Membership;
 /// B7 A node confirms and commits only a proposal with its own <see cref="Founding"/>. So no founder's protection is dropped.
 /// A crash leaves the state from before or after a save. <see cref="Tick"/> resends every message until it is obsolete.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BootstrapCore
+internal sealed class BootstrapCore
 {
     /// <summary>How long a node counts as seen after its last message.</summary>
     public const long SeenMicros = 2_000_000;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Files;
-using Cluster.Storage.Records;
+using Cluster.Platform.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Shards.Topology.Bootstrap;

@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
-using Cluster.Shards.Topology.Bootstrap;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
-using Cluster.Storage.Records;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Files;
+using Cluster.Shards.Wire;
+using Cluster.Storage.Errors;
 using Cluster.Storage.State;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>
 /// The bootstrap.state file: a node's bootstrap state and latest topology (docs/formats/bootstrap-state.md).
@@ -14,8 +13,7 @@ namespace Cluster.Actors.Membership;
 /// It is replaced atomically (write, sync, rename, sync the folder). An unreadable file stops the node.
 /// A change of only the users and settings goes to the <see cref="BootstrapDeltas"/>, until those are as large as this file.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapStore
+internal sealed class BootstrapFile(IFileLayer files, string folder) : IBootstrapStore
 {
     public const string FileName = "bootstrap.state";
 

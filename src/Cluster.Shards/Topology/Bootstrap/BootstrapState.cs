@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>A node's durable bootstrap state. It is stored atomically before any message that depends on it is sent.</summary>
 /// <param name="Stored">The proposal that this node confirmed and that is not known to be committed or dead.</param>
@@ -13,8 +12,7 @@ namespace Cluster.Actors.Membership;
 /// of that recovery and completes its part.
 /// </param>
 /// <param name="Recovering">The outcome of an unfinished unsafe recovery. The node cannot run until it is <see cref="Committed"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BootstrapState(
+internal sealed record BootstrapState(
     Proposal? Stored,
     ImmutableArray<Guid> Refused,
     TopologyContent? Committed,
@@ -84,8 +82,7 @@ public sealed record BootstrapState(
 }
 
 /// <summary>Durable storage for the state. Save returns once the state would survive a power failure, or throws.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IBootstrapStore
+internal interface IBootstrapStore
 {
     BootstrapState Load();
 

@@ -1,11 +1,10 @@
 using System.IO.Hashing;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>How another node's lineage relates to this node's.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LineageRelation : byte
+internal enum LineageRelation : byte
 {
     /// <summary>Same cluster and recovery. Only then are its pulls, votes, acknowledgements, forwards and heartbeats accepted.</summary>
     Same = 0,
@@ -33,8 +32,7 @@ public enum LineageRelation : byte
 /// </summary>
 /// <param name="Generation">0 if the cluster was never recovered.</param>
 /// <param name="Recovery">Empty in generation 0.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recovery)
+internal sealed record ClusterLineage(Guid ClusterId, long Generation, Guid Recovery)
 {
     public LineageRelation Judge(ClusterLineage other)
     {

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 using Cluster.Actors.Wire;
 using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>
 /// A node's self-description, exchanged between DiscoveryActor instances before and after it has a cluster. The receiver replies with its
@@ -20,8 +19,7 @@ namespace Cluster.Actors.Membership;
 /// <param name="TopologyEpoch">0 without a topology.</param>
 /// <param name="Levels">The feature levels that it supports; null for a build that predates levels.</param>
 /// <param name="RequiredLevel">The level that its topology requires.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ContactInfo(
+internal sealed record ContactInfo(
     bool IsAnswer,
     NodeEntry Node,
     long ProcessId,
@@ -43,12 +41,10 @@ public sealed record ContactInfo(
 }
 
 /// <summary>Sent after a contact reply: addresses of nodes that have moved, or that a node without a cluster should see.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodesMoved(ImmutableArray<string> Remotes) : IControlMessage;
+internal sealed record NodesMoved(ImmutableArray<string> Remotes) : IControlMessage;
 
 /// <summary>A proposed first topology, from its member with the lowest id. It commits once all members have confirmed it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Proposal(Guid Id, Guid Proposer, TopologyContent Content)
+internal sealed record Proposal(Guid Id, Guid Proposer, TopologyContent Content)
 {
     public bool Names(Guid node) => Content.Find(node) is not null;
 
@@ -63,28 +59,22 @@ public sealed record Proposal(Guid Id, Guid Proposer, TopologyContent Content)
 }
 
 /// <summary>Asks a member to store and confirm. <see cref="Dead"/> lists earlier proposals that every member has durably refused.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Propose(Proposal Proposal, ImmutableArray<Guid> Dead) : IControlMessage;
+internal sealed record Propose(Proposal Proposal, ImmutableArray<Guid> Dead) : IControlMessage;
 
 /// <summary>The node has stored the proposal durably.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProposalConfirmed(Guid Proposal, Guid Node) : IControlMessage;
+internal sealed record ProposalConfirmed(Guid Proposal, Guid Node) : IControlMessage;
 
 /// <summary>The node holds another proposal that may still be committed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProposalConflict(Guid Proposal, Guid Node, Proposal Held) : IControlMessage;
+internal sealed record ProposalConflict(Guid Proposal, Guid Node, Proposal Held) : IControlMessage;
 
 /// <summary>Asks a member of a proposal never to commit or confirm it any more.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AbandonProposal(Guid Proposal) : IControlMessage;
+internal sealed record AbandonProposal(Guid Proposal) : IControlMessage;
 
 /// <summary>A durable promise that the proposal is not, and never will be, committed on this node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProposalRefused(Guid Proposal, Guid Node) : IControlMessage;
+internal sealed record ProposalRefused(Guid Proposal, Guid Node) : IControlMessage;
 
 /// <summary>The proposal is committed: all had confirmed. Also the answer to a proposal or an abandonment that comes too late.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyCommitted(TopologyContent Content) : IControlMessage;
+internal sealed record TopologyCommitted(TopologyContent Content) : IControlMessage;
 
 /// <summary>
 /// Asks to add a node, or to update its name or addresses. Any node forwards it to the meta shard's leader. The reply is
@@ -93,8 +83,7 @@ public sealed record TopologyCommitted(TopologyContent Content) : IControlMessag
 /// <param name="Node">The requested entry.</param>
 /// <param name="Forwarded">Set by a node that forwards the request.</param>
 /// <param name="Levels">The feature levels that the node supports; null for a build that predates levels.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage
+internal sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, FeatureRange? Levels = null) : IControlMessage
 {
     /// <summary>A new node asks to be a <see cref="Reader"/> of these.</summary>
     [AddedField]
@@ -102,29 +91,22 @@ public sealed record Announce(NodeEntry Node, Guid ClusterId, bool Forwarded, Fe
 }
 
 /// <summary>Asks for the topology; answered with <see cref="TopologyCommitted"/> if there is one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyRequest : IControlMessage;
+internal sealed record TopologyRequest : IControlMessage;
 
 /// <summary>The announcement is rejected. Retrying it unchanged will not help.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AnnounceRefused(string Text) : IControlMessage;
+internal sealed record AnnounceRefused(string Text) : IControlMessage;
 
 /// <summary>A candidate asks for the right to form the Akka cluster by joining itself.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record GrantRequest(Guid Candidate, long ProcessId) : IControlMessage;
+internal sealed record GrantRequest(Guid Candidate, long ProcessId) : IControlMessage;
 
 /// <summary>The answer: granted, or the address of a formed cluster to join instead, or neither (another candidate holds it).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record GrantAnswer(Guid Node, bool Granted, string Formed) : IControlMessage;
+internal sealed record GrantAnswer(Guid Node, bool Granted, string Formed) : IControlMessage;
 
 /// <summary>A topology to start with, or a newer one heard of. From DiscoveryActor to NodeGuardian; local.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyKnown(TopologyContent Content);
+internal sealed record TopologyKnown(TopologyContent Content);
 
 /// <summary>The node adopted this topology. From TopologyActor; the reply is <see cref="TopologyStored"/>. Local.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyChanged(TopologyContent Content);
+internal sealed record TopologyChanged(TopologyContent Content);
 
 /// <summary>The topology on this node's disk requires that level. Local.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyStored(int RequiredLevel, int Nodes);
+internal sealed record TopologyStored(int RequiredLevel, int Nodes);

@@ -1,10 +1,7 @@
-using Cluster.Actors.Topology;
-
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>This node's identity and discovery settings.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DiscoverySettings
+internal sealed record DiscoverySettings
 {
     public required NodeEntry Self { get; init; }
 

@@ -1,6 +1,3 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
-
 namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 
-namespace Cluster.Actors.Membership;
+namespace Cluster.Shards.Topology.Bootstrap;
 
 /// <summary>The next step toward joining the Akka cluster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum JoinStep
+internal enum JoinStep
 {
     Wait,
 
@@ -22,8 +20,7 @@ public enum JoinStep
     Rebuild,
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct JoinDecision(JoinStep Step, string Address, ImmutableArray<string> Ask);
+internal readonly record struct JoinDecision(JoinStep Step, string Address, ImmutableArray<string> Ask);
 
 /// <summary>
 /// Decides how the nodes converge on one Akka cluster without a fixed first seed. Pure. Akka membership is advisory: no shard depends on
@@ -34,8 +31,7 @@ public readonly record struct JoinDecision(JoinStep Step, string Address, Immuta
 /// J3 A node asks for grants only if it hears every node, or has heard a majority for <see cref="ListenMicros"/>.
 /// Nothing is durable. A forgotten grant can at worst create a second cluster, which <see cref="JoinStep.Rebuild"/> resolves.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JoinCore(NodeEntry self)
+internal sealed class JoinCore(NodeEntry self)
 {
     public const long GrantMicros = 30_000_000;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Actors.Topology;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Status;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Topology.Moves;
 

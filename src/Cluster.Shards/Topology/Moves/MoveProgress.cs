@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Topology.Moves;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
-using Cluster.Storage.Threading;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Shards.Topology.Moves;
 

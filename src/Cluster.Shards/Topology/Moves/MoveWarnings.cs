@@ -1,5 +1,3 @@
-using Cluster.Actors.Topology;
-using Cluster.Commands;
 using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Topology.Moves;

@@ -1,10 +1,9 @@
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology.Moves;
 
 /// <summary>What an operator wants of a move. The values are on the wire: append only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MoveGoal : byte
+internal enum MoveGoal : byte
 {
     /// <summary>Whatever the move under way does. Only its rate or force changes.</summary>
     Current = 0,
@@ -33,8 +32,7 @@ public enum MoveGoal : byte
 
 /// <param name="Subject">The count, shard or database of the goal.</param>
 /// <param name="BytesPerSecond">0: no limit. Negative: the default, or what the move under way has.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MoveWish(MoveGoal Goal, int Subject = 0, bool IsForced = false, long BytesPerSecond = -1)
+internal sealed record MoveWish(MoveGoal Goal, int Subject = 0, bool IsForced = false, long BytesPerSecond = -1)
 {
     internal static MoveWish Read(ref WireReader from) => new((MoveGoal)from.U8(), from.I32(), from.Bool(), from.I64());
 

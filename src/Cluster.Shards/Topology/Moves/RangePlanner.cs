@@ -1,6 +1,6 @@
-using Cluster.Actors.Topology;
 using Cluster.Commands.Keys;
-using Cluster.Storage.Threading;
+using Cluster.Commands.Protocol;
+using Cluster.Platform.Threading;
 
 namespace Cluster.Shards.Topology.Moves;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Topology;
-using Cluster.Storage.Archive.Upload;
+using Cluster.Archive.Upload;
+using Cluster.Shards.Status;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Shards.Topology.Moves;

@@ -1,5 +1,3 @@
-using Cluster.Actors.Topology.Placement;
-
 namespace Cluster.Shards.Topology.Placement;
 
 /// <summary>

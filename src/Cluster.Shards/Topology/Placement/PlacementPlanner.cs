@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Shards.Topology.Placement;
 
-namespace Cluster.Actors.Topology.Placement;
+namespace Cluster.Shards.Topology.Placement;
 
 /// <summary>
 /// Decides which nodes hold which replicas. Pure and deterministic. Run repeatedly while the shards follow (<see cref="PlacementStep"/>),
@@ -14,8 +13,7 @@ namespace Cluster.Actors.Topology.Placement;
 /// P4 Nothing is planned for a shard without a leader, because only a leader can relocate a replica.
 /// P5 A node without memory for a shard's keys gets its replica only if the replica needs a place and no other node has the memory.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PlacementPlanner
+internal static class PlacementPlanner
 {
     /// <summary>Returns the relocations, most urgent first. It is empty if nothing can be improved beyond those in progress.</summary>
     public static ImmutableArray<PlacementMove> Plan(PlannerInput input)
@@ -37,7 +35,7 @@ public static class PlacementPlanner
     /// <summary>A shard's target replica count. The meta shard has 1, 3 or 5.</summary>
     public static int ReplicasOf(int shard, int wish, int nodes)
     {
-        if (shard == Shards.ShardId.Meta) return nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1;
+        if (shard == ShardId.Meta) return nodes >= 5 ? 5 : nodes >= 3 ? 3 : 1;
         return Math.Max(1, Math.Min(wish, nodes));
     }
 

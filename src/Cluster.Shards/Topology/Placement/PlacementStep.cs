@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 
-namespace Cluster.Actors.Topology.Placement;
+namespace Cluster.Shards.Topology.Placement;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PlacementStepKind : byte
+internal enum PlacementStepKind : byte
 {
     /// <summary>Nothing to do, or a learner has to catch up first; the core makes it a voter then.</summary>
     None = 0,
@@ -26,8 +25,7 @@ public enum PlacementStepKind : byte
 /// Invariant: a voter is removed only when all desired nodes vote, so the number of live voters never drops below both the old and the new
 /// count. If the plan changes midway, an unwanted learner is removed first.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
+internal readonly record struct PlacementStep(PlacementStepKind Kind, Guid Node)
 {
     public static PlacementStep Next(ImmutableArray<Guid> desired, Configuration configuration, Guid self) =>
         Next(desired, [], configuration, self);

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Shards.Topology.Placement;
 

@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Cluster.Shards.UnsafeRecovery;
 
-namespace Cluster.Actors.Topology.Placement;
+namespace Cluster.Shards.Topology.Placement;
 
 /// <summary>A node's availability for placement.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeAvailability : byte
+internal enum NodeAvailability : byte
 {
     /// <summary>Listed but has not reported yet. It gets no replicas and does not count toward the replica target.</summary>
     Joining = 0,
@@ -26,8 +25,7 @@ public enum NodeAvailability : byte
 }
 
 /// <param name="Region">May be empty. Nodes without a region count as one region.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing)
+internal readonly record struct PlannedNode(Guid Id, string Region, NodeAvailability Standing)
 {
     /// <summary>The memory that it has to spare for the keys of further replicas. Null if it has not reported any.</summary>
     internal long? SpareKeyBytes { get; init; }
@@ -36,8 +34,7 @@ public readonly record struct PlannedNode(Guid Id, string Region, NodeAvailabili
 /// <summary>A shard's desired placement and its reported members.</summary>
 /// <param name="Desired">The desired nodes, preferred leader first.</param>
 /// <param name="Leader">Null if no leader is known. Nothing is then planned for the shard.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlannedShard(
+internal sealed record PlannedShard(
     int Shard, ImmutableArray<Guid> Desired, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners, Guid? Leader)
 {
     /// <summary>
@@ -63,15 +60,13 @@ public sealed record PlannedShard(
 
 /// <param name="Replicas">`cluster.replicas`, which the node count caps.</param>
 /// <param name="MovesPerNode">The maximum number of concurrent moves to or from one node.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, ImmutableArray<PlannedShard> Shards, int Replicas, int MovesPerNode)
+internal sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, ImmutableArray<PlannedShard> Shards, int Replicas, int MovesPerNode)
 {
     /// <summary>If set, all shards are to have the leader of this one. Otherwise the leaders are spread.</summary>
     internal int? LeadingShard { get; init; }
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MoveReason : byte
+internal enum MoveReason : byte
 {
     /// <summary>A node is gone.</summary>
     Replace = 0,
@@ -96,5 +91,4 @@ public enum MoveReason : byte
 }
 
 /// <summary>Sets a shard's desired placement.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlacementMove(int Shard, ImmutableArray<Guid> Desired, MoveReason Reason);
+internal sealed record PlacementMove(int Shard, ImmutableArray<Guid> Desired, MoveReason Reason);

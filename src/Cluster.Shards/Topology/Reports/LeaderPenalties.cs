@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 
 namespace Cluster.Shards.Topology.Reports;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Status;
 
 namespace Cluster.Shards.Topology.Reports;
 

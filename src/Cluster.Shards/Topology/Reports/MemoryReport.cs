@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Cluster.Commands.Keys;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Status;
-using Cluster.Storage.Memory;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology.Reports;
 
 /// <summary>A node's <see cref="MemoryPlan"/>, and what new keys may still take there.</summary>
 /// <param name="Sizes">
@@ -13,8 +13,7 @@ namespace Cluster.Actors.Topology;
 /// </param>
 /// <param name="DiskRoom">The free bytes of its disk above the level at which writes resume. The maximum if unknown.</param>
 /// <param name="UsedDatabases">For each such shard with keys outside database 0: its number times 65,536, plus a bit per database.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemoryReport(
+internal sealed record MemoryReport(
     long KeyBytesMax, long KeyRoom, long CommandBytesMax, long WorkBytes, ImmutableArray<long> Sizes = default,
     long DiskRoom = long.MaxValue, ImmutableArray<int> UsedDatabases = default)
 {

@@ -1,15 +1,14 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Slots;
 using Cluster.Actors.Wire;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
 using Cluster.Shards.Wire;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology.Reports;
 
 /// <summary>A shard as its leader reports it. If <paramref name="Leads"/> is false, the node no longer leads it.</summary>
 /// <param name="Learners">Includes a voter whose removal is not committed yet.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners);
+internal sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners);
 
 /// <summary>
 /// The shards that a node leads, sent to all topology actors on change, and empty once per second as a heartbeat. The planner uses it, and
@@ -25,8 +24,7 @@ public sealed record LedShard(int Shard, long Term, bool Leads, ImmutableArray<G
 /// <param name="Unheard">The nodes whose reports do not reach it.</param>
 /// <param name="Memory">Null for a build without a memory budget.</param>
 /// <param name="Slots">Null for a build whose slot managers exchange nothing.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeReport(
+internal sealed record NodeReport(
     Guid Node, long ProcessId, long Epoch, long After, long Version, ImmutableArray<LedShard> Shards,
     FeatureRange? Levels = null, int StoredLevel = Features.FirstLevel, int Penalty = -1, ImmutableArray<Guid> Unheard = default,
     MemoryReport? Memory = null, SlotSummary? Slots = null)
@@ -53,5 +51,4 @@ public sealed record NodeReport(
 }
 
 /// <summary>Requests a full <see cref="NodeReport"/> after a missed one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeReportRequest : IControlMessage;
+internal sealed record NodeReportRequest : IControlMessage;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Cluster.Actors.Topology;
 
 namespace Cluster.Shards.Topology.Reports;
 

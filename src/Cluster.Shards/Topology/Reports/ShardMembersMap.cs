@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Cluster.Shards.Topology.Reports;
 
-namespace Cluster.Actors.Topology;
+namespace Cluster.Shards.Topology.Reports;
 
 /// <summary>A shard's members as reported by its latest known leader.</summary>
 /// <param name="Leader">Null if it stepped down and no successor has reported.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ShardMembers(long Term, Guid? Leader, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners)
+internal sealed record ShardMembers(long Term, Guid? Leader, ImmutableArray<Guid> Voters, ImmutableArray<Guid> Learners)
 {
     public static readonly ShardMembers Unknown = new(0, null, [], []);
 }
@@ -16,8 +14,7 @@ public sealed record ShardMembers(long Term, Guid? Leader, ImmutableArray<Guid> 
 /// The nodes' reports on the shards they lead, and when each last reported. The topology actor writes it, and any thread reads. It lasts as
 /// long as the process.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardMembersMap
+internal sealed class ShardMembersMap
 {
     /// <summary>Nodes report every second. A report is recent for this long.</summary>
     private const long RecentMicros = 2_500_000;

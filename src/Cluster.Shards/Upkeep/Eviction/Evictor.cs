@@ -1,5 +1,6 @@
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Import;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Notifications;
@@ -8,6 +9,8 @@ using Cluster.Shards.Replica;
 using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Expiry;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Upkeep.Eviction;
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Cluster.Shards.Status;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Eviction;

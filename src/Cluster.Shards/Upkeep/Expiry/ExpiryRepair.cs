@@ -1,11 +1,13 @@
 using Cluster.Commands.Dump;
+using Cluster.Commands.Execution;
 using Cluster.Commands.Notes;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Replica;
-using Cluster.Shards.Status;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Upkeep.Expiry;
 

@@ -1,8 +1,13 @@
-using Cluster.Shards.Contracts;
+using Cluster.Commands.Collections;
+using Cluster.Commands.Execution;
+using Cluster.Platform.Threading;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
 namespace Cluster.Shards.Upkeep.Expiry;
 

@@ -1,6 +1,11 @@
 using Cluster.Commands.Hashes;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Replica;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;

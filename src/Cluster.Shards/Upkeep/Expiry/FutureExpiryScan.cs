@@ -1,5 +1,9 @@
-using Cluster.Shards.Contracts;
+using Cluster.Platform.Threading;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;

@@ -1,5 +1,9 @@
 using Cluster.Commands.Hashes;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Expiry;

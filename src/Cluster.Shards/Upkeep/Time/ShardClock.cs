@@ -1,4 +1,5 @@
-using Cluster.Actors.Time;
+using Cluster.Shards.Clocks;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Time;

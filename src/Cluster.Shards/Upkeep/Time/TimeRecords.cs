@@ -1,6 +1,7 @@
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Status;
+using Cluster.Storage.Store;
 using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Upkeep.Time;

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Files;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Storage.Integrity.Checks;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Storage.Integrity.Checks;
 
@@ -38,7 +38,7 @@ internal sealed class ExtentImage
         for (var records = batch[BatchHeader.Bytes..]; RecordView.TryParse(records, out var record); records = records[record.Length..])
         {
             var (before, rest) = (count, 0);
-            for (; record.Kind == RecordKind.Keys && Keys.KeyOperationView.TryParse(record.Payload[rest..], out var operation); count++)
+            for (; record.Kind == RecordKind.Keys && KeyOperationView.TryParse(record.Payload[rest..], out var operation); count++)
                 rest += operation.Length;
             count = Math.Max(count, before + 1);
         }

@@ -1,5 +1,4 @@
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Integrity.Checks;
 

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.State;
 

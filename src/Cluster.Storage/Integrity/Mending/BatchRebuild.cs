@@ -1,6 +1,5 @@
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Storage.Integrity.Mending;
 

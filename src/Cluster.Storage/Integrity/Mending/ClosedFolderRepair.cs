@@ -1,7 +1,5 @@
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.Hints;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;

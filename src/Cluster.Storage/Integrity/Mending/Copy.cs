@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Storage.Integrity.Mending;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Integrity.Mending;
 

@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
 using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;
 

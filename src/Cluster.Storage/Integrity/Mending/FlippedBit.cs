@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Integrity.Mending;
 

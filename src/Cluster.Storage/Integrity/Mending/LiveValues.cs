@@ -1,5 +1,6 @@
 using System.Buffers;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Values;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Keys;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
 
 namespace Cluster.Storage.Integrity.Mending;

@@ -2,6 +2,7 @@ using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 
 namespace Cluster.Storage.Integrity.Mending;
 

@@ -1,5 +1,3 @@
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Integrity.Mending;
 
 /// <summary>A read-only view in which a page that the disk cannot read has zeros. Does not own the file.</summary>

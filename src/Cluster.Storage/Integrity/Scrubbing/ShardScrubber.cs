@@ -1,9 +1,10 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Integrity.Scrubbing;
 

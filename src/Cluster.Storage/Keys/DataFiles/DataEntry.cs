@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.DataFiles;
 

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.State;
 using Cluster.Storage.Threading;

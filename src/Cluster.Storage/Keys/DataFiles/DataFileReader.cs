@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.DataFiles;

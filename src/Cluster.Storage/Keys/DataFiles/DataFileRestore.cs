@@ -1,7 +1,8 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 
 namespace Cluster.Storage.Keys.DataFiles;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
 

@@ -1,17 +1,16 @@
-using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Expiry;
 
 /// <summary>A committed key that has expired. The key's bytes are stored with its value.</summary>
 /// <param name="Hash">The key's identity within the open store.</param>
 /// <param name="Location">The value's location at lookup time. A merge may move it.</param>
 /// <param name="ExpiresAt">µs since 1970.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ExpiredKey(KeyHash Hash, ValueLocation Location, long ExpiresAt);
+internal readonly record struct ExpiredKey(KeyHash Hash, ValueLocation Location, long ExpiresAt);
 
 /// <summary>A position in expiry order; the default is the start. Stays valid when keys are added or removed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ExpiryCursor
+internal readonly record struct ExpiryCursor
 {
     private readonly bool _started;
     private readonly ExpiryTime _from;

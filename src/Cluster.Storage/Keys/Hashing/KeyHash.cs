@@ -1,13 +1,13 @@
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Hashing;
 
 /// <summary>
 /// The 128-bit keyed hash that identifies a key within a shard. The directory and the overlay treat colliding keys as one. A collision is
 /// detected only when a value is read and the stored key is compared.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyHash(ulong Low, ulong High)
+internal readonly record struct KeyHash(ulong Low, ulong High)
 {
     internal const ulong SystemBit = 1UL << 63;
 

@@ -1,12 +1,12 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Hashing;
 
 /// <summary>Computes a <see cref="KeyHash"/>. Thread-safe and allocation-free.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class KeyHasher
+internal abstract class KeyHasher
 {
     public KeyHash Hash(ReadOnlySpan<byte> key)
     {
@@ -28,8 +28,7 @@ public abstract class KeyHasher
     }
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SipKeyHasher(ulong secret0, ulong secret1) : KeyHasher
+internal sealed class SipKeyHasher(ulong secret0, ulong secret1) : KeyHasher
 {
     protected override KeyHash Compute(ReadOnlySpan<byte> key) => SipHash.Hash128(secret0, secret1, key);
 }

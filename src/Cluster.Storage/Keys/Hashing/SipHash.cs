@@ -2,11 +2,10 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Hashing;
 
 /// <summary>SipHash-2-4 with 128-bit output (Aumasson and Bernstein): two rounds per 8-byte word, four to finish.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SipHash
+internal static class SipHash
 {
     public static KeyHash Hash128(ulong secret0, ulong secret1, ReadOnlySpan<byte> data) => Hash(secret0, secret1, data, isWhole: true);
 

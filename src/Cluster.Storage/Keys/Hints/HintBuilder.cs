@@ -1,5 +1,9 @@
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Keys.Hints;
 

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Time;
 
 namespace Cluster.Storage.Keys.Hints;

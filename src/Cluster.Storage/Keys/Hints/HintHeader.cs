@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Log.Recovery;
 
 namespace Cluster.Storage.Keys.Hints;
 

@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 
 namespace Cluster.Storage.Keys.Hints;
 

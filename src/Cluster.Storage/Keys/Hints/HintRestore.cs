@@ -1,6 +1,5 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.Lookup;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 
 namespace Cluster.Storage.Keys.Hints;
 

@@ -1,6 +1,5 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Storage.Keys.Hints;
 

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Log;
 
 namespace Cluster.Storage.Keys.Hints;

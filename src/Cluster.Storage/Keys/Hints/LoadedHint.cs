@@ -1,5 +1,6 @@
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 
 namespace Cluster.Storage.Keys.Hints;
 

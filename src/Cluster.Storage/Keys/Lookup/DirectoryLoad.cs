@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
 
 namespace Cluster.Storage.Keys.Lookup;
 

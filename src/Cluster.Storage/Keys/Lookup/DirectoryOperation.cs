@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Lookup;
 

@@ -1,4 +1,7 @@
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Lookup;
 

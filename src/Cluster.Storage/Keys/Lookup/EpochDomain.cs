@@ -1,4 +1,4 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Lookup;
 
 /// <summary>
 /// Epoch-based reclamation: determines when no reader can still reference unlinked memory. A reader records the epoch in which it entered.
@@ -11,8 +11,7 @@ namespace Cluster.Storage.Keys;
 ///   is at least the returned epoch, or was not yet set when <see cref="OldestReader"/> ran.
 /// Readers never wait for writers. A reader must not block inside a guard, because that delays all reclamation in the domain.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EpochDomain
+internal sealed class EpochDomain
 {
     /// <summary>The default domain: guards are short, so all shards of a process share one.</summary>
     public static EpochDomain Shared { get; } = new();

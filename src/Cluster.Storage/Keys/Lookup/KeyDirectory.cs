@@ -1,11 +1,12 @@
+using Cluster.Platform.Memory;
 using Cluster.Storage.Keys.Expiry;
-using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Lookup;
 
 /// <summary>
 /// Maps a shard's committed keys to their value locations and expiry times. Uses unmanaged memory and no object per key: about 37 bytes per
@@ -22,8 +23,7 @@ namespace Cluster.Storage.Keys;
 ///   and retries if the key's bucket has changed.
 /// I3 <see cref="Clear"/> publishes an empty table. The old one never changes again.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed unsafe class KeyDirectory : IDisposable
+internal sealed unsafe class KeyDirectory : IDisposable
 {
     // Entries per page on average: small enough that growing a page copies about a kilobyte, large enough that page header,
     // allocator and pointer together cost one or two bytes per key.

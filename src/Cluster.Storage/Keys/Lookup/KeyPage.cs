@@ -2,7 +2,11 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Keys.Expiry;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Usage;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Lookup;
 

@@ -1,17 +1,16 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Values;
+using Cluster.Storage.Store;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Lookup;
 
 /// <summary>
 /// The keys of one interval of the scan order at one moment. Their files are pinned until the page is disposed, so later writes and
 /// merges do not change it. Any thread, one at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScanPage : IDisposable
+internal sealed class ScanPage : IDisposable
 {
     /// <summary>How many keys a page may hold beyond the requested count. More than one bucket holds.</summary>
     private const int ScanSurplusMax = 256;

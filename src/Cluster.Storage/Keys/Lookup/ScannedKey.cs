@@ -1,11 +1,11 @@
-using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Lookup;
 
 /// <summary>A key of a <see cref="ScanPage"/>.</summary>
 /// <param name="Position">Its position in the scan order. Several keys may share one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ScannedKey(uint Position, ValueLocation Location)
+internal readonly record struct ScannedKey(uint Position, ValueLocation Location)
 {
     /// <summary>The position after all keys.</summary>
     internal const long EndPosition = 1L << 32;

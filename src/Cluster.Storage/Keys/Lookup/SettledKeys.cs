@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Pending;
 
 namespace Cluster.Storage.Keys.Lookup;

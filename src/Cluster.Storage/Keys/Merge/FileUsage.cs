@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Merge;
 

@@ -1,7 +1,11 @@
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 
 namespace Cluster.Storage.Keys.Merge;
 

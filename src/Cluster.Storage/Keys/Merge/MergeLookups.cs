@@ -1,5 +1,7 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Storage.Keys.Merge;
 

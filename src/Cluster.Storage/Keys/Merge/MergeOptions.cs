@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>When and how fast a shard's garbage is collected.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MergeOptions
+internal sealed record MergeOptions
 {
     /// <summary>False: nothing is merged, so nothing is released either.</summary>
     public bool Enabled { get; init; } = true;

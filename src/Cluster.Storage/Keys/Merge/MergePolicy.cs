@@ -1,5 +1,6 @@
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 
 namespace Cluster.Storage.Keys.Merge;
 

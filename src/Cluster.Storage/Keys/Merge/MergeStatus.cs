@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Keys.Merge;
 
 /// <summary>A shard's disk usage and merge progress. The values are estimates and may be slightly stale.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MergeStatus
+internal readonly record struct MergeStatus
 {
     /// <summary>Bytes of the log's segments.</summary>
     public required long LogBytes { get; init; }

@@ -1,7 +1,8 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Keys.Merge;
 

@@ -1,5 +1,7 @@
 using System.Buffers;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Merge;
 

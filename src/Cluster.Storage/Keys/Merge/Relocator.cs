@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.DataFiles;
+using Cluster.Storage.Keys.Values;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Keys.Merge;

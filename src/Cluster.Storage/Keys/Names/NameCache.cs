@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Lookup;
+
 namespace Cluster.Storage.Keys.Names;
 
 /// <summary>The <see cref="NameTable"/> of each space that was scanned. Any thread.</summary>

@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Values;
-using Cluster.Storage.Memory;
 
 namespace Cluster.Storage.Keys.Names;
 

@@ -1,5 +1,5 @@
 using System.Numerics;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Storage.Keys.Names;
 

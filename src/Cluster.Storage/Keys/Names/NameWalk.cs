@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Storage.Keys.Names;

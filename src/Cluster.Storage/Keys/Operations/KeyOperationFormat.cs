@@ -1,7 +1,6 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Operations;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum KeyOperationKind : byte
+internal enum KeyOperationKind : byte
 {
     Put = 1,
     Delete = 2,
@@ -12,8 +11,7 @@ public enum KeyOperationKind : byte
 /// 0 u8 kind, 1 u8 flags (bit 0: expiry), 2 u8 tag, 3 u8 database, 4 u32 key length, 8 u32 value length,
 /// [12 i64 expires at µs], key, value.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyOperationFormat
+internal static class KeyOperationFormat
 {
     public const int KindOffset = 0;
     public const int FlagsOffset = 1;

@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
 using Cluster.Storage.Keys.Spaces;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Operations;
 
 /// <summary>Reads one encoded key operation in place.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct KeyOperationView
+internal readonly ref struct KeyOperationView
 {
     private readonly ReadOnlySpan<byte> _bytes;
 

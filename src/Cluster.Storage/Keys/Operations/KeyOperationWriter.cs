@@ -1,10 +1,9 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Operations;
 
 /// <summary>Encodes key operations one after the other into a record's payload.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyOperationWriter
+internal static class KeyOperationWriter
 {
     public static long Length(int keyLength, int valueLength, long expiresAt) =>
         KeyOperationFormat.HeaderBytes(expiresAt != 0) + (long)keyLength + valueLength;

@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Pages;
 

@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.Intrinsics.X86;
-using Cluster.Storage.Keys.Pages;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>
 /// Copies of the strings, heads and pages that were used recently, in bounded unmanaged memory. It saves a system call for each of them.
@@ -17,8 +19,7 @@ namespace Cluster.Storage.Keys;
 /// nothing is ever invalidated: after a write, a truncation or a snapshot the lookups simply name other locations or another store.
 /// S26: a page's copy that carries its store's <see cref="KeyState.CacheGeneration"/> is its newest value, and needs no lookup.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CollectionCache
+internal sealed class CollectionCache
 {
     /// <summary>A cache of any size takes a key and value of this size together. No cache takes a longer key.</summary>
     public const int EntryBytesMax = 4000;
@@ -29,7 +30,7 @@ public sealed class CollectionCache
     /// <summary>A ring holds at least this many large copies.</summary>
     private const int LargeEntriesPerRing = 8;
 
-    /// <summary>128 GiB.</summary>
+    /// <summary>128 GiB, which <see cref="MemoryPlan.CacheCapacityMax"/> repeats.</summary>
     internal const long CapacityMax = (long)PlacesMax * CacheRing.BytesMax;
 
     private const int PlacesMax = ushort.MaxValue + 1;

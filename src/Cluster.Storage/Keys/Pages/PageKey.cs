@@ -2,16 +2,16 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
+using Cluster.Storage.Keys.Hashing;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>
 /// The key of one page of a value that is stored in parts (docs/formats/collection.md). Pages are stored, merged, replicated, archived
 /// and flushed like any key. They are not counted or scanned. One with an expiry time is a timer, which stays when that has come.
 /// </summary>
 [InlineArray(Bytes)]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct PageKey
+internal struct PageKey
 {
     public const int Bytes = 24;
 

@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pages;
 
 /// <summary>Identifies the pages of one value within a shard. It is never used again, because LSNs are not.</summary>
 /// <param name="Lsn">After the log's end when the value got its first page, and at most the LSN of the record that wrote it.</param>
 /// <param name="Number">Tells apart the owners of one record.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PageOwner(long Lsn, uint Number)
+internal readonly record struct PageOwner(long Lsn, uint Number)
 {
     public const int Bytes = 12;
 

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Pages;
 

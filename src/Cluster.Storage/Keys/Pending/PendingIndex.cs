@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
 
 namespace Cluster.Storage.Keys.Pending;

@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
-using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Spaces;
-using Cluster.Storage.Memory;
+using Cluster.Storage.Keys.Values;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>
 /// The effect of a shard's uncommitted records on its keys: each key's pending versions, and whole-shard marks. The owner bounds it by
@@ -17,8 +18,7 @@ namespace Cluster.Storage.Keys;
 /// I3 A key's pending state is its newest entry, unless a whole-shard mark is newer.
 /// Recovery rebuilds the overlay from the records after the commit LSN.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PendingOverlay
+internal sealed class PendingOverlay
 {
     private readonly PendingQueue _entries;
     private readonly PendingIndex _index;

@@ -1,4 +1,6 @@
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Storage.Keys.Pending;
 

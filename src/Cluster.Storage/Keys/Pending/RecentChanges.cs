@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Hashing;
+
 namespace Cluster.Storage.Keys.Pending;
 
 /// <summary>

@@ -1,4 +1,7 @@
 using System.Buffers.Binary;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pages;
 
 namespace Cluster.Storage.Keys.Spaces;
 

@@ -1,3 +1,7 @@
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Keys.Pending;
+
 namespace Cluster.Storage.Keys.Spaces;
 
 /// <summary>

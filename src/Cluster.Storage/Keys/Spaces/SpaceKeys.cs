@@ -1,3 +1,5 @@
+using Cluster.Storage.Keys.Pages;
+
 namespace Cluster.Storage.Keys.Spaces;
 
 /// <summary>

@@ -1,5 +1,7 @@
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Usage;
 

@@ -1,3 +1,6 @@
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Values;
+
 namespace Cluster.Storage.Keys.Usage;
 
 /// <summary>The size of some keys and pages, or a change of it.</summary>

@@ -1,4 +1,8 @@
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Usage;
 

@@ -1,4 +1,7 @@
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Usage;
 

@@ -1,8 +1,9 @@
-namespace Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
+
+namespace Cluster.Storage.Keys.Values;
 
 /// <summary>The file and byte range of a key operation (header, key and value). Packed into 12 bytes, because every key has one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly struct ValueLocation : IEquatable<ValueLocation>
+internal readonly struct ValueLocation : IEquatable<ValueLocation>
 {
     // A record is at most 128 MiB, so an operation's length fits 27 bits; the other five are the expiry flag and the tag.
     private const int LengthBits = 27;

@@ -1,15 +1,13 @@
 using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
 
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Values;
 
 /// <summary>
 /// Keeps a value readable until disposed, even if its record is superseded, merged or released. Only a truncation can remove it, and never
 /// if it is committed. Any thread, one at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ValuePin : IDisposable
+internal sealed class ValuePin : IDisposable
 {
     private readonly ShardLog _log;
     private Segment? _segment;

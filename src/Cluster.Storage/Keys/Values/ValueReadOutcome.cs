@@ -1,7 +1,6 @@
-namespace Cluster.Storage.Keys;
+namespace Cluster.Storage.Keys.Values;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ValueReadOutcome
+internal enum ValueReadOutcome
 {
     /// <summary>The key matches and its value was copied.</summary>
     Copied,

@@ -1,4 +1,4 @@
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Storage.Log.Buffers;
 

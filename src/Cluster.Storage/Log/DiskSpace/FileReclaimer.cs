@@ -1,4 +1,4 @@
-using Cluster.Storage.Files;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.DiskSpace;
 

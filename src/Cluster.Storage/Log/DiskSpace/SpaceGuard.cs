@@ -1,6 +1,7 @@
-using Cluster.Storage.Files;
+using Cluster.Storage.Diagnostics;
+using Cluster.Storage.Threading;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.DiskSpace;
 
 /// <summary>
 /// Checks the free space of one data folder every second and keeps a reserve file there (S10). Client writes stop at the low watermark,
@@ -10,8 +11,7 @@ namespace Cluster.Storage.Log;
 /// I1 A shortage ends only when free space reaches the high watermark plus the amount needed to refill the reserve.
 /// I2 The last quarter of the reserve is only for the node state file, so a full disk never prevents a vote.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SpaceGuard : IStorageParticipant, IDisposable
+internal sealed class SpaceGuard : IStorageParticipant, IDisposable
 {
     public const string ReserveFileName = "space.reserve";
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.DiskSpace;
 
 /// <summary>Free space thresholds, in bytes available to an unprivileged process.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SpaceLimits
+internal sealed record SpaceLimits
 {
     /// <summary>
     /// Client writes are rejected below this. It must cover the accepted but unwritten bytes of all shards (at most

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Log.Sharing;
 

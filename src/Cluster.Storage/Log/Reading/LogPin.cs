@@ -1,13 +1,10 @@
-using Cluster.Storage.Log.Reading;
-
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
 /// <summary>
 /// Protects the records after an LSN from <see cref="ShardLog.ReleaseBelow"/> until the pin is disposed, or revoked for exceeding its
 /// limit. Pins do not survive a restart. Any thread.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogPin : IDisposable
+internal sealed class LogPin : IDisposable
 {
     private readonly LogPins _pins;
     private long _after;

@@ -1,7 +1,6 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LogReadOutcome
+internal enum LogReadOutcome
 {
     /// <summary>The slice holds at least one record.</summary>
     Records,

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Log.Buffers;
 
 namespace Cluster.Storage.Log.Reading;

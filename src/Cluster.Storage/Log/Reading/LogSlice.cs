@@ -1,14 +1,13 @@
-using Cluster.Actors.Wire;
+using Cluster.Platform.Memory;
 using Cluster.Storage.Log.Buffers;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Reading;
 
 /// <summary>
 /// Consecutive complete records of one shard in one or more memory ranges; no record spans two ranges. The slice references the log buffer
 /// without copying and keeps it alive, so dispose it exactly once. Any thread, one at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogSlice : IDisposable
+internal sealed class LogSlice : IDisposable
 {
     private readonly List<WalChunk> _chunks;
     private readonly List<SliceRange> _ranges = [];

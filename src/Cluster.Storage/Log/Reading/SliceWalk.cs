@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Log.Reading;
 

@@ -1,5 +1,4 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Files;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Storage.Log.Recovery;
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>Receives every valid record when a log opens, in LSN order, on the opening thread.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IRecordReplay
+internal interface IRecordReplay
 {
     /// <summary>
     /// Loads the prefix of the log that is available from other files. Called once, after the folder's identity is checked and before any

@@ -1,11 +1,10 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>
 /// Describes a log prefix, up to <see cref="Through"/>, that the caller has loaded from elsewhere. Its records are not replayed, and
 /// segments entirely within it may be missing.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogFloor
+internal sealed record LogFloor
 {
     public required Lsn Through { get; init; }
 

@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>The result of opening a log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogRecoveryResult
+internal sealed record LogRecoveryResult
 {
     /// <summary>The folder was newly created.</summary>
     public required bool Created { get; init; }

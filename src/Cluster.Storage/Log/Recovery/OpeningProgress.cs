@@ -1,8 +1,7 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>The phases of opening a log, in order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OpeningPhase
+internal enum OpeningPhase
 {
     /// <summary>Reading the segments or their hints. Can be cancelled, because nothing has changed yet.</summary>
     Reading,
@@ -14,12 +13,10 @@ public enum OpeningPhase
 }
 
 /// <summary>The progress of opening a shard, in bytes of its files. A segment restored from its hint counts in full.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct OpeningProgress(int Shard, string Folder, OpeningPhase Phase, long BytesDone, long BytesTotal);
+internal readonly record struct OpeningProgress(int Shard, string Folder, OpeningPhase Phase, long BytesDone, long BytesTotal);
 
 /// <summary>Receives progress from the code that reads files during recovery.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IOpeningProgress
+internal interface IOpeningProgress
 {
     /// <summary>Adds to the total number of bytes to process.</summary>
     void Expect(long bytes);

@@ -1,12 +1,10 @@
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>A sealed, synced segment that recovery is about to read.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SealedSegment(SegmentName Name, SegmentHeader Header, int Number, long FileBytes);
+internal readonly record struct SealedSegment(SegmentName Name, SegmentHeader Header, int Number, long FileBytes);
 
 /// <summary>The metadata that scanning a fully committed segment would yield, taken from another source.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SegmentSummary
+internal sealed record SegmentSummary
 {
     public required ulong DigestAfter { get; init; }
 
@@ -23,5 +21,4 @@ public sealed record SegmentSummary
 }
 
 /// <summary>Where a batch begins in its segment, its first LSN and the rolling digest before it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BatchPlace(Lsn First, long Offset, ulong DigestBefore);
+internal readonly record struct BatchPlace(Lsn First, long Offset, ulong DigestBefore);

@@ -1,5 +1,3 @@
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Log.Recovery;
 
 /// <summary>

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Log.Truncation;
 

@@ -1,14 +1,13 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// The 64 bytes before each batch of records in a segment (docs/formats/segment.md). No record length can equal <see cref="Magic"/>, so the
 /// first four bytes distinguish a header from a record.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct BatchHeader
+internal struct BatchHeader
 {
     /// <summary>"CLB1". Above <see cref="RecordFormat.RecordBytesMax"/>.</summary>
     public const uint Magic = 0x31424C43;

@@ -1,6 +1,5 @@
-using Cluster.Actors.Wire;
-using Cluster.Storage.Checksums;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
+using Cluster.Platform.Memory;
 
 namespace Cluster.Storage.Log.Segments;
 

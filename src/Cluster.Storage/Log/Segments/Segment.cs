@@ -1,6 +1,6 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity;
 using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.Segments;

@@ -1,4 +1,5 @@
 using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.Segments;
 

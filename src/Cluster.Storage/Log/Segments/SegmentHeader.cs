@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>The first 128 bytes of a segment file (docs/formats/segment.md).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SegmentHeader(
+internal readonly record struct SegmentHeader(
     int Shard,
     ulong SegmentId,
     Lsn First,

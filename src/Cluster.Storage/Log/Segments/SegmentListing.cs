@@ -1,5 +1,3 @@
-using Cluster.Storage.Files;
-
 namespace Cluster.Storage.Log.Segments;
 
 /// <summary>Lists the segments of a shard folder, oldest first. Rejects invalid names and segments with the same first LSN.</summary>

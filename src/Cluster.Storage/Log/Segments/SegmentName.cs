@@ -1,13 +1,12 @@
 using System.Globalization;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Segments;
 
 /// <summary>
 /// A segment file name: <c>wal-{first}.open</c> while active, <c>wal-{first}-{last}.seg</c> once sealed. LSNs are 16 hexadecimal digits.
 /// The name includes both ends so that a listing reveals a missing segment.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SegmentName(Lsn First, Lsn Last)
+internal readonly record struct SegmentName(Lsn First, Lsn Last)
 {
     public const string Prefix = "wal-";
     public const string OpenSuffix = ".open";

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Mending;
 
 namespace Cluster.Storage.Log.Sharing;

@@ -1,4 +1,3 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Writing;
 
 namespace Cluster.Storage.Log.Sharing;

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Storage.Files;
 using Cluster.Storage.State;
 
 namespace Cluster.Storage.Log.Sharing;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.Sharing;
 

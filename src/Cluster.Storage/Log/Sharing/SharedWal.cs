@@ -1,6 +1,7 @@
+using Cluster.Platform.Memory;
 using Cluster.Storage.Files;
-using Cluster.Storage.Memory;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.Sharing;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Cluster.Storage.Files;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.State;
 

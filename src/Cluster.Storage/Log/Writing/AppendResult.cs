@@ -1,8 +1,7 @@
-namespace Cluster.Storage;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>Why an append was rejected. In every case the record is definitely not in the log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum AppendRefusal : byte
+internal enum AppendRefusal : byte
 {
     None,
 
@@ -26,8 +25,7 @@ public enum AppendRefusal : byte
 }
 
 /// <summary>The LSN of an appended record, or why there is none.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct AppendResult(Lsn Lsn, AppendRefusal Refusal)
+internal readonly record struct AppendResult(Lsn Lsn, AppendRefusal Refusal)
 {
     public bool Appended => Refusal == AppendRefusal.None;
 

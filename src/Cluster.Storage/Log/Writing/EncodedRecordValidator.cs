@@ -1,4 +1,4 @@
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 
 namespace Cluster.Storage.Log.Writing;
 

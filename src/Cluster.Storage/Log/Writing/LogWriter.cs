@@ -1,7 +1,7 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Log.Buffers;
 using Cluster.Storage.Log.Folder;
 using Cluster.Storage.Log.Sharing;
+using Cluster.Storage.Threading;
 
 namespace Cluster.Storage.Log.Writing;
 

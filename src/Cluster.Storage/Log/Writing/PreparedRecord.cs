@@ -1,15 +1,15 @@
-using Cluster.Storage.Checksums;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Log.Buffers;
+using Cluster.Storage.Store;
 
-namespace Cluster.Storage.Log;
+namespace Cluster.Storage.Log.Writing;
 
 /// <summary>
 /// A large record that arrives from the leader in chunks. It is assembled in its final memory and hashed incrementally, so appending it
 /// copies nothing and is as fast as appending a small record. It is not part of the log until <see cref="ShardStore.AppendPrepared"/> and
 /// can be discarded at any time before. Owner only.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PreparedRecord : IDisposable
+internal sealed class PreparedRecord : IDisposable
 {
     private readonly ulong _digestBefore;
     private NativeBlock? _block;

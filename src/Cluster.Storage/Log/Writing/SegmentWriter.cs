@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Cluster.Storage.Files;
 
 namespace Cluster.Storage.Log.Writing;
 

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Cluster.Actors.Peers.Requests;
-using Cluster.Actors.Wire;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Actors.Tests.Peers.Requests;
 

@@ -1,4 +1,3 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers.Security;
 using Xunit;
 using Purpose = Cluster.Actors.Peers.Security.LinkTranscript.Purpose;

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Actors.Membership;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Peers.Security;
 using Xunit;

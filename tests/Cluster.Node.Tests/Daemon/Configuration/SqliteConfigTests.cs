@@ -1,4 +1,4 @@
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Daemon.Service;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Node.Configuration;
+using Cluster.Server.Settings;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.Sqlite.Daemon.Service;

@@ -2,6 +2,7 @@ using System.Collections;
 using System.IO.Compression;
 using Cluster.Commands.Dump;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
 using Cluster.Node.Import;
 using Cluster.Node.Import.Source;
 using Cluster.Node.Tests.Support;

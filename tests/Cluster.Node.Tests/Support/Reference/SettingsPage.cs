@@ -1,3 +1,4 @@
+using Cluster.Commands.Collections;
 using Cluster.Server.Settings;
 
 namespace Cluster.Node.Tests.Support.Reference;

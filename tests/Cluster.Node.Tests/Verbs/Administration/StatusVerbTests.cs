@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,6 +1,6 @@
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Finding;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Restore;
+using Cluster.Storage.Records;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.Finding;

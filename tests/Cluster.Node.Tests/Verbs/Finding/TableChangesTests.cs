@@ -1,4 +1,5 @@
 using Cluster.Node.Verbs.Finding;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Microsoft.Data.Sqlite;

@@ -1,15 +1,18 @@
 using System.Text;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Offline;
+using Cluster.Replication;
 using Cluster.Server.Resources;
-using Cluster.Storage;
+using Cluster.Shards.Batches;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
+using Cluster.Storage.Store;
 using Cluster.TestSupport.Storage;
-using BootstrapState = Cluster.Actors.Membership.BootstrapState;
+using BootstrapState = Cluster.Shards.Topology.Bootstrap.BootstrapState;
 
 namespace Cluster.Node.Tests.Verbs.Offline;
 
@@ -152,7 +155,7 @@ internal sealed class InterruptedCluster : ILogListener
 
     private static void AddLearner(ShardStore store, Guid node)
     {
-        var configuration = new Actors.Shards.Core.Configuration(
+        var configuration = new Configuration(
             Lsn.None, [.. Topology.BirthOf(Learned).Select(static voter => new Member(voter, 1))], [new Member(node, 2)]);
         var payload = new byte[ConfigurationCodec.Size(configuration)];
         ConfigurationCodec.Write(configuration, payload);

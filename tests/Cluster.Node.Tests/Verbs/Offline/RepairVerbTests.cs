@@ -1,6 +1,8 @@
-using Cluster.Storage;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport;
 using Xunit;
 

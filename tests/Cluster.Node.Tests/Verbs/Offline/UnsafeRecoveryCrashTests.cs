@@ -1,7 +1,7 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
-using Cluster.Node.CommandLine;
-using Cluster.Storage;
+using Cluster.Server.Resources;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Records;
 using Cluster.TestSupport;
 using Xunit;
 

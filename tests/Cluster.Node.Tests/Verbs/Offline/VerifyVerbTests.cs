@@ -1,11 +1,13 @@
 using System.Formats.Tar;
 using System.IO.Compression;
-using Cluster.Actors.Membership;
 using Cluster.Node.Verbs.Output;
-using Cluster.Storage;
+using Cluster.Platform;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Log;
-using Cluster.Storage.Platform;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Records;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport;
 using Xunit;
 

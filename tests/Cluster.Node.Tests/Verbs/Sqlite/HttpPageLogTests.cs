@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Actors.PageLogs;
-using Cluster.Node.Configuration;
 using Cluster.Node.Verbs.Sqlite;
+using Cluster.Server.Settings;
+using Cluster.Shards.PageLogs;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.Sqlite;

@@ -1,13 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Node.Configuration;
-using Cluster.Node.Http;
-using Cluster.Node.Resp;
-using Cluster.Server.Api;
-using Cluster.Server.Hosting;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
+using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

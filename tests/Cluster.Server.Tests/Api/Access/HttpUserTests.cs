@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Support;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,6 @@
 using System.Text.Json;
-using Cluster.Node.Configuration;
+using Cluster.Archive.Verify;
 using Cluster.Server.Api.Archive;
-using Cluster.Storage.Archive.Verify;
 using Cluster.TestSupport;
 using Microsoft.AspNetCore.Http;
 using Xunit;

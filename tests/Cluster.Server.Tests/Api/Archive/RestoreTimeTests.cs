@@ -1,5 +1,5 @@
-using Cluster.Node.CommandLine;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Resources;
 using Xunit;
 
 namespace Cluster.Server.Tests.Api.Archive;

@@ -1,6 +1,4 @@
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ClusterConfig;
-using Cluster.Server.Settings;
 using Cluster.Server.Tests.Settings;
 using Xunit;
 

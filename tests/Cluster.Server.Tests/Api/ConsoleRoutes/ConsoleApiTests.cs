@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
 using Cluster.Commands.Placement;
-using Cluster.Node.Configuration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,8 +1,9 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Actors.Topology;
+using Cluster.Replication;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
+using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
 using Cluster.TestSupport;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
 using Cluster.Server.Api.Health;
 using Cluster.TestSupport;
 using Xunit;

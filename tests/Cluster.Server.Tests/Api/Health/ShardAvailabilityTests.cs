@@ -1,7 +1,9 @@
 using Cluster.Actors;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
+using Cluster.Commands.Placement;
 using Cluster.Server.Api.Health;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Server.Tests.Api.Health;
@@ -24,7 +26,7 @@ public sealed class ShardAvailabilityTests
     [InlineData(true, ShardState.Recovering, true, null)]
     [InlineData(true, ShardState.Replicating, false, null)]
     [InlineData(true, ShardState.Fenced, true, "the replica on this node has failed (shard 0)")]
-    public void Only_a_running_replica_vouches_for_an_unreachable_leader(bool hasReplica, ShardState state, bool isHeard, string? problem)
+    internal void Only_a_running_replica_vouches_for_an_unreachable_leader(bool hasReplica, ShardState state, bool isHeard, string? problem)
     {
         (_directory[0].HasLocalReplica, _directory[0].State, _directory[0].Leadership) = (hasReplica, state, new(1, _leader.Id));
         _node.Members.SetCount(1);

@@ -1,11 +1,10 @@
 using System.Buffers;
 using System.Text;
-using Cluster.Node.Http;
+using Cluster.Platform.Diagnostics;
 using Cluster.Server.Api.Metrics;
-using Cluster.Server.Hosting;
+using Cluster.Server.Api.Status;
 using Cluster.Server.Http;
 using Cluster.Server.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Server.Tests.Api.Metrics;

@@ -1,8 +1,8 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Tests.Api.Health;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Xunit;
 
 namespace Cluster.Server.Tests.Api.Overview;

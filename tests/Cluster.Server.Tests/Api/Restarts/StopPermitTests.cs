@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards.Core;
+using Cluster.Replication;
 using Cluster.Server.Api.Restarts;
 using Cluster.Server.Tests.Api.Health;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Server.Api.Status;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Xunit;
 
 namespace Cluster.Server.Tests.Api.Status;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Node.Configuration;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

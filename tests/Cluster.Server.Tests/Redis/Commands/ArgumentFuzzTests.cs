@@ -2,7 +2,7 @@ using System.Text;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Tests.Support;
 using Xunit;
-using static Cluster.Commands.CommandTraits;
+using static Cluster.Commands.Table.CommandTraits;
 
 namespace Cluster.Server.Tests.Redis.Commands;
 

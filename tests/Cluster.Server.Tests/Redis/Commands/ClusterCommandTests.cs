@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Replication;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Commands;

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cluster.Actors.Topology;
-using Cluster.Node.Resp;
+using Cluster.Server.Backend;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Contracts;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Commands;
@@ -162,7 +163,7 @@ public class CommandTests
         var shards = new FakeShards(1);
         shards = new FakeShards(1);
         await using var client = new RespClient(shards);
-        var unserved = new Cluster.Actors.Shards.ShardRouter(1, new Cluster.Actors.Shards.ShardSettings(), TimeProvider.System);
+        var unserved = new ShardRouter(1, new ShardSettings(), TimeProvider.System);
         client.Services.Backend = new RespBackend(unserved, shards.Directory);
         Assert.StartsWith("-TRYAGAIN ", await client.CallAsync("SET", "k", "v"));
         Assert.Equal("+PONG", await client.CallAsync("PING"));

@@ -1,7 +1,8 @@
 using System.Text;
+using Cluster.Commands.Placement;
 using Cluster.Server.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Records;
 using Cluster.TestSupport;
 using Xunit;
 

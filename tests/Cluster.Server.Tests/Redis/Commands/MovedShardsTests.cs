@@ -1,11 +1,11 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
-using Cluster.Node.Resp;
 using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;
 using Xunit;
 

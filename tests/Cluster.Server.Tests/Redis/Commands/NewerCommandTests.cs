@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Cluster.Commands.Protocol;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;

@@ -1,6 +1,6 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Batches;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Commands;

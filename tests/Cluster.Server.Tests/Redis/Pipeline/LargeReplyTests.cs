@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Batches;
 using Cluster.TestSupport.Storage;

@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis.Protocol;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using Cluster.Actors.Dispatch;
-using Cluster.Actors.PubSub;
-using Cluster.Node.Hosting;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.PubSub;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.PubSub;

@@ -1,4 +1,3 @@
-using Cluster.Node.Resp;
 using Cluster.Server.Tests.Support;
 using Xunit;
 

@@ -1,7 +1,7 @@
-using Cluster.Actors.Topology;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Cluster.Storage.Levels;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Commands.Scripting;
-using Cluster.Node.Resp;
+using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;
 using Xunit;
 

@@ -1,9 +1,8 @@
-using Cluster.Actors.Topology;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Shared;
-using Cluster.Server.Settings;
 using Cluster.Server.Tests.Support;
 using Cluster.Server.Users;
+using Cluster.Shards.Topology;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,7 +1,6 @@
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Cluster.Node.Configuration;
 using Cluster.Server.Settings.Hocon;
 using Cluster.TestSupport;
 using Xunit;

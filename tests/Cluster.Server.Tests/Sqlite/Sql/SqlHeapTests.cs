@@ -1,5 +1,5 @@
+using Cluster.Platform.Memory;
 using Cluster.Server.Sqlite.Sql;
-using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Server.Tests.Sqlite.Sql;
@@ -13,7 +13,8 @@ public sealed class SqlHeapTests
     /// <summary>With these sizes every cache is whole, so no setting of the process changes.</summary>
     private static readonly MemoryPlan Ample = new(4L << 30, 4L << 30);
 
-    private readonly MemoryBudget _budget = new(Ample with { Bytes = 1 << 20 }) { Resident = new(Ample with { Bytes = 1 << 20 }) };
+    private readonly MemoryBudget _budget =
+        new(Ample with { Bytes = 1 << 20 }) { Resident = new ResidentMemory(Ample with { Bytes = 1 << 20 }) };
 
     [Fact]
     public void A_heap_that_has_not_grown_needs_no_room() =>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Cluster.Node.Configuration;
 using Cluster.Node.Tests.Support;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

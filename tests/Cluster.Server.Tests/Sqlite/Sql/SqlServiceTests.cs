@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
-using Cluster.Server.Settings;
+using Cluster.Platform.Memory;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Server.Tests.PageLogHosting;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.PageLogs;
 using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Server.Tests.Sqlite.Sql.Hrana;

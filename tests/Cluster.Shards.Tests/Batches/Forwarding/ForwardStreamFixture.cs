@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Storage.Time;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Sessions;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;

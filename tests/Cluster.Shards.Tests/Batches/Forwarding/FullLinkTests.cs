@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;

@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Batches.Forwarding;

@@ -1,10 +1,8 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Dispatch;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Tests.Support;
+using Cluster.Shards.Threads;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,5 +1,3 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Shards;
 using Cluster.Shards.Execution.Admission;
 using Xunit;
 

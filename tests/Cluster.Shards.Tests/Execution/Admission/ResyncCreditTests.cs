@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Followers.Snapshots;
 using Xunit;

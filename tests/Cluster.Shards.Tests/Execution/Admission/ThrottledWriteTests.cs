@@ -1,7 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Xunit;
 

@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Batches.Waiting;
+using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

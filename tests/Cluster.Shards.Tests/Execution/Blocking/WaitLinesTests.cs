@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Host;

@@ -1,4 +1,3 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

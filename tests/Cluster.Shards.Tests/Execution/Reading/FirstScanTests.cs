@@ -1,7 +1,6 @@
 using System.Text;
-using Cluster.Actors.Shards;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Values;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

@@ -1,9 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Sessions;
 using Xunit;
 using static Cluster.Shards.Tests.Support.TestClient;

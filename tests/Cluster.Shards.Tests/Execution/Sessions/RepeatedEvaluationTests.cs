@@ -1,10 +1,10 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 using Cluster.Storage.Sessions;
+using Cluster.Storage.Store;
+using Cluster.Storage.Threading;
 using Cluster.Storage.Time;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,5 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 
@@ -63,7 +62,7 @@ public sealed class RepeatedWriteTests : ShardTestKit
     [InlineData(CommandKind.Delete, "a")]
     [InlineData(CommandKind.Delete, "missing")]
     [Trait("Guarantee", "G33")]
-    public async Task Another_command_under_a_used_sequence_changes_nothing(CommandKind first, string key)
+    internal async Task Another_command_under_a_used_sequence_changes_nothing(CommandKind first, string key)
     {
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();

@@ -1,5 +1,4 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

@@ -1,5 +1,5 @@
-using Cluster.Actors.Shards;
-using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

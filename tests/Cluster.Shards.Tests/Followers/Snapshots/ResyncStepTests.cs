@@ -1,8 +1,6 @@
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Platform.Memory;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage.Memory;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Followers.Snapshots;

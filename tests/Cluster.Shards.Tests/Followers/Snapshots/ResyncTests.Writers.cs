@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage.Snapshots;
 using Xunit;
@@ -58,7 +58,7 @@ public sealed partial class ResyncTests
             message is LeaderNotice && to == away.Id ? Interlocked.Increment(ref notices) > 1 : message is not VoteRequest
                 || from != away.Id;
         shards.Network.Reconnect(away.Id);
-        Sys.EventStream.Publish(new Cluster.Actors.Peers.PeerUp(leader.Id, ProcessId: 1));
+        Sys.EventStream.Publish(new PeerUp(leader.Id, ProcessId: 1));
         await Until(() => away.Cell.Resyncs.Partial > before || away.Cell.State == ShardState.Leading);
         Assert.Equal(0, away.Cell.FullResyncs);
     }

@@ -1,6 +1,7 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.State;
 using Xunit;
 

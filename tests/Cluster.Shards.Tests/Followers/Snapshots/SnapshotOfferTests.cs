@@ -1,8 +1,10 @@
 using Akka.Event;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Replica.Opening;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
+using Cluster.Storage.Keys.Merge;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Followers.Snapshots;

@@ -1,4 +1,3 @@
-using Cluster.Shards.Execution;
 using Cluster.Shards.Host;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Tests.Support;

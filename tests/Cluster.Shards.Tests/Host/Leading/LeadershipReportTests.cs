@@ -1,4 +1,3 @@
-using Cluster.Actors.Topology;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Topology.Reports;
 using Xunit;

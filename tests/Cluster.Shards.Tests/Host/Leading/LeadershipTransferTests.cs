@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Xunit;
 

@@ -1,7 +1,8 @@
-using Cluster.Actors.Shards;
 using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host.Leading;
@@ -57,7 +58,7 @@ public sealed class PlacementDriverTests : PartTestKit
     [Theory]
     [InlineData(ShardState.Replicating, true)]
     [InlineData(ShardState.Stopping, false)]
-    public void A_leader_outside_the_placement_transfers_only_to_a_node_that_stays(ShardState others, bool transfers)
+    internal void A_leader_outside_the_placement_transfers_only_to_a_node_that_stays(ShardState others, bool transfers)
     {
         foreach (var node in (Guid[])[Second, Third]) Parts.Registry.Receive(node, new ReplicaStatusMessage(others, 1, 1, 0, 0), Now);
         Place(Second, Third);
@@ -139,7 +140,7 @@ public sealed class PlacementDriverTests : PartTestKit
     [InlineData(ShardId.Meta, NodeStatus.Joining, true)]
     [InlineData(ShardId.Meta, NodeStatus.Up, false)]
     [InlineData(0, NodeStatus.Joining, false)]
-    public void Only_the_meta_shard_skips_a_preferred_leader_outside_the_Akka_cluster(int shard, NodeStatus status, bool skips)
+    internal void Only_the_meta_shard_skips_a_preferred_leader_outside_the_Akka_cluster(int shard, NodeStatus status, bool skips)
     {
         var content = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [ControlSamples.Node]);
         Assert.Equal(skips, ShardPlacement.Of(shard, new TopologySnapshot(1, content, [status])).SkipsPreferred);

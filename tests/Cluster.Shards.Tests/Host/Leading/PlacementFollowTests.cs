@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Topology.Reports;
 using Cluster.Shards.UnsafeRecovery;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Host.Leading;

@@ -1,4 +1,4 @@
-using Cluster.Actors.Shards;
+using Cluster.Shards.Replica.Opening;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Replica.Opening;

@@ -1,11 +1,9 @@
 using System.Runtime.CompilerServices;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica.Opening;
 using Cluster.Storage;
 using Cluster.Storage.Log;
 using Cluster.Storage.State;
+using Cluster.Storage.Threading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

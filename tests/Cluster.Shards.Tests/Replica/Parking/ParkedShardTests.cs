@@ -1,9 +1,8 @@
 using Akka.Actor;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
+using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Replica;
+using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Cluster.Storage.Integrity.Mending;
 using Xunit;
 

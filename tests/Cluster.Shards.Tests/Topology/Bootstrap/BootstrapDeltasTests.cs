@@ -1,9 +1,6 @@
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Platform;
 using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage.Levels;
-using Cluster.Storage.Platform;
-using Cluster.Storage.Records;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
-using Cluster.Actors.Wire;
+using Cluster.Commands.Collections;
+using Cluster.Shards.Topology.Bootstrap;
+using Cluster.Shards.Wire;
 using Cluster.TestSupport;
 using Xunit;
 

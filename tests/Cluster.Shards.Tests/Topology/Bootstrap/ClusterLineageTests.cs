@@ -1,6 +1,5 @@
-using Cluster.Actors.Membership;
 using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology.Bootstrap;

@@ -1,4 +1,3 @@
-using Cluster.Actors.Topology;
 using Cluster.TestSupport;
 using Xunit;
 using Run = Cluster.Shards.Tests.Topology.Bootstrap.BootstrapTests.Run;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Membership;
-using Cluster.Actors.Topology;
+using Cluster.Shards.Topology.Bootstrap;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -45,7 +44,7 @@ public sealed class JoinRuleTests
     [Theory]
     [InlineData(1, JoinStep.Form)]
     [InlineData(3, JoinStep.AskForGrants)]
-    public void A_node_that_hears_every_other_does_not_wait(int nodes, JoinStep step)
+    internal void A_node_that_hears_every_other_does_not_wait(int nodes, JoinStep step)
     {
         var core = new JoinCore(Nodes[0]);
         for (int node = 1; node < nodes; node++) core.Heard(Info(node), 0);

@@ -1,12 +1,9 @@
-using Cluster.Actors;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Slots;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Resharding;
+using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Topology.Placement;
-using Cluster.Storage;
+using Cluster.Shards.Topology.Reports;
 using Cluster.Storage.Slots;
 using Xunit;
 

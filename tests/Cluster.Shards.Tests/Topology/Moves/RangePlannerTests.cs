@@ -1,6 +1,6 @@
-using Cluster.Actors.Topology;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
 using Cluster.Shards.Topology.Moves;
 using Cluster.TestSupport;
 using Xunit;
@@ -46,7 +46,7 @@ public sealed class RangePlannerTests
     [InlineData(MoveGoal.Separate, 16, "0 to 15")]
     [InlineData(MoveGoal.Spread, 1, "raise the number of shards first")]
     [InlineData((MoveGoal)99, 1, "does not support")]
-    public void An_impossible_wish_is_refused_with_its_cause(MoveGoal goal, int subject, string cause) =>
+    internal void An_impossible_wish_is_refused_with_its_cause(MoveGoal goal, int subject, string cause) =>
         Assert.Contains(cause, RangePlanner.Plan(After(ShardMap.Initial(1), MoveGoal.Separate, 1), 2, new(goal, subject)).Error);
 
     [Fact]

@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Shards.Core;
-using Cluster.Actors.Topology.Placement;
-using Cluster.Storage;
+using Cluster.Shards.Topology.Placement;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology.Placement;

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Actors;
-using Cluster.Actors.Shards;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Topology.Placement;
+using Cluster.Shards.Topology.Reports;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology.Placement;

@@ -1,4 +1,4 @@
-using Cluster.Actors.Topology.Placement;
+using Cluster.Shards.Topology.Placement;
 using Cluster.TestSupport;
 using FsCheck;
 using FsCheck.Fluent;

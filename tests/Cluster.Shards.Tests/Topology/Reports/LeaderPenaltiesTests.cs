@@ -1,5 +1,4 @@
 using Cluster.Actors.Tests.Wire;
-using Cluster.Actors.Topology;
 using Cluster.Shards.Topology.Reports;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Actors.Shards;
+using Cluster.Commands.Placement;
 using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Upkeep.Expiry;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Cluster.Shards.Tests.Support;
 using Cluster.Shards.Upkeep.Time;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Upkeep.Time;

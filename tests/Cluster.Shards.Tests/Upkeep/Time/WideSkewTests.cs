@@ -1,6 +1,4 @@
-using Cluster.Actors.Shards;
 using Cluster.Shards.Tests.Support;
-using Cluster.Storage;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Upkeep.Time;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Hashing;

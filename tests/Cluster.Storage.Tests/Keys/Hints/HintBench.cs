@@ -1,4 +1,6 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Files;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.Hints;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
+using Cluster.Storage.Log.Segments;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;
@@ -145,7 +146,7 @@ public sealed class HintTests
             var bytes = bench.Bench.Files.ReadAll(path);
             BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), 1);
             BinaryPrimitives.WriteUInt32LittleEndian(
-                bytes.AsSpan(4), Cluster.Storage.Checksums.Crc32C.Compute(bytes.AsSpan(8, HintHeader.Bytes - 8)));
+                bytes.AsSpan(4), Crc32C.Compute(bytes.AsSpan(8, HintHeader.Bytes - 8)));
             using var file = bench.Bench.Files.Open(path, FileOpening.Replace);
             file.Write(0, bytes);
         }

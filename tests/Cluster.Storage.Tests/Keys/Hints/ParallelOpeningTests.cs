@@ -1,6 +1,7 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Log;
 using Cluster.Storage.Tests.Support;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Hints;

@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Lookup;

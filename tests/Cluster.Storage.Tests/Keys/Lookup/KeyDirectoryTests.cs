@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Memory;
+using Cluster.Platform.Memory;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Tests.Support;
 using Xunit;
 

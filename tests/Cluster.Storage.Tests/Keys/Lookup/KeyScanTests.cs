@@ -1,4 +1,5 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Tests.Support;
 using Xunit;

@@ -1,5 +1,5 @@
 using System.Text;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.TestSupport.Storage;

@@ -1,5 +1,5 @@
-using Cluster.Storage.Keys.DataFiles;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Merge;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,3 +1,4 @@
+using Cluster.Storage.Keys.Merge;
 using Cluster.TestSupport;
 using Cluster.TestSupport.Storage;
 using Xunit;

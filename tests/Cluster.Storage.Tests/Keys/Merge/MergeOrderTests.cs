@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.DiskSpace;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.TestSupport.Storage;
 using Xunit;

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Writing;
+using Cluster.Storage.Threading;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Keys.Merge;

@@ -1,6 +1,6 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Repair;
 using Cluster.Storage.State;
 using Cluster.Storage.Tests.Keys.Hints;

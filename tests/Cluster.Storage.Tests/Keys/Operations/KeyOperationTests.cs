@@ -1,4 +1,4 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Operations;
 using Cluster.TestSupport;
 using Xunit;
 

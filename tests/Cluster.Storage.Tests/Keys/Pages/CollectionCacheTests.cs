@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Reflection;
 using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.Storage.Tests.Support;

@@ -1,4 +1,6 @@
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Pending;
 using Cluster.Storage.Tests.Keys.Lookup;
 using Cluster.Storage.Tests.Support;
 using Xunit;

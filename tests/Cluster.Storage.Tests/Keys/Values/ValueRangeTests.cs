@@ -1,4 +1,3 @@
-using Cluster.Storage.Keys;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Support;
 using Cluster.TestSupport.Storage;

@@ -1,7 +1,11 @@
+using Cluster.Platform;
+using Cluster.Platform.Linux;
 using Cluster.Storage.Files;
-using Cluster.Storage.Keys;
+using Cluster.Storage.Keys.Lookup;
+using Cluster.Storage.Keys.Merge;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Segments;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Snapshots;
 using Cluster.Storage.Tests.Snapshots;
 using Cluster.TestSupport.Storage;

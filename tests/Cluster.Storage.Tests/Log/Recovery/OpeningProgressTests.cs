@@ -1,4 +1,5 @@
-using Cluster.Storage.Log;
+using Cluster.Platform.Checksums;
+using Cluster.Storage.Log.Recovery;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -56,7 +57,7 @@ public sealed class OpeningProgressTests
     {
         var content = new SortedDictionary<string, ulong>(StringComparer.Ordinal);
         foreach (var name in bench.Files.ListFiles(LogBench.Folder))
-            content.Add(name, Cluster.Storage.Checksums.XxHash64.Compute(bench.Files.ReadAll(bench.PathOf(name)), 0));
+            content.Add(name, XxHash64.Compute(bench.Files.ReadAll(bench.PathOf(name)), 0));
         return content;
     }
 }

@@ -1,4 +1,5 @@
 using Cluster.Storage.Log;
+using Cluster.Storage.Log.Recovery;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;

@@ -1,7 +1,6 @@
-using Cluster.Storage.Files;
 using Cluster.Storage.Integrity.Checks;
 using Cluster.Storage.Integrity.Mending;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.Repair;
 using Cluster.TestSupport;

@@ -1,5 +1,5 @@
-using Cluster.Storage.Log;
-using Cluster.Storage.State;
+using Cluster.Storage.Log.DiskSpace;
+using Cluster.Storage.Log.Reading;
 using Cluster.TestSupport.Storage;
 using Xunit;
 

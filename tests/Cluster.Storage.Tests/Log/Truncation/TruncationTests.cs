@@ -1,5 +1,4 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Log;
+using Cluster.Storage.Log.Reading;
 using Cluster.Storage.Log.Segments;
 using Cluster.Storage.Log.Truncation;
 using Cluster.TestSupport.Storage;

@@ -1,5 +1,4 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform.Linux;
+using Cluster.Platform.Linux;
 using Xunit;
 
 namespace Cluster.Storage.Tests.Platform.Linux;

@@ -1,6 +1,6 @@
 using System.Text;
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform.Portable;
+using Cluster.Platform;
+using Cluster.Platform.Portable;
 using Cluster.Storage.State;
 using Cluster.TestSupport.Storage;
 using Xunit;

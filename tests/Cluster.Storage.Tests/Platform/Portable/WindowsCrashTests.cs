@@ -1,5 +1,4 @@
-using Cluster.Storage.Files;
-using Cluster.Storage.Platform.Portable;
+using Cluster.Platform.Portable;
 using Cluster.Storage.Tests.Keys.Hints;
 using Cluster.Storage.Tests.Keys.Merge;
 using Cluster.Storage.Tests.Log;

@@ -1,14 +1,11 @@
 using System.Text;
-using Cluster.Actors.PageLogs;
-using Cluster.Archive.Moves;
+using Cluster.Archive.Layout;
+using Cluster.Archive.Restore;
+using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Shards.PageLogs;
-using Cluster.Storage;
-using Cluster.Storage.Archive.Layout;
-using Cluster.Storage.Archive.Restore;
-using Cluster.Storage.Archive.Verify;
-using Cluster.Storage.Keys;
-using Cluster.Storage.Log;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.Sqlite.Rows;
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 

@@ -1,5 +1,5 @@
+using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Recovery;
-using Cluster.Storage.Archive.Restore;
 
 namespace Cluster.Node.Verbs.Sqlite.Rows;
 

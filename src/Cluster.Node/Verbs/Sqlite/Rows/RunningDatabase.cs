@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using Cluster.Actors.PageLogs;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite;
 using Cluster.Server.Sqlite.Sql;
+using Cluster.Shards.PageLogs;
 using Cluster.Sqlite;
 using Cluster.Sqlite.Client;
 

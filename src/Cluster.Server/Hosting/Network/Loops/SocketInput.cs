@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Threading.Tasks.Sources;
-using Cluster.Actors.Dispatch;
 using Cluster.Actors.Remoting;
+using Cluster.Shards.Threads;
 
 namespace Cluster.Server.Hosting.Network.Loops;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Cluster.Node.Tests.Support;
-using Cluster.Node.Verbs;
 using Xunit;
 using Folder = Cluster.Scenarios.Harness.Folder;
 

@@ -1,4 +1,5 @@
 using Cluster.Node.Verbs.Sqlite.Rows;
+using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;

@@ -1,4 +1,3 @@
-using Cluster.Node.Verbs;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.Sqlite.Rows;

@@ -8,6 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Dispatch;
 using Cluster.Actors.Dispatch;
 using Cluster.Server.Hosting.Network.Loops;
+using Cluster.Shards.Threads;
 using Xunit;
 
 namespace Cluster.Server.Tests.Hosting.Network.Loops;

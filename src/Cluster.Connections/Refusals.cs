@@ -1,0 +1,23 @@
+using System.Security.Authentication;
+
+namespace ClusterConnections;
+
+/// <summary>Why a node has not let an HTTP client in. The clients of SQL, documents and feeds each compile this file.</summary>
+internal static class Refusals
+{
+    /// <summary>As NodeTrust sets it.</summary>
+    private const int UntrustedResult = unchecked((int)0x800B0109);
+
+    /// <summary>The client's own check has refused the node's certificate, so nothing was sent.</summary>
+    public static bool IsOfCertificate(Exception error) =>
+        error.GetBaseException() is AuthenticationException { HResult: UntrustedResult };
+
+    /// <summary>A node words its advice for curl and the command line.</summary>
+    public static string ForDevelopers(int status, string text) => status switch
+    {
+        401 => "the user or the password is wrong or missing. Check User and Password",
+        403 when text.Contains("cluster.http.require-tls", StringComparison.Ordinal) =>
+            $"{text.TrimEnd()}, or give a ClusterClient the key Authority",
+        _ => text,
+    };
+}

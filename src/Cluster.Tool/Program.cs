@@ -1,0 +1,1 @@
+return await Cluster.Node.EntryPoint.Main(args);

@@ -39,7 +39,7 @@ internal readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Ar
     /// <summary>If a wrong clock stamped it, the earliest moment at which it can have been written; 0 if that is unknown.</summary>
     public long? Earliest { get; init; }
 
-    /// <summary>Only for <see cref="ArchiveSearch.Deletions"/> and <see cref="ArchiveSearch.Values"/>.</summary>
+    /// <summary>Only for <see cref="ArchiveSearch.Deletions"/>.</summary>
     public byte[]? Key { get; init; }
 
     /// <summary>Only for <see cref="ArchivedChangeKind.Operations"/>, in their order.</summary>
@@ -47,9 +47,6 @@ internal readonly record struct ArchivedChange(int Shard, Lsn Lsn, long Time, Ar
 
     /// <summary>Of a flush of one database, or of a swap.</summary>
     internal int Database { get; init; }
-
-    /// <summary>Only for <see cref="ArchiveSearch.Values"/>.</summary>
-    internal byte[]? Value { get; init; }
 }
 
 /// <summary>Records in the search period that could not be searched, because they are missing or follow a hole.</summary>
@@ -75,9 +72,6 @@ internal sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, 
 
     /// <summary>If given, the deletions of all keys whose names it accepts are reported too.</summary>
     public Func<ReadOnlySpan<byte>, bool>? Deletions { get; init; }
-
-    /// <summary>If given, each value that a system key gets is reported too, if it accepts that key.</summary>
-    internal Func<ReadOnlySpan<byte>, bool>? Values { get; init; }
 
     /// <summary>
     /// The last record expected of each shard. For a live archive, take these from an earlier listing, because leases run ahead.
@@ -225,10 +219,6 @@ internal sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, 
             if (Deletions is { } accepts && operation.Kind != KeyOperationKind.Put && Covers(operation.Database)
                 && !SpaceKeys.IsHidden(operation.Key) && SpaceKeys.NameOf(operation.Key) is var name && accepts(name))
                 changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Delete, 0, 0) { Key = name.ToArray() });
-
-            if (Values is { } wants && operation.Kind == KeyOperationKind.Put && wants(operation.Key))
-                changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Set, operation.Value.Length, 0)
-                    { Key = operation.Key.ToArray(), Value = operation.Value.ToArray() });
 
             // An operation names the database that has its key after the record's swaps, so those come first.
             if (DatabaseEntry.Of(operation.Key, operation.Value) is { } entry && Covers(entry.Database) && entry.Source != entry.Database)

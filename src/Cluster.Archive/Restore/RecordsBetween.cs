@@ -10,11 +10,12 @@ namespace Cluster.Archive.Restore;
 internal sealed class RecordsBetween(
     IObjectStore store, RestorePlanSession planning, IReadOnlyList<AgeIdentity> identities, RetryPolicy retries)
 {
+    /// <param name="shards">The data shards to read, ascending, so that parents come before their children.</param>
     /// <exception cref="RestoreRefusedException">The archive lacks some of the records.</exception>
-    public async Task ReadAsync(RestorePlan from, RestorePlan to, ArchivedRecordVisitor visit, CancellationToken cancellation)
+    public async Task ReadAsync(
+        RestorePlan from, RestorePlan to, IEnumerable<int> shards, ArchivedRecordVisitor visit, CancellationToken cancellation)
     {
-        // Children have higher numbers than their parents.
-        foreach (var shard in planning.Catalog.RequiredShards.Where(shard => shard >= 0 && ServedBetween(shard, from, to)).ToList())
+        foreach (var shard in shards.Where(shard => ServedBetween(shard, from, to)).ToList())
         {
             var chains = planning.Catalog.Chains(shard);
             var first = from.Shards.FirstOrDefault(plan => plan.Shard == shard);

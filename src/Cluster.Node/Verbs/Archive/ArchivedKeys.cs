@@ -124,19 +124,3 @@ internal sealed class ArchivedKeys : IShardKeys, IDisposable
         while (cursor != 0);
     }
 }
-
-/// <summary>A moment of an archive, and how to read it.</summary>
-internal sealed record ArchivedMoment(OpenArchive Archive, RestoreRequest Request, TextWriter Errors)
-{
-    /// <summary>The place for the temporary folder; null for the system's.</summary>
-    public string? Scratch { get; init; }
-
-    public bool AcceptGap { get; init; }
-
-    /// <exception cref="RestoreRefusedException">The moment cannot be restored.</exception>
-    public async Task<RestorePlan> PlanAsync(RestorePlanSession planning, CancellationToken cancellation)
-    {
-        var plan = await planning.PlanAsync(Request, cancellation).ConfigureAwait(false);
-        return plan.IsPossible ? plan : throw new RestoreRefusedException(plan.Problems, planning.Damage);
-    }
-}

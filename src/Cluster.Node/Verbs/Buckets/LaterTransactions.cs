@@ -1,12 +1,11 @@
 using System.Globalization;
 using System.Text;
-using Cluster.Archive.Restore;
-using Cluster.Archive.Verify;
 using Cluster.Buckets;
 using Cluster.Node.Verbs.Recovery;
-using Cluster.Server.Api.Archive;
 using Cluster.Server.Buckets;
 using Cluster.Shards.PageLogs;
+using Cluster.Storage.Keys.Operations;
+using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.Buckets;
 
@@ -27,40 +26,36 @@ internal sealed class LaterTransactions(string name, ArchivedBucket after, List<
     /// <exception cref="NodeRefusedException">The archive lacks some of them.</exception>
     public async Task ReplayAsync(UndoJob job, ArchivedBucket present, CancellationToken cancellation)
     {
-        var archive = job.Present.Archive;
-        var catalog = await ArchiveCatalog.ReadAsync(archive.Store, archive.Root, archive.Retries, cancellation);
-        var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
-        var shards = ChangeSearch.ShardsOf(catalog, database: 0, Encoding.UTF8.GetBytes(name));
-        var unread = await ChangeSearch.RunAsync(planning, Create, shards, key: null, Take, cancellation);
-
+        await job.After.ReadRecordsUntilAsync(job.Present, name, Take, cancellation);
         bool hasAll = after.Bucket.Sequence >= (present.Exists ? present.Head.Position : 0)
             && (!after.Exists || (present.Exists && present.Head.ClearedIn == after.Head.ClearedIn));
         if (_isDeleted) mistakes.ForEach(mistake => mistake.IsDroppedLater = true);
-        else if (!hasAll) throw Incomplete(unread);
-
-        ArchiveSearch Create(ArchiveCatalog listed) => new(archive.Store, listed, archive.Identities, archive.Retries)
-        {
-            From = job.After.Request.Time!.Value + 1,
-            Through = job.Present.Request.Time!.Value,
-            Ends = catalog.KnownEnds(),
-            Values = IsWanted,
-        };
+        else if (!hasAll) throw Incomplete();
     }
 
     public void Dispose() => _content.Dispose();
 
-    private NodeRefusedException Incomplete(List<string> unread) => new(string.Join("; ", [
-        $"the archive lacks writes to {name} after the mistake, so an undo might take them back", .. unread, "nothing was changed"]));
+    private NodeRefusedException Incomplete() =>
+        new($"the archive lacks writes to {name} after the mistake, so an undo might take them back; nothing was changed");
 
     /// <summary>The descriptors and parts of all entries but snapshots.</summary>
     private bool IsWanted(ReadOnlySpan<byte> key) =>
         key.StartsWith(_prefix) && key[_prefix.Length..] is [(byte)'e' or (byte)'p', _, not (byte)('0' + BucketLog.SnapshotLevel), ..];
 
-    /// <summary>The keys are those of docs/formats/page-log.md. A transaction's descriptor follows its last part.</summary>
-    private void Take(ArchivedChange change)
+    private void Take(in RecordView record)
     {
-        if (_isDeleted || change is not { Key: { } key, Value: { } value }) return;
-        string[] words = Encoding.UTF8.GetString(key.AsSpan(_prefix.Length)).Split('/');
+        if (record.Kind != RecordKind.Keys) return;
+        for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
+        {
+            if (!_isDeleted && operation.Kind == KeyOperationKind.Put && IsWanted(operation.Key))
+                Take(operation.Key, operation.Value.ToArray());
+        }
+    }
+
+    /// <summary>The keys are those of docs/formats/page-log.md. A transaction's descriptor follows its last part.</summary>
+    private void Take(ReadOnlySpan<byte> key, byte[] value)
+    {
+        string[] words = Encoding.UTF8.GetString(key[_prefix.Length..]).Split('/');
         long[] numbers = [.. words[1..].Select(word => long.Parse(word, CultureInfo.InvariantCulture))];
         switch (words[0], numbers)
         {
@@ -85,14 +80,14 @@ internal sealed class LaterTransactions(string name, ArchivedBucket after, List<
 
     private void Apply(PageLogEntry entry)
     {
-        if (entry.Last > after.Bucket.Sequence + 1) throw Incomplete([]);
+        if (entry.Last > after.Bucket.Sequence + 1) throw Incomplete();
         if (entry.Last > after.Bucket.Sequence)
         {
             // The first parts may have been stored before the mistake has ended.
             for (long part = 0; part < entry.Parts; part++)
             {
                 if (!_parts.Contains(part))
-                    AddPart(part, after.Keys.Get(PageLogFormat.PartKey(_log, entry.Level, entry.Last, part)) ?? throw Incomplete([]));
+                    AddPart(part, after.Keys.Get(PageLogFormat.PartKey(_log, entry.Level, entry.Last, part)) ?? throw Incomplete());
             }
 
             using var previous = after.Bucket.OpenState();

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Archive.Restore;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Recovery;
 
@@ -11,21 +10,14 @@ internal static class KeyUndo
     public static async Task<int> RunAsync(UndoJob job, NamedData.Keys named, CancellationToken cancellation)
     {
         using var cluster = await LiveCluster.FindAsync(job.Address, cancellation).ConfigureAwait(false);
-        var archive = job.Before.Archive;
-        var planning = await archive.PlanningAsync(cancellation).ConfigureAwait(false);
-        var beforePlan = await job.Before.PlanAsync(planning, cancellation).ConfigureAwait(false);
-        var afterPlan = await job.After.PlanAsync(planning, cancellation).ConfigureAwait(false);
-        var presentPlan = await job.Present.PlanAsync(planning, cancellation).ConfigureAwait(false);
-        var records = new RecordsBetween(archive.Store, planning, archive.Identities, archive.Retries);
-
         var touched = new TouchedKeys(Encoding.UTF8.GetBytes(named.Pattern), named.InDatabases);
-        await records.ReadAsync(beforePlan, afterPlan, touched.Take, cancellation).ConfigureAwait(false);
+        await job.Before.ReadRecordsUntilAsync(job.After, log: null, touched.Take, cancellation).ConfigureAwait(false);
         if (touched.IsEmpty) return job.Finish();
 
         using var before = await ArchivedRedisKeys.ReadAsync(job.Before, touched.MayHave, false, cancellation).ConfigureAwait(false);
         using var after = await ArchivedRedisKeys.ReadAsync(job.After, touched.MayHave, false, cancellation).ConfigureAwait(false);
         var later = new LaterWrites(touched, after.Keys);
-        await records.ReadAsync(afterPlan, presentPlan, later.Take, cancellation).ConfigureAwait(false);
+        await job.After.ReadRecordsUntilAsync(job.Present, log: null, later.Take, cancellation).ConfigureAwait(false);
         try
         {
             foreach (int database in named.InDatabases)

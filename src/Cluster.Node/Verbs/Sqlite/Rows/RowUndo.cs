@@ -24,8 +24,7 @@ internal sealed class RowUndo(
         var archived = await ArchivedDatabase.RestoreAsync(job.Before, named.Database, pastPath, cancellation).ConfigureAwait(false);
         using var history = new ReplayedDatabase(pastPath, Path.Combine(folder, "history.db"));
         using var past = new LocalDatabase(pastPath);
-        using var syncs = await ArchivedSyncs.OpenAsync(job.Before, named.Database, archived.Head, history, folder, cancellation)
-            .ConfigureAwait(false);
+        using var syncs = new ArchivedSyncs(job.Before, named.Database, archived.Head, history, folder);
 
         await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
         var chosen = new TableChoice(named.Tables);

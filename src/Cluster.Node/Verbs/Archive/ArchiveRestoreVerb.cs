@@ -89,10 +89,13 @@ internal static class ArchiveRestoreVerb
                 if (named is null) throw new NodeRefusedException($"--into requires {DataOptions.Kinds}");
                 var choice = ChoiceOf(parsed.GetValue(missing), parsed.GetValue(replace));
                 var review = new RestoreReview(choice, parsed.GetValue(dryRun), new(output, parsed.GetValue(json)));
-                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, (archive, token) =>
+                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, async (archive, token) =>
                 {
+                    // Reading the archive may take hours, so the target is checked first.
+                    await ArchiveUndoVerb.TimeAtAsync(address, token).ConfigureAwait(false);
                     var moment = new ArchivedMoment(archive, request, errors) { AcceptGap = parsed.GetValue(acceptGap), Scratch = folder };
-                    return IntoAsync(new(moment, address, parsed.GetValue(newName), review), named, parsed.GetValue(keepExpired), token);
+                    var job = new RestoreJob(moment, address, parsed.GetValue(newName), review);
+                    return await IntoAsync(job, named, parsed.GetValue(keepExpired), token).ConfigureAwait(false);
                 });
             }
 

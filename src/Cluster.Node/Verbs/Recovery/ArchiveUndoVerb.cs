@@ -90,13 +90,19 @@ internal static class ArchiveUndoVerb
         }
     }
 
-    /// <summary>The cluster's clock in µs since 1970. Asking for it also checks the address and the credentials.</summary>
+    /// <summary>
+    /// Returns the cluster's clock in µs since 1970, and asks the cluster to archive that moment soon. It also checks the address and the
+    /// credentials.
+    /// </summary>
     internal static async Task<long> TimeAtAsync(string address, CancellationToken cancellation)
     {
         string port = await AdminClient.FindClientPortAsync(address, "--into", cancellation).ConfigureAwait(false);
         using var channel = await AdminClient.OpenRespAsync(port, "--into", cancellation).ConfigureAwait(false);
         var reply = channel.Ask("TIME");
         if (reply.IsError) throw new NodeRefusedException($"--into: the cluster does not tell its time: {reply.Text}");
+
+        // If an older node or the user's rights refuse this, idle shards are only archived later.
+        channel.Ask("CLUSTER", "ARCHIVE", "ADVANCE");
         long[] parts = [.. reply.Items!.Select(part => long.Parse(part.Text, CultureInfo.InvariantCulture))];
         return parts[0] * TimeSpan.MicrosecondsPerSecond + parts[1];
     }

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Cluster.Node.Verbs.Recovery;
 
-/// <summary>The output of a restore into a cluster, or of an undo: a line for each item, and the totals. It keeps only the totals.</summary>
+/// <summary>The output of a restore into a cluster, or of an undo: a line for each item, and the totals.</summary>
 /// <typeparam name="TState">What is said of an item. Its names are the words of the output.</typeparam>
 internal sealed class Listing<TState>(TextWriter output, bool isJson)
     where TState : struct, Enum

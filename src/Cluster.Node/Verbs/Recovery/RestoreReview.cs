@@ -79,7 +79,7 @@ internal sealed class RestoreReview(IfDifferent choice, bool isDryRun, Listing<P
         List<string> parts = [written];
         if (listing[Presence.Equal] is > 0 and var equal) parts.Add($"{equal} were equal already");
         if (listing[Presence.Different] is > 0 and var different)
-            parts.Add(Replaces ? $"{different} of them replaced a different one" : $"{different} differ and were left alone");
+            parts.Add(Replaces ? $"{different} were different" : $"{different} differ and were left alone");
         if (listing[Presence.Expired] is > 0 and var expired) parts.Add($"{expired} have expired since and stay deleted");
         listing.Say(string.Join("; ", parts));
     }

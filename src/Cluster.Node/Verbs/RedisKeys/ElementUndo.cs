@@ -19,7 +19,7 @@ internal sealed class ElementUndo(UndoJob job, PastKeys before, PastKeys after, 
     public void Run(KeyMistake key, bool hasLeftValue)
     {
         var commands = new ElementCommands((key.Before.Exists ? key.Before : key.After).Type, key.Database, key.Name);
-        if (key.Before.Exists && hasLeftValue) UndoExpiry(key);
+        if (key.Before.Exists) UndoExpiry(key, key.ExpiryLeft(hasLeftValue));
 
         // The added elements go last. Otherwise the key could become empty on the way, and lose its expiry time.
         foreach (byte[][] names in NamesOf(key.Before))
@@ -56,7 +56,9 @@ internal sealed class ElementUndo(UndoJob job, PastKeys before, PastKeys after, 
             var left = Unexpired(change.After);
             if (wanted is null && left is null)
             {
-                if (change.Before?.ExpiresAt > job.After.Request.Time / 1000 && change.After is null) job.Note(UndoEffect.Expired, item);
+                // Both would have expired by now, but a later write may have kept the mistake's value alive.
+                if (change.After is not null && live.Value is not null) job.Note(UndoEffect.Conflict, item, key.Later.Reason);
+                if (change.After is null && change.Before?.ExpiresAt > job.After.Request.Time / 1000) job.Note(UndoEffect.Expired, item);
                 continue;
             }
 
@@ -70,16 +72,16 @@ internal sealed class ElementUndo(UndoJob job, PastKeys before, PastKeys after, 
         ElementValue? Unexpired(ElementValue? value) => value is { ExpiresAt: not 0 } && value.ExpiresAt <= now ? null : value;
     }
 
-    private void UndoExpiry(KeyMistake key)
+    private void UndoExpiry(KeyMistake key, long left)
     {
-        if (key.Before.ExpiresAt == key.After.ExpiresAt) return;
+        if (key.Before.ExpiresAt == left) return;
         var probe = KeyCommand.Of("PEXPIRETIME", key.Name);
         var reply = cluster.Run(key.Database, [probe])[0];
         long? now = reply.Number == MissingKey ? null : Math.Max(0, reply.Number);
 
         // An expiry time that has passed would delete the later writes.
         bool mustStay = key.Later.HasNewExpiry || key.Later.IsReplaced || key.Before.HasExpiredAt(cluster.NowMillis);
-        var effect = UndoRule.EffectOf<object>(key.Before.ExpiresAt, key.After.ExpiresAt, now, mustStay);
+        var effect = UndoRule.EffectOf<object>(key.Before.ExpiresAt, left, now, mustStay);
         var write = new GuardedWrite(key.Name, [WriteGuard.Of(probe, reply)], [KeyWriter.SetExpiry(key.Name, key.Before.ExpiresAt)]);
         var writes = new WriteQueue(cluster, key.Database);
         Apply(writes, write, new UndoNote(effect, $"expiry of {key.Item}", key.Later.Reason));

@@ -58,4 +58,7 @@ internal sealed record KeyMistake(DumpedKey Before, DumpedKey After, LaterChange
     /// <summary>Whether the value that the mistake has left still counts, unless a later write has changed it.</summary>
     /// <param name="now">In ms since 1970.</param>
     public bool HasLeftValue(long now) => After.Exists && (Later.WasAlive || !After.HasExpiredAt(now));
+
+    /// <summary>The expiry time that the mistake has left. A key that it has removed begins anew without one.</summary>
+    public long ExpiryLeft(bool hasLeftValue) => hasLeftValue ? After.ExpiresAt : 0;
 }

@@ -33,9 +33,10 @@ internal sealed class StreamMerge(KeyMistake key, StreamContent before, StreamCo
         var trimmed = after.Entries.Keys.TakeWhile(id => !live.Entries.ContainsKey(id)).LastOrDefault(StreamId.Zero);
         Merge(before.Entries, after.Entries, live.Entries, id => $"entry {id.Millis}-{id.Sequence}", id => id <= trimmed);
         Merge(before.Groups, after.Groups, live.Groups, name => $"group {ByteText.Of(name)}", _ => false);
-        if (key.Before.Exists && hasLeftValue && key.Before.ExpiresAt != key.After.ExpiresAt)
+        long expiryLeft = key.ExpiryLeft(hasLeftValue);
+        if (key.Before.Exists && key.Before.ExpiresAt != expiryLeft)
         {
-            var effect = UndoRule.EffectOf<object>(key.Before.ExpiresAt, key.After.ExpiresAt, expiresAt, key.Later.HasNewExpiry);
+            var effect = UndoRule.EffectOf<object>(key.Before.ExpiresAt, expiryLeft, expiresAt, key.Later.HasNewExpiry);
             Note(effect, "expiry");
             if (effect == UndoEffect.Reverted) expiresAt = key.Before.ExpiresAt;
         }

@@ -75,11 +75,7 @@ internal sealed class WholeKeyUndo(UndoJob job, LiveCluster cluster, ElementUndo
 
         var before = KeySummary.Of(key.Before, now);
         var after = KeySummary.Of(key.After, now);
-        if (before == after)
-        {
-            bool wasRemovedEarly = key.Before.Exists && !key.After.Exists && !key.Before.HasExpiredAt(job.After.Request.Time!.Value / 1000);
-            return wasRemovedEarly ? KeyStep.Only(UndoEffect.Expired, key.Item) : null;
-        }
+        if (before == after) return before is null ? StepForExpired(key, live) : null;
 
         var effect = UndoRule.EffectOf(before, after, KeySummary.Of(live, now), key.Later.IsWritten);
         if (effect == UndoEffect.Unchanged) return KeyStep.Only(effect, key.Item);
@@ -91,6 +87,17 @@ internal sealed class WholeKeyUndo(UndoJob job, LiveCluster cluster, ElementUndo
         if (!hasElements || !isTable) return KeyStep.Only(effect, key.Item, key.Later.Reason);
         elements.Run(key, hasLeftValue);
         return null;
+    }
+
+    /// <summary>Both values of the past would have expired by now. But a later write may have kept the mistake's value alive.</summary>
+    private KeyStep? StepForExpired(KeyMistake key, DumpedKey live)
+    {
+        long spanEnd = job.After.Request.Time!.Value / 1000;
+        var before = KeySummary.Of(key.Before, spanEnd);
+        var after = KeySummary.Of(key.After, spanEnd);
+        if (before is not null && after is null) return KeyStep.Only(UndoEffect.Expired, key.Item);
+        bool isKeptAlive = key.Later.WasAlive && live.Exists && before?.Content != after?.Content;
+        return isKeptAlive ? KeyStep.Only(UndoEffect.Conflict, key.Item, key.Later.Reason) : null;
     }
 }
 

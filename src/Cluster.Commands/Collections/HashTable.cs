@@ -52,6 +52,9 @@ internal sealed class HashTable
         if (_expiries.Hides(key)) Remove(key);
         _collection.Notes.Setting(key, value);
         bool found = Locate(key, out var bucket, out int offset, out var old);
+
+        // A large value gets a new page, so its entry changes anyway.
+        if (found && !old.HasOwnPage && old.Value.SequenceEqual(value)) _keys.Note.HasRewrittenField = true;
         var encoded = Entry.Encode(_keys, _pages, key, value);
         if (found) old.FreeValue();
         else _stored++;

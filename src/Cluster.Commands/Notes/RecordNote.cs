@@ -47,6 +47,9 @@ internal sealed class RecordNote(Keyspace keys)
     /// <summary>N3.</summary>
     public bool IsNeeded { get; private set; }
 
+    /// <summary>A field has got the value that it had. Without a note, nothing in the record would show that write to an undo.</summary>
+    public bool HasRewrittenField { get; set; }
+
     public bool HasOverflowed => _items.HasOverflowed;
 
     public int Length => HeaderBytes + _items.Bytes.Length;
@@ -105,6 +108,7 @@ internal sealed class RecordNote(Keyspace keys)
     public void Clear()
     {
         NewestOwner = default;
+        HasRewrittenField = false;
         if (!IsOn) return;
         _items.Clear();
         _name.Reset();

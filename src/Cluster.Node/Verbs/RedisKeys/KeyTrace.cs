@@ -47,7 +47,7 @@ internal sealed class KeyTrace
 
     /// <param name="head">Without the bytes of a string.</param>
     /// <param name="pages">Those of the same record. Null for a string.</param>
-    public void Put(StoredValue head, ILookup<PageOwner, (uint Number, byte[] Bytes)>? pages)
+    public void Put(StoredValue head, RecordPages? pages)
     {
         var previous = _head;
         _head = head;
@@ -77,7 +77,7 @@ internal sealed class KeyTrace
         _buckets = null;
     }
 
-    private void FollowTable(StoredValue? previous, StoredValue head, ILookup<PageOwner, (uint Number, byte[] Bytes)> pages)
+    private void FollowTable(StoredValue? previous, StoredValue head, RecordPages pages)
     {
         var old = previous is null ? StoredTable.Empty : StoredTable.Of(previous.Bytes, previous.Tag);
         var table = StoredTable.Of(head.Bytes, head.Tag);
@@ -89,7 +89,7 @@ internal sealed class KeyTrace
 
         // A table that has moved into its head has lost all its buckets.
         List<(uint Number, byte[] Bytes)> written = table.Pages.Buckets > 0
-            ? [.. pages[table.Pages.Owner].Where(page => page.Number is >= PageRange.BucketFlag and < uint.MaxValue)]
+            ? [.. pages.Of(table.Pages.Owner).Where(page => page.Number is >= PageRange.BucketFlag and < uint.MaxValue)]
             : [.. Enumerable.Range(0, (int)old.Pages.Buckets).Select(bucket => ((uint)bucket | PageRange.BucketFlag, Array.Empty<byte>()))];
         var before = EntriesOf(old.Pages.Buckets == 0 ? [old.Inline] : written.Select(page => OldBucket(page.Number, old)));
         var now = EntriesOf([table.Inline, .. written.Select(page => page.Bytes)]);
@@ -102,15 +102,13 @@ internal sealed class KeyTrace
             return;
         }
 
-        List<byte[]> set = [.. now.Keys.Where(key => !before.TryGetValue(key, out byte[]? entry) || !entry.SequenceEqual(now[key]))];
+        List<byte[]> set = [.. now.Keys.Where(key => IsChanged(key) || (TypeOf(head) == KeyType.Hash && pages.MayHaveRewritten(key)))];
         List<byte[]> removed = [.. before.Keys.Where(key => !now.ContainsKey(key))];
-
-        // A record that changes nothing has set one of these elements to the value that it had.
-        bool hasSameHead = previous?.ExpiresAt == head.ExpiresAt && previous.Bytes.SequenceEqual(head.Bytes);
-        if (hasSameHead && set.Count + removed.Count == 0) set.AddRange(now.Keys);
         if (set.Count > 0) (Change.SetElements ??= TouchedKeys.NewSet()).UnionWith(set);
         if (removed.Count > 0) (Change.RemovedElements ??= TouchedKeys.NewSet()).UnionWith(removed);
         Change.IsWritten |= set.Count > 0;
+
+        bool IsChanged(byte[] key) => !before.TryGetValue(key, out byte[]? entry) || !entry.SequenceEqual(now[key]);
     }
 
     private byte[] OldBucket(uint number, StoredTable old)

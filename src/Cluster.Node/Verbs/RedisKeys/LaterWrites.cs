@@ -3,7 +3,6 @@ using Cluster.Commands.Execution;
 using Cluster.Server.Api.Recovery;
 using Cluster.Shards.PubSub;
 using Cluster.Storage.Keys.Operations;
-using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Records;
 
@@ -28,7 +27,7 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
     {
         _flushed.UnionWith(TouchedKeys.FlushedBy(record));
         if (record.Kind != RecordKind.Keys) return;
-        ILookup<PageOwner, (uint Number, byte[] Bytes)>? pages = null;
+        RecordPages? pages = null;
         for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             // The keys of a flushed database are deleted in the background, and are then in no database.
@@ -42,18 +41,9 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
             }
 
             bool isString = KeyTags.TypeOf(operation.Tag) == KeyType.String;
-            if (!isString) pages ??= PagesOf(record);
+            if (!isString) pages ??= new RecordPages(record);
             trace.Put(new StoredValue(isString ? [] : operation.Value.ToArray(), operation.Tag, operation.ExpiresAt), pages);
         }
-    }
-
-    /// <summary>A deleted page is empty.</summary>
-    private static ILookup<PageOwner, (uint Number, byte[] Bytes)> PagesOf(in RecordView record)
-    {
-        List<(PageKey Key, byte[] Bytes)> pages = [];
-        for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
-            if (PageKey.Is(operation.Key)) pages.Add((PageKey.Read(operation.Key), operation.Value.ToArray()));
-        return pages.ToLookup(page => page.Key.Owner, page => (page.Key.Number, page.Bytes));
     }
 
     private KeyTrace TraceOf(int database, byte[] name, long firstTimestamp)

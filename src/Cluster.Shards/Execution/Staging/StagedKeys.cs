@@ -206,14 +206,18 @@ internal sealed class StagedKeys : IStagedKeys
         if (Keyspace.HasUnstored) Keyspace.NoteStored(VersionOf(_store.Find(Stored(Keyspace.UnstoredKey))));
     }
 
-    /// <summary>The last write before the append. A note that does not fit is stored as a deletion, which ends the feed.</summary>
+    /// <summary>
+    /// The last write before the append. A deletion in place of the note says that the record does not show all its changes: the note does
+    /// not fit, which ends the feed, or no slot wants one and a field was rewritten.
+    /// </summary>
     /// <param name="isSystem">The record holds system keys.</param>
     public void StageNote(bool isSystem)
     {
-        if (Keyspace.Note is not { IsNeeded: true } note || Writes.Operations.IsEmpty) return;
+        var note = Keyspace.Note;
+        if (!(note.IsNeeded || note.HasRewrittenField) || Writes.Operations.IsEmpty) return;
         var key = isSystem ? RecordNote.SystemKey : RecordNote.Page.Span;
         Writes.IsAccepted = true;
-        if (note.HasOverflowed || !Writes.HasRoom(note.Length)) Writes.Remove(key);
+        if (!note.IsNeeded || note.HasOverflowed || !Writes.HasRoom(note.Length)) Writes.Remove(key);
         else note.WriteTo(Writes.Put(key, note.Length), Table, static (table, space) => table.DatabaseOf(space));
     }
 

@@ -64,26 +64,29 @@ public sealed class KeyUndoTests
     {
         using var node = await ArchivingNode.StartAsync();
         await node.RunAsync("SET text good", "HSET again f good", "SADD readers ada bob", "RPUSH queue a b", "HSET other f good g good");
-        await node.RunAsync("HSET session token 1", "EXPIREAT session 8000000000");
+        await node.RunAsync("HSET session token 1", "EXPIREAT session 8000000000", "HSET noted f good g good");
         string since = await node.MomentAsync();
         await node.RunAsync("SET text bad", "HSET again f bad", "SREM readers ada", "LPOP queue", "HSET other f bad");
-        await node.RunAsync("DEL session", "SET sliding bad PX 4000", "SET witness 1 PX 4000");
+        await node.RunAsync("DEL session", "SET sliding bad PX 4000", "SET witness 1 PX 4000", "HSET noted f bad g bad");
         string until = await node.MomentAsync();
         await node.RunAsync("EXPIRE sliding 3600", "HSET session seen 2");
-        await node.RunAsync("SET text bad", "HSET again f bad", "SADD readers ada", "RPUSH queue c");
+        await node.RunAsync("SET text bad", "HSET again f bad seen 1", "SADD readers ada", "RPUSH queue c");
         await node.RunAsync("SREM readers ada", "RPOP queue", "HSET other g new");
+        Assert.Equal(0, (await ArchivingNode.TryAsync("slot", "create", "feed", "--at", node.Address)).Code);
+        await node.RunAsync("HSET noted f bad seen 1");
         await Poll.UntilAsync("the first time has passed", async () => await node.RunAsync("EXISTS witness") == "0" ? null : "not yet");
 
         string output = await node.ExpectAsync(1, "undo", "--since", since, "--until", until, "--keys", "*", "--json");
 
         Assert.Equal(
             [
-                "conflict field f of key again", "conflict key queue", "conflict key sliding", "conflict key text",
-                "conflict member ada of key readers",
+                "conflict field f of key again", "conflict field f of key noted", "conflict key queue", "conflict key sliding",
+                "conflict key text", "conflict member ada of key readers",
             ],
             ArchivingNode.ItemsIn(output).Order(StringComparer.Ordinal));
         Assert.Equal(("bad", "bad"), (await node.RunAsync("GET text"), await node.RunAsync("HGET again f")));
         Assert.Equal(("[bob]", "[b]"), (await node.RunAsync("SMEMBERS readers"), await node.RunAsync("LRANGE queue 0 -1")));
+        Assert.Equal("[bad, good]", await node.RunAsync("HMGET noted f g"));
         Assert.Equal("[1, 2]", await node.RunAsync("HMGET session token seen"));
         Assert.Equal("8000000000", await node.RunAsync("EXPIRETIME session"));
         Assert.Equal("[good, new]", await node.RunAsync("HMGET other f g"));

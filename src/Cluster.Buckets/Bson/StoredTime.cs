@@ -18,9 +18,10 @@ internal static class StoredTime
     /// <summary>Z or an offset. A DateTime of an unspecified kind has none.</summary>
     public const string Zone = "zone";
 
+    public const int Length = 27;
+
     /// <summary>Its length is fixed, so the texts have the order of the dates.</summary>
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.fffffff";
-    private const int Length = 27;
 
     /// <summary>The compared field of that type; null if it is no date.</summary>
     public static string? FieldOf(Type type) => type == typeof(DateTime) ? Clock : type == typeof(DateTimeOffset) ? Instant : null;

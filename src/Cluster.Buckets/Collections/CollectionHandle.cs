@@ -8,6 +8,19 @@ namespace Cluster.Buckets.Collections;
 /// <summary>Makes the requests of one collection. Each names that collection.</summary>
 internal sealed record CollectionHandle(IBucketChannel Channel, string Name, ObjectForm Form)
 {
+    private static readonly StepFailure TakenInOlderForm = new(BucketError.DuplicateKey, "a document has that id in an older form");
+
+    /// <summary>The arguments of a command on the documents with exactly these ids.</summary>
+    public static BsonDocument WithIds(IEnumerable<BsonValue> ids) =>
+        new("filter", new BsonDocument(RawBson.IdName, new BsonDocument("$in", new BsonArray(ids))));
+
+    /// <summary>Reads a result of a find with versions.</summary>
+    public static Versioned<BsonDocument> WithVersion(byte[] result)
+    {
+        var reply = RawBson.Decode(result);
+        return new(reply["document"].AsBsonDocument, reply["version"].AsString);
+    }
+
     public IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
         Channel.ReadAsync(command, arguments.Add(CollectionCommands.Argument, Name), cancellation);
 
@@ -20,7 +33,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
             .SingleOrDefault();
 
     public CollectionWrite Write(string command, BsonDocument arguments, Action<BsonDocument>? complete = null) =>
-        new(command, arguments.Add(CollectionCommands.Argument, Name), complete) { TextRules = Form.TextRules };
+        new(command, arguments.Add(CollectionCommands.Argument, Name), complete) { Form = Form };
 
     /// <summary>The document with that id, or else with an older form of it. Null if there is none.</summary>
     /// <param name="arguments">Those of the command find, but the filter.</param>
@@ -41,10 +54,37 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         return Write("update", query.Add("update", new BsonDocument("any", value)));
     }
 
+    /// <summary>A step that changes nothing, and fails unless the query has so many matches.</summary>
+    /// <param name="each">A filter that each match must meet too.</param>
+    public CollectionWrite Expecting(BsonDocument query, long count, BsonDocument? each = null)
+    {
+        // A default is computed for each document that lacks its field, and null sets nothing.
+        var defaults = new BsonDocument();
+        if (each is not null)
+        {
+            BsonArray matches = ["matches", each];
+            defaults["(no field)"] = new BsonArray { "if", matches, TypedComputation.Null, TypedComputation.Refusal("another match") };
+        }
+
+        return Write("update", query.Add("update", new BsonDocument(DocumentUpdate.Defaults, defaults)).Add("expect", count));
+    }
+
+    /// <summary>A step that fails unless the document has that version. With its limit of 0, it deletes nothing.</summary>
+    public CollectionWrite Unchanged(BsonValue id, string version) =>
+        Write("delete", AnyOf([id]).Add("limit", 0).Add(DocumentVersion.Argument, version));
+
+    /// <param name="ifVersion">Null for an upsert.</param>
+    public CollectionWrite ReplaceWhole(BsonDocument document, string? ifVersion)
+    {
+        var arguments = new BsonDocument { ["id"] = document[RawBson.IdName], ["document"] = document };
+        return Write("replace", ifVersion is null ? arguments.Add("upsert", true) : arguments.Add(DocumentVersion.Argument, ifVersion));
+    }
+
     public CollectionWrite Insert(IEnumerable<object> values)
     {
         var documents = new BsonArray();
         var numbered = new List<(object Value, int Position)>();
+        var olderIds = new List<BsonValue>();
         var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
         foreach (object value in values)
         {
@@ -52,7 +92,8 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
             if (Form.Key is not null && !seen.Add(value))
                 throw BucketException.Invalid($"one {Form.Root.Type.Name} is among the objects twice, but it can have only one id");
             bool needsNumber = Form.Key?.IsUnset(value) == true && !TryGiveId(value);
-            var document = Form.Write(value);
+            var document = Form.AsNew(Form.Write(value));
+            if (!needsNumber && Form.Key?.Get(value) is { } id) olderIds.AddRange(Form.OlderFormsOf(id));
             if (needsNumber)
             {
                 document.Remove(RawBson.IdName);
@@ -64,19 +105,19 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
 
         var arguments = new BsonDocument("documents", documents);
         if (numbered.Count > 0) arguments["idMax"] = Form.Key!.NumberMax;
-        return Write("insert", arguments, reply =>
+        var write = Write("insert", arguments, reply =>
         {
             foreach (var (value, position) in numbered) GiveNumber(value, reply["ids"][position]);
         });
+        return olderIds is [] ? write : write with { Guard = Expecting(WithIds(olderIds), 0) with { Failure = TakenInOlderForm } };
     }
 
-    public CollectionWrite Replace(object value, string? ifVersion) =>
-        Replace(value, new BsonElement(DocumentVersion.Argument, ifVersion ?? DocumentVersion.Any));
+    public CollectionWrite Replace(object value, string? ifVersion) => Save(value, ifVersion ?? DocumentVersion.Any);
 
     public CollectionWrite Upsert(object value)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
-        return Form.RequiredKey.IsUnset(value) ? Insert([value]) : Replace(value, new BsonElement("upsert", true));
+        return Form.RequiredKey.IsUnset(value) ? Insert([value]) : Save(value, ifVersion: null);
     }
 
     public CollectionWrite Delete(object id, string? ifVersion) =>
@@ -87,12 +128,11 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         ? BucketQuery.ById(id).Filter
         : new BsonDocument("$or", new BsonArray(ids.Select(own => BucketQuery.ById(own).Filter))));
 
-    private CollectionWrite Replace(object value, BsonElement condition)
+    private CollectionWrite Save(object value, string? ifVersion)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
         object id = Form.RequiredKey.Get(value) ?? throw BucketException.Invalid($"the {Form.Root.Type.Name} has no id yet; insert it");
-        var document = Form.Write(value);
-        var write = Write("replace", new BsonDocument { ["id"] = document[RawBson.IdName], ["document"] = document }.Add(condition));
+        var write = Write("replace", []) with { Decided = new Replacement(this, Form.Write(value), ifVersion) };
         if (Form.OlderFormsOf(id) is not [_, ..] older) return write;
         const string Reason = "the document has its id in an older form, which cannot change; delete it, and insert the object";
         return write with { Guard = Refusing(AnyOf(older), Reason) };
@@ -104,7 +144,11 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         var key = Form.Key!;
         object? id = key.Generate();
         if (key.Setter is null || key.Property.CustomConverter is not null || (id is null && key.NumberMax is null))
-            throw BucketException.Invalid($"the id of a {Form.Root.Type.Name} cannot be generated; give the object one");
+        {
+            string advice = key.Type.IsValueType ? ", or declare the id as nullable to use its default value" : "";
+            throw BucketException.Invalid($"the id of a {Form.Root.Type.Name} cannot be generated; give the object one{advice}");
+        }
+
         if (id is not null) key.Setter(value, id);
         return id is not null;
     }

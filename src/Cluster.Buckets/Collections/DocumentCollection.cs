@@ -39,9 +39,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// <param name="id">As everywhere, it may be the <see cref="BucketException.DocumentId"/> of an error.</param>
     public async Task<Versioned<BsonDocument>?> GetRawAsync(object id, CancellationToken cancellation = default)
     {
-        if (await Handle.GetAsync(id, new("versions", true), cancellation).ConfigureAwait(false) is not { } bson) return null;
-        var reply = RawBson.Decode(bson);
-        return new(reply["document"].AsBsonDocument, reply["version"].AsString);
+        byte[]? found = await Handle.GetAsync(id, new("versions", true), cancellation).ConfigureAwait(false);
+        return found is null ? null : CollectionHandle.WithVersion(found);
     }
 
     /// <summary>Stores a mended document as it is, in place of the one with its _id. It must load.</summary>
@@ -49,14 +48,15 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     public async Task ReplaceRawAsync(BsonDocument document, string? ifVersion = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(document);
-        var id = document.GetValue(RawBson.IdName, null) ?? throw BucketException.Invalid("the document has no _id");
+        if (!document.Contains(RawBson.IdName)) throw BucketException.Invalid("the document has no _id");
         Load(RawBson.Encode(document));
-        var arguments = new BsonDocument { ["id"] = id, ["document"] = document };
-        arguments[DocumentVersion.Argument] = ifVersion ?? DocumentVersion.Any;
-        await RunAsync(Handle.Write("replace", arguments), cancellation).ConfigureAwait(false);
+        await RunAsync(Handle.ReplaceWhole(document, ifVersion ?? DocumentVersion.Any), cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Replaces the whole document with the object's id. Fails with <see cref="BucketError.Conflict"/> if there is none.</summary>
+    /// <summary>
+    /// Replaces the document with the object's id, and keeps its members that the class does not know. Fails with
+    /// <see cref="BucketError.Conflict"/> if there is none.
+    /// </summary>
     /// <param name="ifVersion">Fail in the same way unless the document still has this version.</param>
     public async Task ReplaceAsync(T document, string? ifVersion = null, CancellationToken cancellation = default) =>
         await RunAsync(Handle.Replace(document, ifVersion), cancellation).ConfigureAwait(false);
@@ -69,6 +69,17 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// <param name="ifVersion">Fail with <see cref="BucketError.Conflict"/> unless the document still has this version.</param>
     public async Task<bool> DeleteAsync(object id, string? ifVersion = null, CancellationToken cancellation = default) =>
         (await RunAsync(Handle.Delete(id, ifVersion), cancellation).ConfigureAwait(false))["deleted"].ToInt64() > 0;
+
+    /// <summary>
+    /// Removes a stored member that the class no longer has from all documents, and returns how many had it. It takes several
+    /// transactions, so call it again after a failure.
+    /// </summary>
+    /// <param name="path">Stored names with dots, such as "fax" or "lines.note". Lists and dictionaries need no step of their own.</param>
+    public async Task<long> RemoveMemberAsync(string path, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(path);
+        return await MemberRemoval.RunAsync(Handle, FieldPath.Parse(path).Names, cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>Reserves a number, for an object that others must refer to before it is inserted.</summary>
     public async Task<long> NextIdAsync(CancellationToken cancellation = default)
@@ -87,6 +98,7 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     public async Task<bool> EnsureIndexAsync(
         Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default)
     {
+        await CheckFormsAsync(members, cancellation).ConfigureAwait(false);
         var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
         var index = Fields(members).Add("unique", unique).Add(CollectionCommands.Argument, Name);
         if (rules.ElementCount > 0) index.Add(LoadedKeys.Argument, rules);
@@ -125,6 +137,19 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     {
         ArgumentNullException.ThrowIfNull(members);
         return [.. new Places(members, Handle.Form.Root).IndexedBy(members.Body)];
+    }
+
+    /// <summary>
+    /// An index on a field inside a member has null for a value of another form, such as a DateTime for a DateTimeOffset. No query
+    /// through it would meet those documents, so they are looked for before it is built.
+    /// </summary>
+    private async Task CheckFormsAsync(Expression<Func<T, object?>> members, CancellationToken cancellation)
+    {
+        BsonDocument[] checks = [.. IndexedBy(members).Where(member => member.FullSteps.Length > 1).Select(member => member.FormCheck)];
+        if (checks is [] || await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is not { } status) return;
+        string fields = Fields(members)["fields"].AsString;
+        if (Replies.Decode<BucketStatus>(status).Indexes.Any(index => index.Fields == fields)) return;
+        await Handle.ReadOneAsync("count", CommandArguments.Query(new BucketQuery().And(checks)), cancellation).ConfigureAwait(false);
     }
 
     private async Task<BsonDocument> ReadLoadRulesAsync(StoredMember[] members, CancellationToken cancellation)

@@ -42,16 +42,17 @@ public class DocumentQuery<T> where T : class
     public DocumentQuery<T> Take(int count) => new(Handle, _steps.Take(count));
 
     /// <summary>Streams the matches of one committed state. The collection may be written meanwhile.</summary>
-    public IAsyncEnumerable<T> AsAsyncEnumerable() =>
-        Handle.ReadAsync("find", Arguments(_steps), CancellationToken.None).Select(Load);
+    public IAsyncEnumerable<T> AsAsyncEnumerable() => Select(_steps).ReadAsync(Handle, CancellationToken.None).Cast<T>();
 
-    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) => FindAllAsync(Arguments(_steps), cancellation);
+    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) => FindAllAsync(Select(_steps), cancellation);
 
-    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) => FindOneAsync(Arguments(_steps.Take(1)), cancellation);
+    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) => FindOneAsync(Select(_steps.Take(1)), cancellation);
 
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
-        byte[]? reply = await Handle.ReadOneAsync("count", Arguments(_steps with { Order = [] }), cancellation).ConfigureAwait(false);
+        var selection = Select(_steps with { Order = [] });
+        if (selection.RunsInClient) return await CountInClientAsync(selection, cancellation).ConfigureAwait(false);
+        byte[]? reply = await Handle.ReadOneAsync("count", Arguments(selection), cancellation).ConfigureAwait(false);
         return reply is null ? 0 : RawBson.Decode(reply)["count"].ToInt64();
     }
 
@@ -67,7 +68,16 @@ public class DocumentQuery<T> where T : class
         if (place.Kind != JsonTypeInfoKind.None || place.HasOwnConverter || place.Type != typeof(TValue)
             || (TypedComputation.NameOf(place.Type) is null && place.ValueType != typeof(TimeOnly)))
             throw ExpressionValues.Refuse(member.Body, "expected a member with a number, a string, a date or another single value");
-        var query = (_steps with { Order = [] }).Translate(Root).And(place.CheckCasts());
+        var selection = Select(_steps with { Order = [] });
+        if (selection.RunsInClient || !PlainMembers.IsPlain(place))
+        {
+            var read = ObjectLambda.Compile(member);
+            return await Selection.WholeAsync(() => selection.ReadAsync(Handle, cancellation)
+                .Select(loaded => read(loaded) is TValue value ? value : Missing<TValue>(member)).Distinct().ToListAsync(cancellation))
+                .ConfigureAwait(false);
+        }
+
+        var query = selection.Candidates.And(place.CheckCasts());
 
         // Documents that lack the member come first. One that is saved between the two reads is then seen by the second.
         var values = await ReadDefaultsAsync(query, member, place, cancellation).ConfigureAwait(false);
@@ -77,11 +87,17 @@ public class DocumentQuery<T> where T : class
         return [.. values.Distinct()];
     }
 
-    /// <summary>Runs the query and reports which index has answered it.</summary>
-    public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default) =>
-        await Handle.ReadOneAsync("explain", Arguments(_steps), cancellation).ConfigureAwait(false) is { } reply
+    /// <summary>Runs the query. Reports which index has answered it, and whether the client had to decide.</summary>
+    public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default)
+    {
+        var selection = Select(_steps);
+        var plan = await Handle.ReadOneAsync("explain", Arguments(selection), cancellation).ConfigureAwait(false) is { } reply
             ? Replies.Decode<QueryPlan>(reply)
             : new QueryPlan("scan", [], false, 0, 0);
+        return selection.RunsInClient
+            ? plan with { RunsInClient = true, Returned = await CountInClientAsync(selection, cancellation).ConfigureAwait(false) }
+            : plan;
+    }
 
     /// <summary>Changes the named members of every match, in one transaction. Returns the number of matches.</summary>
     public async Task<long> UpdateAllAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default) =>
@@ -91,7 +107,7 @@ public class DocumentQuery<T> where T : class
     /// <exception cref="BucketException">UnknownOutcome with a DocumentId: the document was changed, but does not load.</exception>
     public async Task<T?> UpdateFirstAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default)
     {
-        var write = Update("find-and-modify", update, _steps.Take(1));
+        var write = Update("find-and-modify", update, _steps.Take(1), expect: null);
         write.Arguments.Add("new", true);
         var reply = await write.RunAsync(Handle.Channel, cancellation).ConfigureAwait(false);
         return reply["document"] is BsonDocument document ? CollectionWrite.AfterCommit(() => Load(RawBson.Encode(document))) : null;
@@ -101,29 +117,40 @@ public class DocumentQuery<T> where T : class
     public async Task<long> DeleteAllAsync(CancellationToken cancellation = default) =>
         (await Delete(expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["deleted"].ToInt64();
 
-    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect)
-    {
-        var write = Update("update", update, _steps);
-        write.Arguments.Add("expect", expect);
-        return write;
-    }
+    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) => Update("update", update, _steps, expect);
 
-    internal CollectionWrite Delete(long? expect) => Handle.Write("delete", Arguments(_steps).Add("expect", expect));
+    internal CollectionWrite Delete(long? expect)
+    {
+        var selection = Select(_steps);
+        return selection.RunsInClient
+            ? Handle.Write("delete", []) with { Decided = new SelectedWrite(Handle, selection, update: null, expect) }
+            : Handle.Write("delete", Arguments(selection).Add("expect", expect));
+    }
 
     private protected T Load(byte[] bson) => (T)Handle.Form.Read(bson);
 
     private static TValue LoadValue<TValue>(StoredMember place, BsonValue stored) =>
         (TValue)ObjectForm.Checked(() => $"a value of {place.Path} does not load", () => place.Load(stored))!;
 
-    private BsonDocument Arguments(QuerySteps steps) => CommandArguments.Query(steps.Translate(Root));
+    private static TValue Missing<TValue>(LambdaExpression member) =>
+        default(TValue) is null ? default! : throw ExpressionValues.Refuse(member.Body, "an object lacks it");
 
-    private async Task<T?> FindOneAsync(BsonDocument arguments, CancellationToken cancellation) =>
-        await Handle.ReadOneAsync("find", arguments, cancellation).ConfigureAwait(false) is { } bson ? Load(bson) : null;
+    private static BsonDocument Arguments(Selection selection) => CommandArguments.Query(selection.Candidates);
 
-    private async Task<List<T>> FindAllAsync(BsonDocument arguments, CancellationToken cancellation) =>
-        (await Handle.FindAllAsync(arguments, cancellation).ConfigureAwait(false)).ConvertAll(Load);
+    private Selection Select(QuerySteps steps) => steps.Translate(Handle.Form);
 
-    private CollectionWrite Update(string command, Action<UpdateBuilder<T>> fill, QuerySteps steps)
+    private async Task<T?> FindOneAsync(Selection selection, CancellationToken cancellation) =>
+        (await FindAllAsync(selection, cancellation).ConfigureAwait(false)).FirstOrDefault();
+
+    private async Task<List<T>> FindAllAsync(Selection selection, CancellationToken cancellation) => selection.RunsInClient
+        ? await Selection.WholeAsync(() => selection.ReadAsync(Handle, cancellation).Cast<T>().ToListAsync(cancellation))
+            .ConfigureAwait(false)
+        : (await Handle.FindAllAsync(Arguments(selection), cancellation).ConfigureAwait(false)).ConvertAll(Load);
+
+    private Task<long> CountInClientAsync(Selection selection, CancellationToken cancellation) =>
+        Selection.WholeAsync(() => selection.ReadAsync(Handle, cancellation).LongCountAsync(cancellation));
+
+    private CollectionWrite Update(string command, Action<UpdateBuilder<T>> fill, QuerySteps steps, long? expect)
     {
         ArgumentNullException.ThrowIfNull(fill, "update");
         var update = new TypedUpdate(Root);
@@ -133,19 +160,19 @@ public class DocumentQuery<T> where T : class
             return update.Close();
         });
         if (change.ElementCount == 0) throw BucketException.Invalid("the update names no member");
-        var query = (_steps.Translate(Root) with { Limit = steps.Limit }).And(update.Conditions);
-        var matches = CommandArguments.Query(query).Add(CollectionCommands.Argument, Handle.Name);
-        return Handle.Write(command, CommandArguments.Query(query).Add("update", change)) with
+        var selection = Select(steps);
+        if (selection.RunsInClient || update.NeedsObjects)
         {
-            Guard = update.RandomValue is { } random && query.Limit is null or > 1 ? RefuseSecondMatch(query, random) : null,
-            Check = update.Unproven is [] ? null : new ResultCheck(Handle.Form, matches, change, update.Unproven),
-        };
-    }
+            var inClient = new ObjectUpdate(Handle.Form, update, change);
+            return Handle.Write(command, []) with { Decided = new SelectedWrite(Handle, selection, inClient, expect) };
+        }
 
-    private CollectionWrite RefuseSecondMatch(BucketQuery query, Expression random)
-    {
-        string reason = ExpressionValues.Refuse(random, "all matches would get the same value; update each by its id").Message;
-        return Handle.Refusing(CommandArguments.Query(query with { Offset = query.Offset + 1, Limit = 1 }), reason);
+        var query = selection.Candidates.And([.. update.FormChecks, .. update.Conditions]);
+        var second = CommandArguments.Query(query with { Offset = query.Offset + 1, Limit = 1 });
+        return Handle.Write(command, CommandArguments.Query(query).Add("update", change).Add("expect", expect, expect is not null)) with
+        {
+            Guard = update.RandomRefusal is { } reason && query.Limit is null or > 1 ? Handle.Refusing(second, reason) : null,
+        };
     }
 
     /// <summary>The values with which the member loads in matches that lack a part of its path.</summary>
@@ -161,8 +188,7 @@ public class DocumentQuery<T> where T : class
             foreach (byte[] bson in await Handle.FindAllAsync(CommandArguments.Query(lacking), cancellation).ConfigureAwait(false))
             {
                 var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));
-                if (stored.IsBsonNull && default(TValue) is not null) throw ExpressionValues.Refuse(member.Body, "an object lacks it");
-                values.Add(LoadValue<TValue>(place, stored));
+                values.Add(stored.IsBsonNull ? Missing<TValue>(member) : LoadValue<TValue>(place, stored));
             }
         }
 

@@ -14,6 +14,11 @@ internal sealed class ObjectForm
     private readonly byte[] _keyName;
     private readonly StoredMember? _storedKey;
 
+    /// <summary>Set for a listed subclass that is opened by itself. The collection may have objects of its siblings too.</summary>
+    private readonly TypeMarker? _subclass;
+
+    private readonly byte[]? _markerName;
+
     public ObjectForm(Type type)
     {
         if (!Contracts.IsModel(type)) throw BucketException.Invalid($"a collection needs a class or record with members, not {type.Name}");
@@ -23,6 +28,8 @@ internal sealed class ObjectForm
         if (Key is { HasRival: true })
             throw BucketException.Invalid($"{type.Name} marks several members as its id; use one id, and a unique index on those members");
         _keyName = Encoding.UTF8.GetBytes(Key?.Name ?? RawBson.IdName);
+        _subclass = TypeMarker.OfSubclass(type);
+        _markerName = _subclass is null ? null : Encoding.UTF8.GetBytes(_subclass.Name);
         _storedKey = Root.Members.FirstOrDefault(member => member.IsKey);
         if (_storedKey?.Compared.IsTimeField == true)
             throw BucketException.Invalid($"the id of {type.Name} cannot be a {Key!.Type.Name}; give that member a unique index instead");
@@ -32,8 +39,19 @@ internal sealed class ObjectForm
 
     public KeyMember? Key => Root.Key;
 
-    /// <inheritdoc cref="CollectionWrite.TextRules"/>
+    /// <summary>What the texts of the class stand for. A unique index may be from a class that stores numbers.</summary>
     public BsonDocument TextRules => field ??= LoadRules.OfTexts(Root);
+
+    /// <summary>Filters that match everything, but fail on a document of another subclass.</summary>
+    public BsonDocument[] SubclassChecks => _subclass is null ? [] :
+    [
+        MemberConditions.Join(
+            "$or",
+            MemberConditions.On(_subclass.Name, new("$in", new BsonArray(_subclass.Values).Add(BsonNull.Value))),
+            TypeCheck.Refusal(OtherSubclass)),
+    ];
+
+    private string OtherSubclass => $"a document is of another subclass than {Root.Type.Name}; open the collection with the base class";
 
     public KeyMember RequiredKey => Key ?? throw BucketException.Invalid($"{Root.Type.Name} has no id; give it a member Id");
 
@@ -60,6 +78,20 @@ internal sealed class ObjectForm
     /// <summary>The same for an object that was just loaded, without a trial.</summary>
     public BsonDocument Serialize(object value) =>
         WithStoredId(Checked(() => $"a {Root.Type.Name} cannot be saved", () => Contracts.Serialize(value, Root.Contract)));
+
+    /// <summary>A written document as it is inserted. The base class can then tell its subclass.</summary>
+    public BsonDocument AsNew(BsonDocument written) =>
+        _subclass?.Own is { } kind ? new BsonDocument(written.Elements).Set(_subclass.Name, kind) : written;
+
+    /// <summary>A written document as it replaces a stored one.</summary>
+    public BsonDocument Keep(BsonDocument stored, BsonDocument written)
+    {
+        var merged = UnknownMembers.Keep(Root, stored, written);
+        if (_subclass is null || !stored.TryGetValue(_subclass.Name, out var kind)) return merged;
+        return _subclass.Values.Contains(kind)
+            ? merged.Set(_subclass.Name, kind)
+            : throw new BucketException(BucketError.InvalidInput, OtherSubclass) { DocumentId = stored[RawBson.IdName] };
+    }
 
     /// <summary>Whatever fails the load, also a setter or a constructor, the error names the document.</summary>
     public object Read(byte[] bson)
@@ -136,7 +168,11 @@ internal sealed class ObjectForm
         foreach (var element in RawValue.Document(bson))
         {
             bool isId = element.Name.SequenceEqual("_id"u8);
-            if (isId && Key is not null) length += Write(renamed.AsSpan(length), element, _keyName);
+            if (_subclass is not null && element.Name.SequenceEqual(_markerName))
+            {
+                if (!_subclass.Values.Contains(RawBson.Decode(element))) throw new JsonException(OtherSubclass);
+            }
+            else if (isId && Key is not null) length += Write(renamed.AsSpan(length), element, _keyName);
             else if (!isId && !element.Name.SequenceEqual(_keyName)) length += Write(renamed.AsSpan(length), element, element.Name);
         }
 

@@ -36,12 +36,23 @@ internal sealed record QuerySteps(ImmutableArray<LambdaExpression> Filters, Immu
 
     public QuerySteps Take(int count) => this with { Limit = Math.Min(Limit ?? long.MaxValue, Math.Max(0, count)) };
 
-    public BucketQuery Translate(StoredMember root) => ObjectForm.Checked(() => "a value of the query cannot be stored", () =>
+    /// <summary>The store does all that it is known to do as C# does, and the client the rest.</summary>
+    public Selection Translate(ObjectForm form) => ObjectForm.Checked(() => "a value of the query cannot be stored", () =>
     {
-        var query = new BucketQuery { Offset = Offset, Limit = Limit }
-            .And([.. Filters.Select(filter => TypedFilter.Of(root, filter))]);
+        var parts = Filters.Select(filter => TypedFilter.Of(form.Root, filter)).ToList();
+        var query = new BucketQuery().And([.. form.SubclassChecks, .. parts.Select(part => part.Filter)]);
+        var sorted = Order.Aggregate(
+            (BucketQuery?)query, (before, step) => before is null ? null : TypedSort.Add(before, form.Root, step.Key, step.IsDescending));
         // The index of the ids skips documents without reading them.
-        if (Filters.IsEmpty && Order.IsEmpty && IsCut) return query with { Sort = RawBson.IdName };
-        return Order.Aggregate(query, (sorted, step) => TypedSort.Add(sorted, root, step.Key, step.IsDescending));
+        if (Filters.IsEmpty && Order.IsEmpty && IsCut) sorted = query with { Sort = RawBson.IdName };
+        var tests = Filters.Where((_, position) => !parts[position].IsExact).Select(ObjectLambda.Compile).ToList();
+        if (tests is [] && sorted is not null) return new Selection(sorted with { Offset = Offset, Limit = Limit });
+        return new Selection(sorted ?? query with { Sort = TypedSort.ByInsertion })
+        {
+            Test = tests is [] ? null : loaded => tests.TrueForAll(test => test(loaded) is true),
+            Order = sorted is null ? [.. Order.Select(step => (ObjectLambda.Compile(step.Key), step.IsDescending))] : [],
+            Offset = Offset,
+            Limit = Limit,
+        };
     });
 }

@@ -6,18 +6,20 @@ namespace Cluster.Buckets.Collections;
 /// <summary>One request with the writes of a batch. A write may take several steps.</summary>
 internal sealed class TransactionSteps
 {
-    /// <summary>For each step: the position of its write.</summary>
-    private readonly List<int> _positions = [];
+    private readonly List<(int Position, CollectionWrite Step)> _steps = [];
     private readonly BsonDocument _addedRules = [];
 
     public BsonArray Commands { get; } = [];
 
-    public void Add(int position, CollectionWrite write)
+    /// <param name="position">That of the write in its batch.</param>
+    public void Add(int position, params IEnumerable<CollectionWrite> steps)
     {
-        if (write.Guard is { } guard) Add(position, guard);
-        _positions.Add(position);
-        Commands.Add(new BsonDocument(write.Arguments.Elements).Add("command", write.Command));
-        write.AddRulesTo(_addedRules);
+        foreach (var step in steps)
+        {
+            _steps.Add((position, step));
+            Commands.Add(new BsonDocument(step.Arguments.Elements).Add("command", step.Command));
+            step.AddRulesTo(_addedRules);
+        }
     }
 
     /// <summary>Returns the reply of each step. The CommandIndex of a refusal is the position of the write.</summary>
@@ -27,14 +29,27 @@ internal sealed class TransactionSteps
         {
             var arguments = CollectionWrite.WithRules(new("commands", Commands), _addedRules);
             var reply = await channel.WriteAsync("transaction", arguments, cancellation).ConfigureAwait(false);
-            return [.. _positions.Zip(reply["results"].AsBsonArray.Cast<BsonDocument>())];
+            return [.. _steps.Select(own => own.Position).Zip(reply["results"].AsBsonArray.Cast<BsonDocument>())];
         }
-        catch (BucketException e) when (e.IsFinal && e.CommandIndex is { } step)
+        catch (BucketException e) when (e.IsFinal && e.CommandIndex is { } index)
         {
-            throw new BucketException(e.Error, e.Message.Split("): ", 2)[^1], e)
+            var (position, step) = _steps[index];
+            var (error, message) = step.Failure ?? new(e.Error, e.Message.Split("): ", 2)[^1]);
+            throw new BucketException(error, message, e)
             {
-                CommandIndex = _positions[step], DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                IsOutdated = step.Failure == StepFailure.Outdated,
             };
         }
     }
+}
+
+/// <summary>What the failure of a step means that only checks something.</summary>
+internal sealed record StepFailure(BucketError Error, string Message)
+{
+    public static readonly StepFailure Outdated = new(BucketError.Conflict, "other writers keep changing the documents of the write");
+
+    public static readonly StepFailure ChangedInBatch = new(
+        BucketError.InvalidInput,
+        "the client must read the documents of this write, but an earlier write of the batch changes them; commit that one first");
 }

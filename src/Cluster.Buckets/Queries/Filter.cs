@@ -1,5 +1,4 @@
 using Cluster.Buckets.Patterns;
-using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
@@ -28,6 +27,9 @@ internal sealed class AndFilter(List<Filter> parts) : Filter
 internal sealed class OrFilter(AndFilter[] branches) : Filter
 {
     public AndFilter[] Branches => branches;
+
+    /// <summary>It matches everything, but fails on a value that does not fit a shape.</summary>
+    public bool IsFormCheck => branches is [{ Parts: [ShapeFilter] }, { Parts: [NotFilter] }, { Parts: [TypeCheck { IsRefusal: true }] }];
 
     public override bool Matches(RawValue root)
     {
@@ -64,9 +66,11 @@ internal sealed class SizeFilter(FieldPath path, int size) : Filter, IValueTest
 
 internal sealed class ShapeFilter(FieldPath path, BsonValue shape) : Filter, IValueTest
 {
+    private readonly CompiledShape _shape = new(shape);
+
     public override bool Matches(RawValue root) => path.Any(root, this);
 
-    public bool Accepts(RawValue value) => value.Exists && Shapes.Fits(RawBson.Decode(value), shape);
+    public bool Accepts(RawValue value) => value.Exists && _shape.Fits(value);
 }
 
 /// <param name="asDocuments">Test only documents, and nested arrays as documents with numbers for names.</param>

@@ -9,6 +9,8 @@ internal sealed class TypeCheck(FieldPath path, BsonValue sample) : ValueFilter(
 
     private readonly byte _rank = KeyBuffer.Encode(sample)[0];
 
+    public bool IsRefusal => sample is BsonJavaScript;
+
     /// <summary>A filter that fails on every document.</summary>
     public static BsonDocument Refusal(string reason) => new(RawBson.IdName, new BsonDocument(Operator, new BsonJavaScript(reason)));
 

@@ -24,6 +24,7 @@ internal sealed record IndexScan(StoredIndex Index, List<KeyRange> Ranges, bool 
     {
         IntervalFilter condition => Proven.Contains(condition),
         TypeCheck check => !Index.HasArrays && Proven.Any(check.IsPassedBy),
+        OrFilter { IsFormCheck: true } => !Index.HasArrays,
         _ => part is SortDefaults,
     });
 

@@ -35,6 +35,11 @@ internal static class FormerNames
         return isSpelling && !member.Parent!.Contract.Properties.Any(other => other.Name == given) ? given : null;
     }
 
+    /// <summary>Whether an object lacks the field of a member, and has a value for it under the other name.</summary>
+    public static bool StandsIn(BsonDocument owner, StoredMember member, string other) =>
+        !owner.Contains(member.Name) && owner.TryGetValue(other, out var value)
+        && (member.IsOpaque ? member.TryReload(value) is not null : Shapes.Fits(value, member.Shape));
+
     /// <summary>Gives a field the name of a member, whose own field is missing.</summary>
     public static void TakeOver(BsonDocument owner, string former, string name)
     {
@@ -42,7 +47,7 @@ internal static class FormerNames
         owner.Remove(former);
     }
 
-    /// <summary>One value of each BSON type that its shape may have; empty for any. A node of 0.5.0 can test only these.</summary>
+    /// <summary>One value of each BSON type that its shape may have; empty for any.</summary>
     public static BsonArray SamplesOf(StoredMember member)
     {
         BsonArray samples = member switch
@@ -89,19 +94,6 @@ internal static class FormerNames
 
     private static bool HasFormerName(StoredMember member) => member.FormerName is not null;
 
-    private static bool Converts(StoredMember member, BsonValue stored)
-    {
-        try
-        {
-            member.Load(stored);
-            return true;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return false; // The converter refuses that value, in whichever way it likes.
-        }
-    }
-
     private static void Rename(BsonValue value, Type declared)
     {
         var type = Contracts.ContractOf(declared, value);
@@ -109,14 +101,7 @@ internal static class FormerNames
             foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) Rename(part, element);
         if (value is not BsonDocument document) return;
         foreach (var member in Renamed.GetOrAdd(type.Type, static own => [.. new StoredMember(own).Members.Where(HasFormerName)]))
-        {
-            if (document.Contains(member.Name) || !document.TryGetValue(member.FormerName, out var older)) continue;
-            if (!(member.IsOpaque ? Converts(member, older) : Shapes.Fits(older, member.Shape))) continue;
-            TakeOver(document, member.FormerName!, member.Name);
-
-            // An older class may still read that field, so [JsonExtensionData] keeps it like any unknown one.
-            if (type.Properties.Any(other => other.IsExtensionData)) document.Add(member.FormerName, older.DeepClone());
-        }
+            if (StandsIn(document, member, member.FormerName!)) TakeOver(document, member.FormerName!, member.Name);
 
         foreach (var member in type.Properties.Where(HasContract))
             if (document.TryGetValue(member.Name, out var own)) Rename(own, member.PropertyType);

@@ -37,19 +37,11 @@ internal sealed class KeyMember(JsonPropertyInfo member)
 
     public object? Get(object owner) => member.Get!(owner);
 
-    /// <summary>A nullable number has null for no id, so its 0 is an id.</summary>
-    public bool IsUnset(object owner) => Get(owner) switch
-    {
-        null or "" => true,
-        var id => member.PropertyType == Type && (id is 0 or 0L || id.Equals(Guid.Empty) || id.Equals(ObjectId.Empty)),
-    };
+    /// <summary>A nullable value has null for no id, so its default is an id.</summary>
+    public bool IsUnset(object owner) => Get(owner) is not { } id || (member.PropertyType == Type && IsBlank(id, depth: 0));
 
     /// <summary>A new id that needs no request; null for a number, and for a type whose ids only the application can make.</summary>
-    public object? Generate() =>
-        Type == typeof(Guid) ? Guid.CreateVersion7()
-        : Type == typeof(string) ? $"{Guid.CreateVersion7()}"
-        : Type == typeof(ObjectId) ? ObjectId.GenerateNewId()
-        : null;
+    public object? Generate() => Type == typeof(string) ? $"{Guid.CreateVersion7()}" : NewValueOf(Type) ?? NewWrapper();
 
     /// <summary>Null if the member has neither a setter nor a field of its own.</summary>
     public Action<object, object?>? Setter => field ??= member.Set ?? member.AttributeProvider switch
@@ -59,6 +51,26 @@ internal sealed class KeyMember(JsonPropertyInfo member)
         PropertyInfo own when own.DeclaringType!.GetField($"<{own.Name}>k__BackingField", Any) is { } backing => backing.SetValue,
         _ => null,
     };
+
+    private static object? NewValueOf(Type type) =>
+        type == typeof(Guid) ? Guid.CreateVersion7() : type == typeof(ObjectId) ? ObjectId.GenerateNewId() : null;
+
+    /// <summary>The default of its type, or an object that holds only such values, as a typed id does.</summary>
+    private static bool IsBlank(object? id, int depth) => id switch
+    {
+        null or "" => true,
+        Array items => items.Length == 0,
+        _ when id.GetType() is { IsEnum: false } type && !ExpressionValues.IsOfFramework(type) =>
+            depth < RawBson.DepthMax && PlainMembers.FieldsOf(type).ToList() is [_, ..] fields
+            && fields.TrueForAll(own => IsBlank(own.GetValue(id), depth + 1)),
+        _ => id.GetType().IsValueType && id.Equals(Activator.CreateInstance(id.GetType())),
+    };
+
+    /// <summary>For a typed id around one Guid or ObjectId.</summary>
+    private object? NewWrapper() => PlainMembers.FieldsOf(Type).ToList() is [var only] && !ExpressionValues.IsOfFramework(Type)
+        && NewValueOf(only.FieldType) is { } value
+            ? Type.GetConstructor([only.FieldType])?.Invoke([value])
+            : null;
 
     private static bool IsMarked(JsonPropertyInfo member) =>
         MemberRules.AttributeOf<KeyAttribute>(member) is not null || MemberRules.AttributeOf<BsonIdAttribute>(member) is not null

@@ -15,11 +15,28 @@ internal static class LoadingCode
     public static bool Runs(JsonTypeInfo type, JsonPropertyInfo member) => MayChange(type, member) || type.OnDeserialized is not null
         || (IsParameter(member) && type.Type.GetMethod("PrintMembers", Own) is null); // no record
 
-    /// <summary>False if the member is known to get the stored value itself.</summary>
-    public static bool MayChange(JsonTypeInfo type, JsonPropertyInfo member) =>
-        (member.AttributeProvider is PropertyInfo { SetMethod: { } setter } own && !(IsGenerated(setter) && IsGenerated(own.GetMethod)))
+    /// <summary>Whether the load of an object runs any such code.</summary>
+    public static bool RunsIn(JsonTypeInfo type) => type.Properties.Any(member => IsLoaded(member) && Runs(type, member));
+
+    /// <summary>False if the member is known to get the stored value itself, and to return it.</summary>
+    public static bool MayChange(JsonTypeInfo type, JsonPropertyInfo member) => HasAccessorCode(member)
         || (IsParameter(member) && !IsPassedOn(type, member))
         || (member.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+
+    /// <summary>Whether a callback, or the setter of another member, may set this one or change what it holds.</summary>
+    public static bool Reaches(JsonTypeInfo type, JsonPropertyInfo member)
+    {
+        var setters = type.Properties.Where(other => other != member && IsLoaded(other) && HasAccessorCode(other))
+            .Select(other => (other.AttributeProvider as PropertyInfo)?.SetMethod).OfType<MethodInfo>();
+        var callbacks = type.Type.IsAssignableTo(typeof(IJsonOnDeserialized))
+            ? type.Type.GetInterfaceMap(typeof(IJsonOnDeserialized)).TargetMethods
+            : [];
+        var field = FieldOf(member);
+        bool holdsOthers = member.PropertyType != typeof(string) && !member.PropertyType.IsValueType;
+        return MethodCode.ReachedFrom([.. setters, .. callbacks], type.Type).Any(step =>
+            (step.Names(field) && (holdsOthers || step.Code != OpCodes.Ldfld))
+            || step.Member is MethodBase { Name: "SetValue" or "Invoke", DeclaringType.Namespace: "System.Reflection" });
+    }
 
     /// <summary>Whether its getter uses more of its object than one field, as in <c>field ?? Name</c>.</summary>
     public static bool ReadsOthers(JsonPropertyInfo member)
@@ -29,6 +46,27 @@ internal static class LoadingCode
         return code.Zip(code.Skip(1)).Where(pair => pair.First.LoadsArgument(0)).Select(pair => pair.Second.Member)
             .OfType<MemberInfo>().Distinct().Count() > 1;
     }
+
+    private static bool IsLoaded(JsonPropertyInfo member) => member.Set is not null || member.AssociatedParameter is not null
+        || Contracts.IsStored(member);
+
+    /// <summary>Whether an accessor does more than to pass the value of one field.</summary>
+    private static bool HasAccessorCode(JsonPropertyInfo member) => member.AttributeProvider is PropertyInfo property
+        && !ExpressionValues.IsOfFramework(property.DeclaringType)
+        && !(IsGenerated(property.GetMethod) && (property.SetMethod is null || IsGenerated(property.SetMethod)))
+        && (FieldOf(member) is not { } field
+            || (property.SetMethod is { } setter && !(CodeOf(setter) is [var self, var value, var store, _]
+                && self.LoadsArgument(0) && value.LoadsArgument(1) && store.Code == OpCodes.Stfld && store.Names(field))));
+
+    /// <summary>The field that the member is, or that its getter returns, perhaps as a read-only view. Otherwise null.</summary>
+    private static FieldInfo? FieldOf(JsonPropertyInfo member)
+    {
+        if (member.AttributeProvider is not PropertyInfo { GetMethod: { } getter }) return member.AttributeProvider as FieldInfo;
+        var code = CodeOf(getter).FindAll(step => step.Member?.Name != "AsReadOnly");
+        return code is [var self, var load, _] && self.LoadsArgument(0) && load.Code == OpCodes.Ldfld ? load.Member as FieldInfo : null;
+    }
+
+    private static List<Instruction> CodeOf(MethodInfo accessor) => MethodCode.Of(accessor).FindAll(step => !step.IsPadding);
 
     private static bool IsParameter(JsonPropertyInfo member) => member.AssociatedParameter is { IsMemberInitializer: false };
 
@@ -40,7 +78,7 @@ internal static class LoadingCode
         if (ExpressionValues.IsOfFramework(type.Type)) return true;
         if (type.ConstructorAttributeProvider is not ConstructorInfo constructor) return false;
         var property = member.AttributeProvider as PropertyInfo;
-        var field = member.AttributeProvider as FieldInfo ?? property?.DeclaringType!.GetField($"<{property.Name}>k__BackingField", Own);
+        var field = FieldOf(member);
         var code = MethodCode.Of(constructor);
         int argument = member.AssociatedParameter!.Position + 1;
         var stores = code.Index().Where(step => step.Item.Names(field) || step.Item.Names(property?.SetMethod)).ToList();

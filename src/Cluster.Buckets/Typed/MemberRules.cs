@@ -62,7 +62,7 @@ internal static class MemberRules
 
             Rename(member);
             KeepNumbersAsStrings(type, member);
-            isDoubtful |= LoadingCode.Runs(type, member);
+            isDoubtful |= LoadingCode.Runs(type, member) && !(IsComputed(member) && type.OnDeserialized is null);
             if (member.Set is not null || member.AssociatedParameter is not null)
             {
                 isDoubtful |= !ReadableTypes.CanRead(member);

@@ -12,6 +12,12 @@ internal readonly record struct Instruction(int Offset, OpCode Code, MemberInfo?
 
     public bool IsCall => Code == OpCodes.Call || Code == OpCodes.Callvirt;
 
+    public bool IsArithmetic => Code.StackBehaviourPop == StackBehaviour.Pop1_pop1 && Code.StackBehaviourPush == StackBehaviour.Push1;
+
+    /// <summary>A build for debugging has these around the result of every accessor with a body.</summary>
+    public bool IsPadding => Code == OpCodes.Nop || Code == OpCodes.Stloc_0 || Code == OpCodes.Ldloc_0
+        || (Code == OpCodes.Br_S && Number == Offset + 2);
+
     /// <summary>Argument 0 is <c>this</c>.</summary>
     public bool LoadsArgument(int position) =>
         Code.Name == $"ldarg.{position}" || ((Code == OpCodes.Ldarg_S || Code == OpCodes.Ldarg) && Number == position);
@@ -52,6 +58,28 @@ internal static class MethodCode
         }
 
         return instructions;
+    }
+
+    /// <summary>The instructions of these methods, and of all methods of the application that they may call.</summary>
+    /// <param name="owner">The class whose overrides a virtual call may reach.</param>
+    public static IEnumerable<Instruction> ReachedFrom(IEnumerable<MethodBase> methods, Type owner)
+    {
+        var open = new Queue<MethodBase>(methods);
+        var seen = new HashSet<(Module, int)>();
+        var overrides = owner.GetMethods(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(own => own.IsVirtual).ToLookup(own => own.Name.Split('.')[^1]);
+        while (open.TryDequeue(out var method))
+        {
+            if (ExpressionValues.IsOfFramework(method.DeclaringType) || !seen.Add((method.Module, method.MetadataToken))) continue;
+            foreach (var step in Of(method))
+            {
+                yield return step;
+                if (step.Member is not MethodBase called) continue;
+                open.Enqueue(called);
+                if (!called.IsVirtual || called.DeclaringType?.IsAssignableFrom(owner) != true) continue;
+                foreach (var own in overrides[called.Name]) open.Enqueue(own);
+            }
+        }
     }
 
     private static MemberInfo? Resolve(MethodBase method, int token)

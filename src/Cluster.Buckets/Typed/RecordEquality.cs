@@ -33,9 +33,6 @@ internal sealed class RecordEquality(ParameterExpression document) : ExpressionV
         return Call(typeof(Enumerable), nameof(Enumerable.Any), [value.Type], first, Lambda(Same(item, value), item));
     }
 
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : FieldsOf(type.BaseType)
-        .Concat(type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly));
-
     private static bool HasGeneratedEquals(Type type) => IsOfFramework(type)
         || (type.GetMethod("Equals", [type])?.IsDefined(typeof(CompilerGeneratedAttribute)) == true && HasGeneratedEquals(type.BaseType!));
 
@@ -58,7 +55,7 @@ internal sealed class RecordEquality(ParameterExpression document) : ExpressionV
         var type = Plain(a.Type);
         if (!IsRecord(type) || depth > DepthMax || ((b as ConstantExpression)?.Value!.GetType() ?? Plain(b.Type)) != type)
             throw Refuse(a, "compare its members or elements");
-        var same = FieldsOf(type).Select(field => field.Name.TrimStart('<').Split('>')[0])
+        var same = PlainMembers.FieldsOf(type).Select(field => field.Name.TrimStart('<').Split('>')[0])
             .Select(name => Same(PropertyOrField(Value(a), name), PropertyOrField(Value(b), name), depth + 1))
             .Aggregate(AndAlso(Not(IsNull(b)), Not(IsNull(a))), AndAlso);
         return OrElse(AndAlso(IsNull(b), IsNull(a)), same);

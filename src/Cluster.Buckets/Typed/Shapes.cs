@@ -11,7 +11,11 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal static class Shapes
 {
-    private const string Each = "each", Values = "values", Fields = "fields", Names = "names", Text = "text";
+    public const string Each = "each", Values = "values", Fields = "fields";
+
+    private const string Names = "names", Text = "text";
+
+    private static readonly BsonType[] Numbers = [BsonType.Int32, BsonType.Int64, BsonType.Double, BsonType.Decimal128];
 
     private static readonly Dictionary<string, Type> Singles = new[]
     {
@@ -25,6 +29,22 @@ internal static class Shapes
 
     /// <summary>The shape of all values with the BSON type of this one.</summary>
     public static BsonValue Like(BsonValue value) => (int)value.BsonType;
+
+    /// <summary>The BSON types that a member loads from. Only a value that is stored as a text or an object, such as a date, is named.</summary>
+    /// <param name="inner">The shape of the elements of a list or dictionary, or the shapes of some fields of an object.</param>
+    public static BsonValue FormOf(StoredMember member, BsonValue inner)
+    {
+        var samples = member.ValueType == typeof(Decimal128) ? [] : FormerNames.SamplesOf(member);
+        return samples is [] ? true : new BsonArray(samples.SelectMany<BsonValue, BsonValue>(sample => (sample, member.Kind) switch
+        {
+            ({ IsNumeric: true }, _) => Numbers.Select(type => (BsonValue)(int)type),
+            (BsonArray, JsonTypeInfoKind.Enumerable) when inner != BsonBoolean.True => [new BsonDocument(Each, inner)],
+            (BsonDocument, JsonTypeInfoKind.Dictionary) when inner != BsonBoolean.True => [new BsonDocument(Values, inner)],
+            (BsonDocument, JsonTypeInfoKind.Object) when inner.IsBsonDocument => [new BsonDocument(Fields, inner)],
+            (BsonDocument or BsonString, JsonTypeInfoKind.None) when member.ValueType.IsValueType && !member.MayBeText => [OfSingle(member)],
+            _ => [Like(sample)],
+        }));
+    }
 
     public static bool Fits(BsonValue value, BsonValue shape) => shape switch
     {

@@ -33,6 +33,9 @@ internal sealed class StoredMember(Type type)
     /// <summary>The stored values that it loads from.</summary>
     public BsonValue Shape => field ??= Shapes.Of(this);
 
+    /// <inheritdoc cref="Typed.FormCheck.Of"/>
+    public BsonDocument FormCheck => field ??= Typed.FormCheck.Of(IsTimeField ? Parent! : this);
+
     /// <summary>Whether a filter can name its field.</summary>
     public bool HasPlainName => IsPlain(Name);
 
@@ -93,9 +96,6 @@ internal sealed class StoredMember(Type type)
 
     /// <summary>Whether one value may load from several stored ones, such as those that an older class has written.</summary>
     public bool HasOtherForms => _hasOtherForms ??= HasOwnConverter || MayBeText;
-
-    /// <summary>Whether all that it loads from are BSON types that compare with each other.</summary>
-    public bool HasOneType => !HasOtherForms && (ValueType.IsValueType || type == typeof(string));
 
     /// <summary>Whether it may load as something other than null although its field is missing.</summary>
     public bool HasFallback => Steps.Any(step => step.FormerName is not null || !step.Default().IsBsonNull);
@@ -181,6 +181,19 @@ internal sealed class StoredMember(Type type)
     }
 
     public object? Load(BsonValue stored) => Contracts.Load(Form, stored);
+
+    /// <summary>What it would store after loading that value; null if it does not load.</summary>
+    public BsonValue? TryReload(BsonValue stored)
+    {
+        try
+        {
+            return TryStore(Load(stored));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null; // The application's converter or setter refuses that value, in whichever way it likes.
+        }
+    }
 
     /// <summary>The stored form of the value with which it loads if its field is missing.</summary>
     public BsonValue Default() => Property is null || IsKey ? BsonNull.Value : Initializers.DefaultOf(this);

@@ -1,3 +1,5 @@
+using System.Reflection;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using MongoDB.Bson;
 
@@ -8,6 +10,20 @@ namespace Cluster.Buckets.Typed;
 /// <param name="Values">Its values for this subclass and those below it.</param>
 internal sealed record TypeMarker(string Name, BsonValue? Own, BsonArray Values)
 {
+    /// <summary>Null unless a base class lists the type, while the type itself writes no marker.</summary>
+    public static TypeMarker? OfSubclass(Type type)
+    {
+        if (Contracts.Writing.GetTypeInfo(type).PolymorphismOptions is not null) return null;
+        for (var parent = type.BaseType; parent is not null; parent = parent.BaseType)
+        {
+            if (!parent.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false)) continue;
+            var kinds = parent.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false);
+            if (kinds.All(kind => kind.TypeDiscriminator is not null)) return In(Contracts.Writing.GetTypeInfo(parent), type);
+        }
+
+        return null;
+    }
+
     public static TypeMarker? In(JsonTypeInfo contract, Type subclass)
     {
         if (contract.PolymorphismOptions is not { } kinds) return null;

@@ -8,7 +8,8 @@ using static Cluster.Buckets.Typed.ExpressionValues;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>Translates a C# expression into the program of a <see cref="Computation"/>, or refuses it.</summary>
-internal sealed class TypedComputation(LambdaExpression lambda, StoredMember root)
+/// <param name="named">Gets the places that the expression reads.</param>
+internal sealed class TypedComputation(LambdaExpression lambda, StoredMember root, List<StoredMember> named)
 {
     /// <summary>Far above what a program may have. It bounds how often a part of the expression is searched for the document.</summary>
     private const int DepthMax = 4 * RawBson.DepthMax;
@@ -110,6 +111,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             return new(Compute(value));
         var parent = Translate(owner);
         var member = (parent.Place is null ? null : enter(parent.Place)) ?? throw Refuse(value, "it is not a stored field");
+        named.Add(member);
         if (value is not UnaryExpression) return new(Get(parent.Program, member), member);
         if (member.Cast is not { } kind) return new(parent.Program, member);
         return new(["cast", parent.Program, kind.Name, kind.Values, member.CastFailure()], member);

@@ -11,7 +11,8 @@ namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// Translates a C# condition on one parameter into a filter, or refuses it. A part becomes plain operators, which indexes serve, if the
-/// stored values are known to compare as the loaded ones do. Any other becomes a <see cref="Computation"/>.
+/// stored values are known to compare as the loaded ones do. Any other becomes a <see cref="Computation"/>. A part that only
+/// the loaded objects can decide is left out, so that the filter finds all candidates.
 /// </summary>
 /// <param name="forms">What the plain operators of the current part assume of the stored values.</param>
 internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, AssumedForms forms)
@@ -19,8 +20,18 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
     /// <summary>Those of the condition that is being translated.</summary>
     private readonly List<BsonDocument> _castChecks = [];
 
-    public static BsonDocument Of(StoredMember root, LambdaExpression test) =>
-        new TypedFilter(test, root, new()).Translate(Chains.Balanced(test.Body));
+    /// <summary>The current part lies below an odd number of negations.</summary>
+    private bool _isNegated;
+
+    private bool _isExact = true;
+
+    /// <summary>A filter that is not exact has all matches, and others too.</summary>
+    public static (BsonDocument Filter, bool IsExact) Of(StoredMember root, LambdaExpression test)
+    {
+        var translator = new TypedFilter(test, root, new());
+        var filter = translator.Translate(Chains.Balanced(test.Body));
+        return (filter, translator._isExact);
+    }
 
     private static bool IsFlag(Expression test) => test is MemberExpression { Expression: ParameterExpression };
 
@@ -42,7 +53,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
         // An index serves the comparison with false, but no negation.
         UnaryExpression { NodeType: Not, Method: null } not when root.IsDocument && IsFlag(not.Operand) =>
             Translate(Expression.Equal(not.Operand, Expression.Constant(false))),
-        UnaryExpression { NodeType: Not, Method: null } not => Negate(Translate(not.Operand)),
+        UnaryExpression { NodeType: Not, Method: null } not => TranslateNegation(not.Operand),
         _ => root.IsDocument ? TranslatePart(test) : ToCheckedOperators(test),
     };
 
@@ -61,31 +72,45 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
         return parts switch { [] => neutral, [var only] => only, _ => Join(needsAll ? "$and" : "$or", [.. parts]) };
     }
 
+    private BsonDocument TranslateNegation(Expression test)
+    {
+        _isNegated = !_isNegated;
+        var filter = Translate(test);
+        _isNegated = !_isNegated;
+        return Negate(filter);
+    }
+
     private BsonDocument TranslatePart(Expression test)
     {
         var assumed = new AssumedForms();
         BsonDocument filter;
         try
         {
-            filter = new TypedFilter(lambda, root, assumed).ToCheckedOperators(test);
+            filter = assumed.Guard(new TypedFilter(lambda, root, assumed).ToCheckedOperators(test), () => Computed(test, assumed));
         }
         catch (BucketException e) when (e.Error == BucketError.InvalidInput)
         {
             if (new RecordEquality(lambda.Parameters[0]).Visit(test) is var plain && plain != test) return Translate(plain);
             try
             {
-                return Computed(test);
+                filter = Computed(test, assumed);
             }
-            catch (BucketException) when (assumed.IsInexact)
+            catch (BucketException) when (assumed.HidesEquality)
             {
                 throw e; // It says why equal values cannot be found, which a computation does not know.
             }
         }
 
-        return assumed.Guard(filter, () => Computed(test));
+        _isExact &= assumed.IsExact;
+        return assumed.IsExact ? assumed.Checked(filter) : Always(!_isNegated);
     }
 
-    private BsonDocument Computed(Expression test) => new(Computation.Operator, new TypedComputation(lambda, root).Of(test));
+    private BsonDocument Computed(Expression test, AssumedForms assumed)
+    {
+        var program = new TypedComputation(lambda, root, assumed.Named).Of(test);
+        assumed.NeedsObjects |= assumed.Named.Exists(member => member.IsSet);
+        return new(Computation.Operator, program);
+    }
 
     /// <summary>A cast is checked just before its condition, so an earlier <c>is</c> guards it as in C#.</summary>
     private BsonDocument ToCheckedOperators(Expression test)
@@ -108,7 +133,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
 
     private BsonDocument RefuseReferences(BinaryExpression pair)
     {
-        forms.IsInexact = true;
+        forms.HidesEquality = true;
         throw Refuse(pair, "C# compares it by reference; compare its members or elements");
     }
 
@@ -128,7 +153,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
 
     private StoredMember Compared(StoredMember member)
     {
-        if (member.Compared.IsTimeField) forms.Expect(member, new BsonDocument());
+        forms.Named.Add(member);
         return member.Compared;
     }
 
@@ -143,10 +168,12 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
         if (Array.Exists(values, value => value is double.NaN or float.NaN)) throw Refuse(place, "nothing compares with NaN");
         if (member.HasOtherForms && member.ValueType.IsDefined(typeof(FlagsAttribute), inherit: false) && member.MayBeText)
             throw Refuse(place, "the names of flags may be stored in any order");
-        forms.IsInexact = member.Kind == JsonTypeInfoKind.None;
+        forms.HidesEquality = member.Kind == JsonTypeInfoKind.None;
         var stored = new EqualForms(member, place).Of(values);
-        forms.IsInexact = false;
-        if (Array.Exists(values, value => value is not null)) forms.ExpectOneOf(member, stored);
+        forms.HidesEquality = false;
+        if (Array.TrueForAll(values, value => value is null)) return stored;
+        forms.ExpectOneOf(member, stored);
+        forms.NeedsObjects |= !member.IsKey && !PlainMembers.HasPlainEquality(member.Type);
         return stored;
     }
 
@@ -160,6 +187,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
             return CompareTexts(first, second, isBelow, isStrict, isStatic: ((MethodCallExpression)place).Object is null);
         if (CountedBy(place) is { } list && value is int count and >= 0 and < int.MaxValue)
         {
+            forms.NeedsObjects |= list.IsSet;
             if (relation == Equal) return list.Has("$size", count);
             var reaches = list.Item(isBelow == isStrict ? count - 1 : count)?.Has("$exists", !isBelow) ?? Always(!isBelow);
             return Join("$and", reaches, Negate(list.IsAnyOf([BsonNull.Value])));
@@ -238,7 +266,6 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
     {
         var member = Locate(place);
         if (member.HasOwnConverter || member.Type != typeof(string)) throw Refuse(place, "it is not stored as its text");
-        forms.Expect(member, "");
         return member;
     }
 

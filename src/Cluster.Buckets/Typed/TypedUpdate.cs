@@ -11,16 +11,26 @@ internal sealed class TypedUpdate(StoredMember root)
     private readonly BsonDocument _update = [];
     private readonly BsonDocument _takeovers = [];
     private readonly List<StoredMember> _changed = [];
+    private readonly List<StoredMember> _read = [];
+
+    /// <summary>The removed values whose equality only their class knows.</summary>
+    private readonly List<(StoredMember List, object?[] Items)> _removed = [];
+
+    public IReadOnlyList<StoredMember> Changed => _changed;
+
+    /// <summary>For the values that the store computes with.</summary>
+    public IEnumerable<BsonDocument> FormChecks => _read.Select(member => member.FormCheck).Distinct();
 
     /// <summary>For the end of the query's filter.</summary>
     public BsonDocument[] Conditions =>
         _takeovers.ElementCount == 0 ? [.. CastChecks] : [.. CastChecks, Riders.Of(Riders.Takes, _takeovers)];
 
     /// <summary>Set if a step makes one random value, which would be wrong for a second document.</summary>
-    public Expression? RandomValue { get; private set; }
+    public string? RandomRefusal { get; private set; }
 
-    /// <summary>The changed members whose load runs code of the application. Only the matches show what that code will get.</summary>
-    public List<StoredMember> Unproven => _changed.FindAll(UpdateTrial.NeedsTrial);
+    /// <summary>Whether code of the application has a say in a value that the update reads, compares or writes.</summary>
+    public bool NeedsObjects => _removed is not [] || _changed.Exists(HasCode)
+        || !_read.Concat(_changed).All(PlainMembers.IsPlain) || _read.Exists(member => member.IsSet);
 
     private IEnumerable<BsonDocument> CastChecks => _changed.SelectMany(member => member.CheckCasts()).Distinct();
 
@@ -30,7 +40,6 @@ internal sealed class TypedUpdate(StoredMember root)
         if (!TryNarrow(ref value, member.ValueType) || (value is null && IsRequired(member)))
             throw Refuse(place.Body, $"{value ?? "null"} is not a {member.ValueType.Name}");
         var stored = member.Store([value], isWritten: true)[0];
-        UpdateTrial.Check(member, stored);
         if (member.IsOpaque) TakeOver(member, Shapes.Like(stored));
         Put("$set", member, new BsonDocument("$literal", stored));
     }
@@ -49,8 +58,8 @@ internal sealed class TypedUpdate(StoredMember root)
         var member = Target(place, readsOld: false);
         CheckComputable(member, place);
         var body = Chains.Balanced(value.Body);
-        var program = new TypedComputation(value, root).Of(body);
-        if (IsRandom(body)) RandomValue = body;
+        var program = new TypedComputation(value, root, _read).Of(body);
+        if (IsRandom(body)) RandomRefusal = Refuse(body, "all matches would get the same value; update each by its id").Message;
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
 
@@ -60,7 +69,7 @@ internal sealed class TypedUpdate(StoredMember root)
         if (list.IsSet && list.Element is { Kind: not JsonTypeInfoKind.None } or { Compared.IsTimeField: true })
             throw Refuse(place.Body, "only the application can tell whether the set has that element; set the whole set");
         var (name, added) = (list.IsSet ? "$addToSet" : "$push", list.Element.Store(items.Cast<object?>(), isWritten: true));
-        UpdateTrial.CheckAdded(list, added);
+        if (list.IsSet && !PlainMembers.HasPlainEquality(list.Element.Type)) _removed.Add((list, [.. items.Cast<object?>()]));
         if (DocumentUpdate.Child(_update.GetValue(name, null), list.Path) is { } earlier)
         {
             added = earlier["$each"].AsBsonArray.AddRange(added);
@@ -74,7 +83,7 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var list = List(place);
         if (list.Element.Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
-        UpdateTrial.CheckRemoved(list);
+        if (!PlainMembers.HasPlainEquality(list.Element.Type)) _removed.Add((list, [.. items.Cast<object?>()]));
         var element = list.Element.Compared;
         var values = new EqualForms(element, place.Body).Of(items.Cast<object?>());
         if (!element.IsTimeField) Put("$pullAll", list, values);
@@ -82,11 +91,28 @@ internal sealed class TypedUpdate(StoredMember root)
         else Put("$pull", list, new BsonDocument(element.Name, new BsonDocument("$in", values)));
     }
 
+    /// <summary>Does for one document what its stored values do not show: it removes the elements that equal the given ones.</summary>
+    public BsonDocument RemoveEqual(BsonDocument document)
+    {
+        foreach (var (list, items) in _removed)
+        {
+            if (list.Path.Split('.').Aggregate((BsonValue?)document, DocumentUpdate.Child) is not BsonArray stored) continue;
+            var others = stored.Where(element => !items.Contains(list.Element.Load(element)));
+            DocumentUpdate.Set(document, new FieldPath(list.Path), new BsonArray(others));
+        }
+
+        return document;
+    }
+
     public BsonDocument Close()
     {
         DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
         return _update;
     }
+
+    /// <summary>The code of any member of an owner may have a rule for this one.</summary>
+    private static bool HasCode(StoredMember member) => member.Steps.Any(step =>
+        step.Property is not null && Initializers.KindsOf(step.Parent!.Contract).Exists(LoadingCode.RunsIn));
 
     private static bool IsRequired(StoredMember member) => member.Type == member.ValueType && member.Type.IsValueType;
 

@@ -73,6 +73,9 @@ public sealed class BucketException(BucketError error, string message, Exception
     /// <summary>A reply broke off, and its repeat begins with other documents. Only the whole read can be repeated.</summary>
     internal bool IsCutOff { get; init; }
 
+    /// <summary>Another writer has changed what the client read for a write. The client decides that write again.</summary>
+    internal bool IsOutdated { get; init; }
+
     /// <summary>In a transaction of commands: the position of the rejected one, from 0.</summary>
     public int? CommandIndex { get; init; }
 

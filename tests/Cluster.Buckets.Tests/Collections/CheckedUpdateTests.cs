@@ -5,6 +5,10 @@ public sealed class CheckedUpdateTests : StoreTest
 {
     private DocumentCollection<Item> Items => Store.Collection<Item>();
 
+    private DocumentCollection<Meter> Meters => Store.Collection<Meter>();
+
+    private DocumentCollection<PlainMeter> Others => Store.Collection<PlainMeter>(nameof(Meter));
+
     [Fact]
     public async Task A_computed_value_that_the_class_would_reject_or_change_is_refused_with_its_document()
     {
@@ -47,112 +51,77 @@ public sealed class CheckedUpdateTests : StoreTest
     }
 
     [Fact]
-    public async Task An_update_of_a_batch_is_checked_after_the_writes_before_it()
+    public async Task An_update_of_a_batch_is_refused_only_if_an_earlier_write_changes_its_matches()
     {
-        await Items.InsertAsync(new() { Stock = 1 });
-        var twice = Store.CreateBatch().UpdateAll(Items, Take(1)).UpdateAll(Items, Take(1));
-        Assert.Equal(1, (await FailsAsync(BucketError.InvalidInput, () => twice.CommitAsync())).CommandIndex);
-        var added = new Item { Stock = 7 };
-        await Store.CreateBatch().UpdateAll(Items, Take(-9), expect: 1).Insert(Items, added).UpdateAll(Items, Take(5), expect: 2)
-            .Replace(Items, new Item { Id = 1, Stock = 50 }).UpdateAll(Items.Where(item => item.Stock > 9), Take(40)).CommitAsync();
-        Assert.Equal([(1, 10), (added.Id, 2)], (await Items.ToListAsync()).Select(item => (item.Id, item.Stock)));
+        await Items.InsertManyAsync([new() { Stock = 5 }, new() { Stock = 5 }]);
+        var (first, second) = (Items.Where(item => item.Id == 1), Items.Where(item => item.Id == 2));
+        DocumentBatch[] refused =
+        [
+            Store.CreateBatch().UpdateAll(first, Take(1)).UpdateAll(Items, Take(1)),
+            Store.CreateBatch().Insert(Items, new Item { Stock = 7 }).UpdateAll(Items, Take(1), expect: 3),
+            Store.CreateBatch().Delete(Items, 2).UpdateAll(Items, Take(1)),
+            Store.CreateBatch().Insert(Items, new Item()).UpdateAll(Items.OrderByDescending(item => item.Id).Take(1), Take(1)),
+        ];
+        foreach (var batch in refused)
+            Assert.Equal(1, (await FailsAsync(BucketError.InvalidInput, () => batch.CommitAsync())).CommandIndex);
+        await FailsAsync(BucketError.UnexpectedCount, () => Store.CreateBatch().UpdateAll(Items, Take(1), expect: 1).CommitAsync());
+
+        await Store.CreateBatch().Insert(Items, new Item()).UpdateAll(first, Take(1), expect: 1).UpdateAll(second, Take(2)).CommitAsync();
+        Assert.Equal([4, 3, 0], (await Items.ToListAsync()).Select(item => item.Stock));
     }
 
-    [Fact]
-    public async Task A_new_object_of_a_checked_batch_is_not_taken_for_another_document()
-    {
-        await Items.InsertManyAsync([new() { Stock = 1 }, new() { Stock = 1 }]);
-        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 }).Replace(Items, new Item { Id = 1, Stock = 2 })
-            .UpdateAll(Items.Where(item => item.Stock == 9), Take(1), expect: 1).CommitAsync();
-        await Store.CreateBatch().Insert(Items, new Item { Stock = 9 })
-            .UpdateAll(Items.Where(item => item.Id > 3), Take(2), expect: 1).CommitAsync();
-        int reserved = (int)await Items.NextIdAsync();
-        await Store.CreateBatch().Insert(Items, new Item { Stock = 5 }).Insert(Items, new Item { Id = reserved, Stock = 6 })
-            .UpdateAll(Items, Take(1), expect: 6).CommitAsync();
-        Assert.Equal([1, 0, 7, 6, 5, 4], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_batch_checks_the_first_of_several_ties_that_the_store_will_take(bool hasIndex)
-    {
-        if (hasIndex) await Items.EnsureIndexAsync(item => item.Floor);
-        await Items.InsertManyAsync([new() { Id = 9, Stock = 1, Floor = 5 }, new() { Id = 2, Stock = 0 }]);
-        var first = Items.Where(item => item.Floor == 0).OrderBy(item => item.Share).Take(1);
-        await Store.CreateBatch().Replace(Items, new Item { Id = 9, Stock = 3 }).UpdateAll(first, Take(1)).CommitAsync();
-        var breaking = Store.CreateBatch().UpdateAll(first, Take(2)).UpdateAll(first, u => u.Increment(item => item.Reserved, 1));
-        Assert.Equal(new BsonInt32(9), (await FailsAsync(BucketError.InvalidInput, () => breaking.CommitAsync())).DocumentId);
-        Assert.Equal([0, 2], (await Items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
-    }
-
-    [Fact]
-    public async Task A_batch_is_checked_with_the_ids_that_the_store_will_give()
-    {
-        await Items.NextIdAsync();
-        await Items.NextIdAsync();
-        var third = Items.Where(item => item.Id == 3);
-        var breaking = Store.CreateBatch().Insert(Items, new Item { Stock = 5, Reserved = 4 })
-            .UpdateAll(third, u => u.Set(item => item.Stock, 3));
-        Assert.Equal(new BsonInt32(3), (await FailsAsync(BucketError.InvalidInput, () => breaking.CommitAsync())).DocumentId);
-        await Store.CreateBatch().Insert(Items, new Item { Stock = 5 }).UpdateAll(third, Take(1), expect: 1).CommitAsync();
-        Assert.Equal((3, 4), (await Items.ToListAsync()).Select(item => (item.Id, item.Stock)).Single());
-        Assert.Equal(2, (await Items.GetChangeCursorAsync()).Sequence);
-    }
-
-    [Fact]
-    public async Task A_batch_is_checked_on_the_match_that_an_index_gives_first()
-    {
-        await Items.EnsureIndexAsync(item => item.Floor);
-        await Items.InsertManyAsync([new() { Floor = 9 }, new() { Floor = 2, Stock = 5 }]);
-        var any = Items.Where(item => item.Floor > 1).Take(1);
-        await Store.CreateBatch().Insert(Items, new Item()).UpdateAll(any, Take(1)).CommitAsync();
-        Assert.Equal([0, 4, 0], (await Items.ToListAsync()).Select(item => item.Stock));
-    }
-
-    [Fact]
-    public async Task A_batch_is_checked_on_more_matches_than_one_reply_holds()
+    [Fact, Trait("Tier", "2")]
+    public async Task An_update_that_needs_more_than_one_request_is_refused()
     {
         await Items.InsertManyAsync(Enumerable.Range(0, 6).Select(_ => new Item { Stock = 1, Tags = [new string('x', 3 << 20)] }));
-        var added = Store.CreateBatch().Insert(Items, new Item { Stock = 1, Reserved = 1 }).UpdateAll(Items.Take(7), Take(1));
-        Assert.Equal(new BsonInt32(7), (await FailsAsync(BucketError.InvalidInput, () => added.CommitAsync())).DocumentId);
+        Assert.Contains("one request", (await FailsAsync(BucketError.InvalidInput, () => Items.UpdateAllAsync(Take(1)))).Message);
+        Assert.Equal(1, (await Items.GetAsync(1))!.Stock);
     }
 
     [Fact]
-    public async Task A_large_increment_succeeds_although_another_writer_follows_each_check()
+    public async Task An_update_starts_again_after_another_writer_and_gives_a_setter_only_real_values()
     {
-        var meters = Store.Collection<Meter>();
-        await meters.InsertAsync(new());
-        const long Step = 5_000_000_000;
-        var others = Store.Collection<PlainMeter>(nameof(Meter));
-        long interferences = 0;
+        await Meters.InsertAsync(new() { Bytes = 10 });
+        var seen = new HashSet<long>();
         Meter.OnLoad.Value = bytes =>
         {
-            if (bytes != (interferences + 1) * Step) return;
-            interferences++;
-            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
+            if (seen.Add(bytes) && bytes == 11) Wait(Others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, 100)));
         };
-        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
-        Assert.InRange(interferences, 1, 9);
-        Assert.Equal((interferences + 1) * Step, (await others.GetAsync(1))!.Bytes);
+        await Meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, 1));
+        Assert.Equal([10, 11, 110, 111], seen.Where(bytes => bytes != 0).Order());
+        Assert.Equal(111, (await Others.GetAsync(1))!.Bytes);
     }
 
     [Fact]
-    public async Task An_update_is_checked_again_as_long_as_other_writers_outrun_it()
+    public async Task A_rule_across_members_holds_although_another_writer_changes_the_second()
     {
-        var (meters, others) = (Store.Collection<Meter>(), Store.Collection<PlainMeter>(nameof(Meter)));
-        await meters.InsertAsync(new());
-        const long Step = 10, Rounds = 120;
-        long interferences = 0;
-        Meter.OnLoad.Value = bytes =>
-        {
-            ArgumentOutOfRangeException.ThrowIfNotEqual(bytes % Step, 0); // No range can be widened.
-            if (bytes != (interferences + 1) * Step || interferences == Rounds) return;
-            interferences++;
-            others.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step)).GetAwaiter().GetResult();
-        };
-        await meters.UpdateAllAsync(u => u.Increment(meter => meter.Bytes, Step));
-        Assert.Equal((Rounds + 1) * Step, (await others.GetAsync(1))!.Bytes);
+        await Meters.InsertAsync(new() { Bytes = 1, Limit = 9 });
+        OnFirstLoadOf(5, () => Others.UpdateAllAsync(u => u.Set(meter => meter.Limit, 3)));
+        await FailsAsync(BucketError.InvalidInput, () => Meters.UpdateAllAsync(u => u.Set(meter => meter.Bytes, 5)));
+        Assert.Equal(new(1, 1, 3), await Others.GetAsync(1));
+    }
+
+    [Fact]
+    public async Task A_delete_starts_again_if_a_candidate_appears_or_changes()
+    {
+        await Others.InsertManyAsync([new(1, 7, null), new(2, 8, null)]);
+        OnFirstLoadOf(8, () => Others.InsertAsync(new(3, 7, null)));
+        Assert.Equal(2, await Meters.Where(meter => meter.Bytes == 7).DeleteAllAsync());
+        await Others.InsertAsync(new(4, 7, null));
+        OnFirstLoadOf(7, () => Store.CreateBatch().Replace(Others, new(2, 7, null)).Replace(Others, new(4, 6, null)).CommitAsync());
+        Assert.Equal(1, await Meters.Where(meter => meter.Bytes == 7).DeleteAllAsync());
+        Assert.Equal([4], (await Others.ToListAsync()).Select(meter => meter.Id));
+    }
+
+    [Fact]
+    public async Task An_update_of_the_first_match_starts_again_if_another_takes_its_place()
+    {
+        await Others.InsertManyAsync([new(5, 7, null), new(6, 7, null)]);
+        OnFirstLoadOf(7, () => Others.InsertAsync(new(2, 7, null)));
+        var first = await Meters.Where(meter => meter.Bytes == 7).OrderBy(meter => meter.Id)
+            .UpdateFirstAsync(u => u.Set(meter => meter.Bytes, 1));
+        Assert.Equal(2, first!.Id);
+        Assert.Equal([1, 7, 7], (await Others.OrderBy(meter => meter.Id).ToListAsync()).Select(meter => meter.Bytes));
     }
 
     [Fact]
@@ -188,9 +157,23 @@ public sealed class CheckedUpdateTests : StoreTest
 
     private static Action<UpdateBuilder<Item>> Take(int count) => u => u.Increment(item => item.Stock, -count);
 
+    private static void Wait(Task write) => write.GetAwaiter().GetResult();
+
+    /// <summary>Lets another writer come between the client's read and its commit.</summary>
+    private static void OnFirstLoadOf(long value, Func<Task> write)
+    {
+        bool hasRun = false;
+        Meter.OnLoad.Value = bytes =>
+        {
+            if (bytes != value || hasRun) return;
+            hasRun = true;
+            Wait(write());
+        };
+    }
+
     private sealed record Note(int Id, string Text);
 
-    private sealed record PlainMeter(int Id, long Bytes);
+    private sealed record PlainMeter(int Id, long Bytes, long? Limit);
 
     private sealed class Meter
     {
@@ -207,6 +190,8 @@ public sealed class CheckedUpdateTests : StoreTest
                 field = value;
             }
         }
+
+        public long? Limit { get; set => field = value < Bytes ? throw new InvalidOperationException("below the bytes") : value; }
     }
 
     private sealed class Item

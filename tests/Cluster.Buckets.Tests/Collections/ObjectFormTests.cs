@@ -49,13 +49,13 @@ public sealed class ObjectFormTests : StoreTest
     }
 
     [Fact]
-    public async Task A_replace_drops_a_removed_member_and_an_update_keeps_it()
+    public async Task A_replace_and_an_update_keep_a_removed_member()
     {
         var (before, after) = (Store.Collection<Before>("person"), Store.Collection<After>("person"));
         await before.InsertManyAsync([new(1, "a", "fax"), new(2, "b", "fax")]);
         await after.ReplaceAsync((await after.GetAsync(1))!);
         Assert.Equal(2, await after.Where(p => !p.Notified).UpdateAllAsync(u => u.Set(p => p.Notified, true)));
-        Assert.Equal([null, "fax"], (await before.ToListAsync()).Select(p => p.Fax));
+        Assert.Equal(["fax", "fax"], (await before.ToListAsync()).Select(p => p.Fax));
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public sealed class OwnCodeTests : StoreTest
     public async Task An_update_is_refused_if_a_load_would_change_its_value()
     {
         var people = Store.Collection<Person>();
-        await people.InsertAsync(new());
+        await people.InsertAsync(new() { Scores = [2] });
         await AssertRefusedAsync("name", () => people.UpdateAllAsync(u => u.Set(p => p.Name, " Ada ")));
         await AssertRefusedAsync("name", () => people.UpdateAllAsync(u => u.Set(p => p.Name, p => p.Name + " ")));
         await AssertRefusedAsync("level", () => people.UpdateAllAsync(u => u.Increment(p => p.Level, 200)));
@@ -75,12 +75,10 @@ public sealed class OwnCodeTests : StoreTest
     }
 
     [Fact]
-    public async Task A_filter_on_a_getter_that_falls_back_to_another_member_is_refused_while_a_document_lacks_it()
+    public async Task A_filter_on_a_getter_that_falls_back_to_another_member_finds_a_document_that_lacks_it()
     {
         await Store.Collection<Box<string>>("box").InsertAsync(new(1, "a"));
         var labelled = Store.Collection<Labelled>("box");
-        await AssertRefusedAsync("label", () => labelled.Where(own => own.Label == "a").CountAsync());
-        await labelled.ReplaceAsync(new Labelled { Id = 1, Value = "a", Label = "a" });
         Assert.Equal(1, await labelled.Where(own => own.Label == "a").CountAsync());
     }
 

@@ -88,6 +88,7 @@ public sealed class TranslationTests : StoreTest
             var order = Comparer<object?>.Create((a, b) =>
                 a is string text ? string.CompareOrdinal(text, (string?)b) : Comparer<object?>.Default.Compare(a, b));
             AssertSame(_all.OrderBy(read, order), await Samples.OrderBy(value).ToListAsync(), value);
+            Assert.Equal(_all.Select(read), _all.Select(ObjectLambda.Compile(value)));
             if (body.Type.IsEnum) body = Expression.Convert(body, typeof(int));
             foreach (object result in _all.Select(read).OfType<object>().Distinct())
             {
@@ -110,13 +111,34 @@ public sealed class TranslationTests : StoreTest
     }
 
     [Fact]
+    public async Task The_client_and_the_store_agree_on_text_and_on_what_would_throw()
+    {
+        CultureInfo.CurrentCulture = CultureOf("tr-TR");
+        await FillAsync(hasIndexes: false);
+        byte[] seven = [7];
+        Filter[] filters =
+        [
+            s => s.Pair!.X != 7, s => !(s.Pair!.X > 1), s => s.Pair!.Name == null, s => (s.Pair!.Name ?? "k") == "k",
+            s => s.Pair!.Name + "x" == "x", s => string.IsNullOrEmpty(s.Pair!.Name), s => !s.Text!.StartsWith("k"), s => s.Map["a"] != 1,
+            s => s.Text!.CompareTo("k") < 0, s => string.Compare(s.Text, "K") <= 0, s => string.Compare(s.Text, "K", true) == 0,
+            s => s.Text!.IndexOf("i") > 0, s => !s.List!.Any(n => n / s.Int > 0), s => !Ints.Contains(s.Pair!.X), s => s.Bytes == seven,
+            s => (s.Text!.Length > 1 ? 1 : 2) == 2, s => s.List!.Count != 1, s => !s.List!.All(n => n > 0), s => s.Maybe!.Value != 7,
+        ];
+        foreach (var filter in filters.Concat(Filters))
+        {
+            var test = ObjectLambda.Compile(filter);
+            AssertSame((await Samples.Where(filter).ToListAsync()).OrderBy(s => s.Id), _all.Where(s => test(s) is true), filter);
+        }
+    }
+
+    [Fact]
     public void No_program_needs_a_culture_that_its_expression_does_not_name()
     {
         CultureInfo.CurrentCulture = CultureOf("tr-TR");
         var root = Samples.Handle.Form.Root;
         Filter[] comparisons = [s => s.Text!.CompareTo(s.Text) > 0, s => string.Compare(s.Text, "a", true) > 0];
-        var programs = Values.Select(value => TypedSort.Add(new(), root, value, false).Filter)
-            .Concat(Filters.Concat(comparisons).Select(filter => TypedFilter.Of(root, filter)));
+        var programs = Values.Select(value => TypedSort.Add(new(), root, value, false)!.Filter)
+            .Concat(Filters.Concat(comparisons).Select(filter => TypedFilter.Of(root, filter).Filter));
         Assert.All(programs, program => Assert.DoesNotMatch(@"""culture"",""[^""]*"",[01]\]", JsonText.Of(program)));
     }
 

@@ -153,7 +153,7 @@ public sealed class TwoVersionTests : StoreTest
     }
 
     [Fact]
-    public async Task Extension_data_keeps_a_former_field_whether_or_not_a_member_loads_from_it()
+    public async Task Extension_data_keeps_a_former_field_only_if_no_member_loads_from_it()
     {
         var keeping = Store.Collection<Keeping>("box");
         await Of<string>().InsertAsync(new(1, "ada"));
@@ -162,7 +162,8 @@ public sealed class TwoVersionTests : StoreTest
         Assert.Equal(["ada", null], loaded.Select(own => own.Text));
         foreach (var own in loaded) await keeping.ReplaceAsync(own with { Text = "new" });
         Assert.Equal(["new", "new"], (await keeping.ToListAsync()).Select(own => own.Text));
-        Assert.Equal("ada", (await Of<string>().GetAsync(1))!.Value);
+        Assert.Equal(["_id", "value"], (await keeping.GetRawAsync(1))!.Document.Names);
+        Assert.Equal("new", (await Of<string>().GetAsync(1))!.Value);
         Assert.Equal(7, (await Of<long>().GetAsync(2))!.Value);
     }
 
@@ -257,6 +258,7 @@ public sealed class TwoVersionTests : StoreTest
         var (found, version) = (await converted.GetVersionedAsync(id))!;
         Assert.Equal((id, found), (found.Id, await converted.GetAsync(id)));
         await FailsAsync(BucketError.InvalidInput, () => converted.UpsertAsync(found));
+        await FailsAsync(BucketError.DuplicateKey, () => converted.InsertAsync(found));
         await Store.CreateBatch().Delete(converted, id, version).Insert(converted, found).CommitAsync();
         await converted.ReplaceAsync(found);
         Assert.Equal([found], await converted.ToListAsync());
@@ -292,7 +294,8 @@ public sealed class TwoVersionTests : StoreTest
         await FailsAsync(BucketError.DuplicateKey, () => old.InsertAsync(new(0, "ada")));
         await users.InsertManyAsync([new(4, "ada", Tenant: 2), new(5, "cy")]);
         await FailsAsync(BucketError.DuplicateKey, () => old.InsertAsync(new(0, "cy")));
-        await FailsAsync(BucketError.DuplicateKey, () => old.ReplaceAsync(new(4, "ada")));
+        await old.ReplaceAsync(new(4, "ada"));
+        await FailsAsync(BucketError.DuplicateKey, () => old.ReplaceAsync(new(5, "ada")));
         await FailsAsync(BucketError.DuplicateKey, () => users.Where(own => own.Id == 4).UpdateAllAsync(u => u.Set(own => own.Tenant, 1)));
         foreach (int id in new[] { 1, 2 }) await users.ReplaceAsync((await users.GetAsync(id))!);
         await old.ReplaceAsync((await old.GetAsync(3))!);

@@ -25,7 +25,12 @@ public sealed class ClassRuleScenarios
         var (older, items) = (store.Collection<Older>("items"), store.Collection<Item>("items"));
         await older.EnsureIndexAsync(item => item.State, unique: true);
         await older.InsertAsync(new(0, Plain.Paid, 5));
-        await store.CreateBatch().Insert(items, new Item { Stock = 2 }).UpdateAll(items, Take(1), expect: 2).CommitAsync();
+        await store.CreateBatch().UpdateAll(items, Take(1), expect: 1).Insert(items, new Item { Stock = 2, Note = "new" }).CommitAsync();
+        await older.ReplaceAsync(new(2, Plain.Open, 1));
+        Assert.Equal("new", (await items.GetAsync(2))!.Note);
+        Assert.Equal(1, (await items.Where(item => item.Stock > 1).OrderBy(item => item.Id).UpdateFirstAsync(Take(0)))!.Id);
+        var asDates = store.Collection<Dated>("items").Where(item => !(item.Note > DateTimeOffset.UnixEpoch) && item.Id == 2);
+        Assert.Equal(BucketError.InvalidInput, (await Assert.ThrowsAsync<BucketException>(() => asDates.DeleteAllAsync())).Error);
         Assert.Equal([2, 1], (await items.Where(item => item.Stock > 0).OrderBy(item => item.Stock).ToListAsync()).Select(item => item.Id));
 
         await node.KillAsync();
@@ -37,7 +42,7 @@ public sealed class ClassRuleScenarios
         refusal = await Assert.ThrowsAsync<BucketException>(() => items.InsertAsync(new() { State = Named.Paid }));
         Assert.Equal(BucketError.DuplicateKey, refusal.Error);
         await older.Where(item => item.Id == 2).UpdateAllAsync(u => u.Increment(item => item.Stock, 9));
-        await store.CreateBatch().UpdateAll(items, Take(1)).UpdateAll(items, Take(1)).CommitAsync();
+        await items.UpdateAllAsync(Take(2));
         Assert.Equal([2, 8], (await items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
     }
 
@@ -45,11 +50,15 @@ public sealed class ClassRuleScenarios
 
     private sealed record Older(int Id, Plain State, int Stock);
 
+    private sealed record Dated(int Id, DateTimeOffset? Note);
+
     private sealed class Item
     {
         public int Id { get; set; }
 
         public Named State { get; set; }
+
+        public string? Note { get; set; }
 
         [JsonPropertyName("Stock")]
         public int Stock { get; set => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(value)); }

@@ -34,10 +34,10 @@ internal sealed class View<T>(ClassVersion version, Ledger ledger) where T : Ent
     /// <summary>The manual leaves a call open if it names a member that does not fit in some document.</summary>
     public bool CanName(params IEnumerable<Member> members) => members.All(member => ledger.Documents.Keys.All(id => Fits(id, member)));
 
-    /// <summary>A replace drops the members that the class lacks, unless it has extension data.</summary>
+    /// <summary>A replace keeps the members that the class lacks.</summary>
     public void Save(T item)
     {
-        if (!version.KeepsUnknown || !ledger.Documents.ContainsKey(item.Id)) ledger.Documents[item.Id] = [];
+        ledger.Documents.TryAdd(item.Id, []);
         foreach (var member in version.Members) Save(item, member);
     }
 

@@ -48,6 +48,16 @@ internal sealed class Fields : SortedDictionary<string, object?>
         else this[path] = changed[path];
     }
 
+    /// <summary>Takes all members from other fields, and keeps those that they lack.</summary>
+    public void TakeAll(Fields changed)
+    {
+        foreach (var (name, value) in changed)
+        {
+            if (value is Fields nested && this.GetValueOrDefault(name) is Fields own) own.TakeAll(nested);
+            else this[name] = value;
+        }
+    }
+
     private static object? Copy(object? value) => value switch
     {
         OldAddress or NewAddress => Of(value),

@@ -110,7 +110,7 @@ internal sealed class ShopCollection<T>(DocumentStore store, ShopList list, Shop
         values.Fill(item).Name = $"saved over {version}";
         if (values.Flag()) await _stored.ReplaceAsync(item, version);
         else Assert.False(await _stored.UpsertAsync(item));
-        list.Objects[id] = Fields.Of(item);
+        list.Objects[id].TakeAll(Fields.Of(item));
         var late = await Assert.ThrowsAsync<BucketException>(() => _stored.ReplaceAsync(values.Fill(item), version));
         Assert.Equal(BucketError.Conflict, late.Error);
     }

@@ -1,0 +1,28 @@
+using Cluster.Buckets.Commands;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Collections;
+
+/// <summary>A replace or an upsert, which keeps the <see cref="UnknownMembers"/> of the stored document.</summary>
+/// <param name="ifVersion">Null for an upsert.</param>
+internal sealed class Replacement(CollectionHandle collection, BsonDocument written, string? ifVersion) : IDecidedWrite
+{
+    public BsonValue Id => written[RawBson.IdName];
+
+    public async Task<Decision> DecideAsync(ReplacedDocuments replaced, CancellationToken cancellation)
+    {
+        if (await replaced.GetAsync(collection, Id, cancellation).ConfigureAwait(false) is not var (stored, version))
+        {
+            var isMissing = collection.Expecting(CollectionHandle.WithIds([Id]), 0);
+            return new([isMissing], [Step(collection.Form.AsNew(written))]) { MayFollowOwnWrites = true };
+        }
+
+        // With another version than the caller's, the step fails with the conflict.
+        bool conflicts = ifVersion is not (null or DocumentVersion.Any) && ifVersion != version;
+        var merged = conflicts ? written : collection.Form.Keep(stored, written);
+        bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
+        return new([collection.Unchanged(Id, version)], [Step(merged)]) { MayFollowOwnWrites = keepsNothing };
+    }
+
+    private CollectionWrite Step(BsonDocument document) => collection.ReplaceWhole(document, ifVersion);
+}

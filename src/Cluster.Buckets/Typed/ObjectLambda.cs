@@ -1,0 +1,146 @@
+using System.Collections;
+using System.Linq.Expressions;
+using static System.Linq.Expressions.Expression;
+using static Cluster.Buckets.Typed.ExpressionValues;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>
+/// Runs an expression of a query on loaded objects. It is the application's own C#, with the three rules that the store has too: strings
+/// compare as ordinal, bytes by their contents, and what would throw is null.
+/// </summary>
+internal sealed class ObjectLambda : ExpressionVisitor
+{
+    private static readonly ConstantExpression Ordinal = Constant(StringComparison.Ordinal);
+
+    public static Func<object, object?> Compile(LambdaExpression lambda)
+    {
+        var loaded = Parameter(typeof(object));
+        var item = lambda.Parameters[0];
+        var body = Convert(new ObjectLambda().OrNull(Unboxed(Chains.Balanced(lambda.Body))), typeof(object));
+        var run = Lambda<Func<object, object?>>(Block([item], Assign(item, Convert(loaded, item.Type)), body), loaded).Compile();
+        return value =>
+        {
+            try
+            {
+                return run(value);
+            }
+            catch (InvalidCastException e)
+            {
+                throw new BucketException(BucketError.InvalidInput, $"a cast meets another class; test it with `is` first: {e.Message}", e);
+            }
+        };
+    }
+
+    /// <summary>As in the store, a part without the object has one value for the whole query.</summary>
+    public override Expression? Visit(Expression? node) =>
+        node is not (null or LambdaExpression or ConstantExpression or { Type.IsByRefLike: true }) && IsConstant(node)
+        && TryEvaluate(node, out object? value)
+            ? Constant(value, node.Type)
+            : base.Visit(node);
+
+    protected override Expression VisitLambda<T>(Expression<T> node) =>
+        node.Update(node.ReturnType == typeof(bool) ? IsTrue(node.Body) : Visit(node.Body)!, node.Parameters);
+
+    protected override Expression VisitUnary(UnaryExpression node) =>
+        node.NodeType == ExpressionType.Not && node.Type == typeof(bool) ? Not(IsTrue(node.Operand)) : base.VisitUnary(node);
+
+    protected override Expression VisitConditional(ConditionalExpression node) =>
+        node.Update(IsTrue(node.Test), Visit(node.IfTrue)!, Visit(node.IfFalse)!);
+
+    protected override Expression VisitMember(MemberExpression node) =>
+        node is { Member.Name: "HasValue", Expression: { } owner } && IsNullable(owner)
+            ? node.Update(OrNull(owner))
+            : base.VisitMember(node);
+
+    protected override Expression VisitBinary(BinaryExpression node)
+    {
+        if (Chains.IsLink(node)) return node.Update(IsTrue(node.Left), null, IsTrue(node.Right));
+        if (node is { NodeType: ExpressionType.Coalesce, Conversion: null }) return node.Update(OrNull(node.Left), null, Visit(node.Right)!);
+        if (node.Method?.Name == nameof(string.Concat)) return node.Update(OrNull(node.Left), null, OrNull(node.Right));
+        if (node.NodeType is not (ExpressionType.Equal or ExpressionType.NotEqual) || node.Type != typeof(bool))
+            return base.VisitBinary(node);
+        var (left, right) = (OrNull(node.Left), OrNull(node.Right));
+        Expression isEqual = Unboxed(node.Left).Type == typeof(byte[])
+            ? Own(nameof(HaveSameContents), left, right)
+            : MakeBinary(ExpressionType.Equal, left, right, liftToNull: false, node.NodeType == ExpressionType.Equal ? node.Method : null);
+        return node.NodeType == ExpressionType.Equal ? isEqual : Not(isEqual);
+    }
+
+    protected override Expression VisitMethodCall(MethodCallExpression node)
+    {
+        var inputs = InputsOf(node);
+        if (node.Method.DeclaringType == typeof(string)) return OfText(node, inputs);
+        if (!IsOfFramework(node.Method.DeclaringType)) return base.VisitMethodCall(node);
+        if (inputs is [_, _, ConstantExpression { Value: null }]) inputs = inputs[..2]; // the default comparer
+        return (node.Method.Name, inputs) switch
+        {
+            ("Equals" or "SequenceEqual", [var first, var second]) when Unwrap(first).Type == typeof(byte[]) =>
+                Own(nameof(HaveSameContents), OrNull(Unwrap(first)), OrNull(Unwrap(second))),
+            ("Contains", [var list, var value]) when IsConstant(list) || list.Type.IsByRefLike || value.Type == typeof(byte[]) =>
+                Own(nameof(Has), Boxed(Visit(Unwrap(list))!), Boxed(OrNull(value))),
+            ("GetValueOrDefault", [var owner, ..]) when IsNullable(owner) => node.Update(OrNull(owner), Visit(node.Arguments)),
+            _ => base.VisitMethodCall(node),
+        };
+    }
+
+    private static bool TryEvaluate(Expression constant, out object? value)
+    {
+        try
+        {
+            value = Evaluate(constant);
+            return true;
+        }
+        catch (SystemException)
+        {
+            value = null; // The translation has evaluated all that C# would, so an operand before this one decides.
+            return false;
+        }
+    }
+
+    private static MethodCallExpression Own(string name, params Expression[] arguments) =>
+        Call(typeof(ObjectLambda), name, null, arguments);
+
+    private static UnaryExpression Boxed(Expression value) => Convert(value, typeof(object));
+
+    private static bool HaveSameContents(object? first, object? second) =>
+        first is byte[] bytes ? second is byte[] other && bytes.AsSpan().SequenceEqual(other) : Equals(first, second);
+
+    private static bool Has(object? list, object? value) =>
+        (list as IEnumerable)?.Cast<object?>().Any(item => HaveSameContents(item, value)) == true;
+
+    private static int CompareTexts(string? first, string? second, bool ignoresCase) => Math.Sign(
+        ignoresCase ? StringComparer.OrdinalIgnoreCase.Compare(first, second) : TextRules.ByCodePoints.Compare(first, second));
+
+    private static bool IsNullResult(Exception e) => e is SystemException and not (InvalidCastException or OutOfMemoryException);
+
+    private BinaryExpression IsTrue(Expression test) => Equal(OrNull(test), Constant(true, typeof(bool?)));
+
+    private Expression OrNull(Expression value)
+    {
+        var type = value.Type.IsValueType && !IsNullable(value) ? typeof(Nullable<>).MakeGenericType(value.Type) : value.Type;
+        var error = Parameter(typeof(Exception));
+        return TryCatch(Convert(Visit(value)!, type), Catch(error, Default(type), Own(nameof(IsNullResult), error)));
+    }
+
+    private MethodCallExpression OfText(MethodCallExpression call, Expression[] inputs)
+    {
+        string name = call.Method.Name;
+        var owner = Visit(call.Object);
+        // The static methods take null for a text.
+        Expression[] arguments = [.. call.Arguments.Select(own => owner is null && !own.Type.IsValueType ? OrNull(own) : Visit(own)!)];
+        Type[] types = [.. inputs.Select(input => input.Type)];
+        if (types.Length < 2 || types[1] != typeof(string)) return call.Update(owner, arguments);
+        switch (name)
+        {
+            case "CompareTo":
+                return Own(nameof(CompareTexts), Call(owner!, nameof(ToString), null), arguments[0], Constant(false));
+            case "Compare" when types.Length == 2 || (types.Length == 3 && types[2] == typeof(bool)):
+                return Own(nameof(CompareTexts), [.. arguments.Append(Constant(false)).Take(3)]);
+            case "StartsWith" or "EndsWith" or "IndexOf" or "LastIndexOf" when types.Length == 2:
+                return Call(owner!, name, null, arguments[0], Ordinal);
+            default:
+                return call.Update(owner, arguments);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>
+/// The list of what the store is known to evaluate as C# does. A member is <em>plain</em> if no code of the application can come between
+/// its stored value and what its getter returns. For any other, only the loaded object tells.
+/// </summary>
+internal static class PlainMembers
+{
+    private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    /// <summary>The methods of the framework that an equality may call and still be that of its one field.</summary>
+    private static readonly string[] EqualityMethods = ["Equals", "op_Equality", "op_Inequality", "get_Default", "GetType"];
+
+    private static readonly ConcurrentDictionary<(Type Owner, string Name), bool> Members = [];
+    private static readonly ConcurrentDictionary<Type, bool> Equalities = [];
+
+    /// <summary>Whether this place is plain, and all places around it. The id always counts as plain, as it does for a lookup.</summary>
+    public static bool IsPlain(StoredMember place) =>
+        (place.Property is null || place.IsKey || Members.GetOrAdd((place.Parent!.ValueType, place.Name), _ => IsPlainInAllKinds(place)))
+        && ((place.Parent ?? place.List) is not { } outer || IsPlain(outer));
+
+    /// <summary>Whether two values of a type are equal only if all their data is.</summary>
+    public static bool HasPlainEquality(Type type) => Equalities.GetOrAdd(type, static type => HasPlainEquality(type, []));
+
+    public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : [.. FieldsOf(type.BaseType), .. type.GetFields(Own)];
+
+    private static bool IsPlainInAllKinds(StoredMember place) => Initializers.KindsOf(place.Parent!.Contract).TrueForAll(kind =>
+        kind.Properties.FirstOrDefault(own => own.Name == place.Name) is not { } member
+        || !(LoadingCode.MayChange(kind, member) || LoadingCode.Reaches(kind, member)));
+
+    private static bool HasPlainEquality(Type type, HashSet<Type> seen)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        // A Uri ignores its fragment and the case of its host.
+        if (type.IsEnum || ExpressionValues.IsOfFramework(type) || !seen.Add(type)) return type != typeof(Uri);
+        var fields = FieldsOf(type).ToList();
+        var own = type.GetMethods(Own | BindingFlags.Static).Concat(type.GetMethods())
+            .Where(method => method.Name is "Equals" or "op_Equality" && !ExpressionValues.IsOfFramework(method.DeclaringType)
+                && !method.IsDefined(typeof(CompilerGeneratedAttribute)))
+            .ToList();
+        return fields.TrueForAll(field => HasPlainEquality(field.FieldType, seen))
+            && (own is [] || (fields is [_] && MethodCode.ReachedFrom(own, type).All(IsPartOfPlainEquality)));
+    }
+
+    /// <summary>A typed id with a written or generated equality only hands its one value to the framework's.</summary>
+    private static bool IsPartOfPlainEquality(Instruction step) => !step.IsArithmetic
+        && (step.Member is not MethodBase called || !ExpressionValues.IsOfFramework(called.DeclaringType)
+            || ((EqualityMethods.Contains(called.Name) || called.Name == nameof(ReferenceEquals))
+                && called.DeclaringType != typeof(StringComparer)
+                && !called.GetParameters().Any(parameter => parameter.ParameterType == typeof(StringComparison))));
+}

@@ -1,4 +1,5 @@
 using Cluster.Twins.Documents;
+using Cluster.Twins.Documents.Pairs;
 using Cluster.Twins.EntityFramework;
 using Cluster.Twins.Journal;
 using Cluster.Twins.Redis;
@@ -29,5 +30,6 @@ internal static class Programs
         new("documents.json", 2, JsonProgram.RunAsync),
         new("documents.shop", 1, ShopProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),
+        new("documents.pairs", 2, PairsProgram.RunAsync),
     ];
 }

@@ -4,7 +4,7 @@ using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
 
-/// <summary>Gives the answers of <see cref="Shapes.Fits"/>. It reads BSON in place, except for the rarer types that a shape names.</summary>
+/// <summary>Gives the answers of <see cref="Shapes.Fits"/>. It reads BSON in place, except for rare types.</summary>
 internal sealed class CompiledShape
 {
     private readonly bool _fitsAll;

@@ -10,7 +10,7 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal static class FormCheck
 {
-    /// <summary>A filter that matches everything, but fails unless each value on the way to that place has the form of its member.</summary>
+    /// <summary>A filter that matches everything, but fails unless each value on the path to a place has the form of its member.</summary>
     public static BsonDocument Of(StoredMember place)
     {
         // Elements of another subclass may have another member of that name.

@@ -28,9 +28,8 @@ internal static class LoadingCode
     {
         var setters = type.Properties.Where(other => other != member && IsLoaded(other) && HasAccessorCode(other))
             .Select(other => (other.AttributeProvider as PropertyInfo)?.SetMethod).OfType<MethodInfo>();
-        var callbacks = type.Type.IsAssignableTo(typeof(IJsonOnDeserialized))
-            ? type.Type.GetInterfaceMap(typeof(IJsonOnDeserialized)).TargetMethods
-            : [];
+        var callbacks = new[] { typeof(IJsonOnDeserializing), typeof(IJsonOnDeserialized) }.Where(type.Type.IsAssignableTo)
+            .SelectMany(callback => type.Type.GetInterfaceMap(callback).TargetMethods);
         var field = FieldOf(member);
         bool holdsOthers = member.PropertyType != typeof(string) && !member.PropertyType.IsValueType;
         return MethodCode.ReachedFrom([.. setters, .. callbacks], type.Type).Any(step =>

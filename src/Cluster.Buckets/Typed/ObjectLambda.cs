@@ -56,7 +56,8 @@ internal sealed class ObjectLambda : ExpressionVisitor
     protected override Expression VisitBinary(BinaryExpression node)
     {
         if (Chains.IsLink(node)) return node.Update(IsTrue(node.Left), null, IsTrue(node.Right));
-        if (node is { NodeType: ExpressionType.Coalesce, Conversion: null }) return node.Update(OrNull(node.Left), null, Visit(node.Right)!);
+        if (node is { NodeType: ExpressionType.Coalesce, Conversion: null })
+            return node.Update(OrNull(node.Left), null, Visit(node.Right)!);
         if (node.Method?.Name == nameof(string.Concat)) return node.Update(OrNull(node.Left), null, OrNull(node.Right));
         if (node.NodeType is not (ExpressionType.Equal or ExpressionType.NotEqual) || node.Type != typeof(bool))
             return base.VisitBinary(node);

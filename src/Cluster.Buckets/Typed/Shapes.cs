@@ -30,7 +30,7 @@ internal static class Shapes
     /// <summary>The shape of all values with the BSON type of this one.</summary>
     public static BsonValue Like(BsonValue value) => (int)value.BsonType;
 
-    /// <summary>The BSON types that a member loads from. Only a value that is stored as a text or an object, such as a date, is named.</summary>
+    /// <summary>The BSON types that a member loads from. A value that is stored as a text or an object needs its own type.</summary>
     /// <param name="inner">The shape of the elements of a list or dictionary, or the shapes of some fields of an object.</param>
     public static BsonValue FormOf(StoredMember member, BsonValue inner)
     {
@@ -41,7 +41,8 @@ internal static class Shapes
             (BsonArray, JsonTypeInfoKind.Enumerable) when inner != BsonBoolean.True => [new BsonDocument(Each, inner)],
             (BsonDocument, JsonTypeInfoKind.Dictionary) when inner != BsonBoolean.True => [new BsonDocument(Values, inner)],
             (BsonDocument, JsonTypeInfoKind.Object) when inner.IsBsonDocument => [new BsonDocument(Fields, inner)],
-            (BsonDocument or BsonString, JsonTypeInfoKind.None) when member.ValueType.IsValueType && !member.MayBeText => [OfSingle(member)],
+            (BsonDocument or BsonString, JsonTypeInfoKind.None) when member.ValueType.IsValueType && !member.MayBeText =>
+                [OfSingle(member)],
             _ => [Like(sample)],
         }));
     }

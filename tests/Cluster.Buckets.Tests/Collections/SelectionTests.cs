@@ -77,7 +77,8 @@ public sealed class SelectionTests : StoreTest
 
         var codes = Store.Collection<Box<List<Code>>>("codes");
         await codes.InsertAsync(new(1, [new("A"), new("b")]));
-        Assert.Equal(1, await codes.Where(box => box.Value.Contains(new("a"))).UpdateAllAsync(u => u.Remove(box => box.Value, new Code("a"))));
+        var holders = codes.Where(box => box.Value.Contains(new("a")));
+        Assert.Equal(1, await holders.UpdateAllAsync(u => u.Remove(box => box.Value, new Code("a"))));
         Assert.Equal("b", (await codes.GetAsync(1))!.Value.Single().Text);
     }
 

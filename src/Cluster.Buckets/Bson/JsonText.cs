@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using MongoDB.Bson;
@@ -22,6 +23,8 @@ internal enum JsonForm
 /// <summary>Writes BSON bytes as JSON on one line.</summary>
 internal static class JsonText
 {
+    private const int DecimalBias = 6176;
+
     private static readonly JsonWriterOptions Options = new() { Encoder = new ReadableEncoder() };
     private static readonly JsonWriterSettings Relaxed = new() { OutputMode = JsonOutputMode.RelaxedExtendedJson };
 
@@ -84,9 +87,37 @@ internal static class JsonText
                 json.WriteRawValue(form == JsonForm.Plain || text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0");
                 break;
             default:
-                WriteExtended(json, RawBson.Decode(value), form == JsonForm.Plain);
+                bool isPlain = form == JsonForm.Plain;
+                if (!isPlain || !TryWritePlain(json, value)) WriteExtended(json, RawBson.Decode(value), isPlain);
                 extended?.Add(json.BytesCommitted + json.BytesPending, value.Type);
                 break;
+        }
+    }
+
+    /// <summary>Writes bytes, UUIDs and the decimals that .NET has, and allocates nothing.</summary>
+    private static bool TryWritePlain(Utf8JsonWriter json, RawValue value)
+    {
+        var bytes = value.Bytes;
+        switch (value.Type)
+        {
+            case BsonType.Binary when bytes[sizeof(int)] == (byte)BsonBinarySubType.UuidStandard:
+                json.WriteStringValue(new Guid(bytes[(sizeof(int) + 1)..], bigEndian: true));
+                return true;
+            case BsonType.Binary when bytes[sizeof(int)] == (byte)BsonBinarySubType.Binary:
+                json.WriteBase64StringValue(bytes[(sizeof(int) + 1)..]);
+                return true;
+            case BsonType.Decimal128:
+                // From the highest bit: the sign, 14 bits of a biased exponent, and 113 of the coefficient.
+                uint top = BitConverter.ToUInt32(bytes[12..]);
+                int scale = DecimalBias - (int)((top >> 17) & 0x3FFF);
+                bool isNegative = top >> 31 == 1;
+                // The BSON library has its own text for a negative zero, and for digits that begin far behind the point.
+                if ((top & 0x1FFFF) != 0 || scale is < 0 or > 6 || (isNegative && !bytes[..12].ContainsAnyExcept((byte)0))) return false;
+                var words = MemoryMarshal.Cast<byte, int>(bytes);
+                json.WriteNumberValue(new decimal(words[0], words[1], words[2], isNegative, (byte)scale));
+                return true;
+            default:
+                return false;
         }
     }
 
@@ -96,7 +127,6 @@ internal static class JsonText
         {
             case BsonObjectId id: json.WriteRawValue(plain ? $"\"{id}\"" : $"{{\"$oid\":\"{id}\"}}"); break;
             case BsonDateTime { IsValidDateTime: true } time when plain: json.WriteStringValue(time.ToUniversalTime()); break;
-            case BsonBinaryData { SubType: BsonBinarySubType.UuidStandard } uuid when plain: json.WriteStringValue(uuid.ToGuid()); break;
             case BsonBinaryData binary when plain: json.WriteBase64StringValue(binary.Bytes); break;
             case BsonDecimal128 { Value: var number } when plain && !Decimal128.IsNaN(number) && !Decimal128.IsInfinity(number):
                 json.WriteRawValue(number.ToString());

@@ -70,9 +70,8 @@ internal sealed class ClusterChannel : IBucketChannel
             using var reply = await SendAsync(command, arguments, isWrite: false, cancellation).ConfigureAwait(false);
             (long Count, int Hash) read = default;
             BucketException? cut = null;
-            for (; cut is null && reply?.Current is { } document; cut = await reply.TryMoveAsync(cancellation).ConfigureAwait(false))
+            for (; cut is null && reply?.Current is { } bson; cut = await reply.TryMoveAsync(cancellation).ConfigureAwait(false))
             {
-                byte[] bson = RawBson.Encode(document);
                 read = (read.Count + 1, HashCode.Combine(read.Hash, Crc32C.Compute(bson)));
                 if (read.Count == yielded.Count && read != yielded) break;
                 if (read.Count <= yielded.Count) continue;
@@ -109,7 +108,7 @@ internal sealed class ClusterChannel : IBucketChannel
     public async Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation)
     {
         using var reply = await SendAsync(command, arguments, isWrite: true, cancellation).ConfigureAwait(false);
-        return reply?.Current ?? throw new BucketException(BucketError.UnknownOutcome, "the reply is empty");
+        return RawBson.Decode(reply?.Current ?? throw new BucketException(BucketError.UnknownOutcome, "the reply is empty"));
     }
 
     public async IAsyncEnumerable<BucketChange> WatchAsync(
@@ -122,8 +121,9 @@ internal sealed class ClusterChannel : IBucketChannel
             using var reply = await SendAsync("changes", arguments, isWrite: false, cancellation).ConfigureAwait(false);
             if (reply is null && after.Sequence > 0) throw new BucketException(BucketError.ChangeGap, "the bucket was deleted");
             if (reply?.Current is null) await Task.Delay(PauseMax, cancellation).ConfigureAwait(false);
-            for (; reply?.Current is { } change; await reply.MoveAsync(cancellation).ConfigureAwait(false))
+            for (; reply?.Current is { } bson; await reply.MoveAsync(cancellation).ConfigureAwait(false))
             {
+                var change = RawBson.Decode(bson);
                 yield return new BucketChange(
                     after = ChangeCursor.Parse(change["cursor"].AsString), Enum.Parse<BucketChangeKind>(change["kind"].AsString, true),
                     change["id"], DateTimeOffset.Parse(change["time"].AsString, CultureInfo.InvariantCulture),

@@ -20,14 +20,10 @@ internal sealed class ObjectUpdate(ObjectForm form, TypedUpdate steps, BsonDocum
         try
         {
             // A document that does not load stays as it is, because the update may mend it.
-            var loaded = TryReload(stored);
-            var before = loaded ?? stored;
-            CastChecks.Matches(before);
-            var result = Change.Apply(steps.RemoveEqual(before.DeepClone().AsBsonDocument));
-            if (ChangedByLoad(result) is not [_, ..] paths) return result;
-
-            // A value that each load changes, such as a time of access, is not the update's fault.
-            return paths.Except(loaded is null ? [] : ChangedByLoad(loaded)).FirstOrDefault() is { } path
+            var document = TryReload(stored) ?? stored;
+            CastChecks.Matches(document);
+            var result = Change.Apply(steps.RemoveEqual(document.DeepClone().AsBsonDocument));
+            return ChangedByLoad(result) is [var path, ..]
                 ? throw BucketException.Invalid($"it would load with another value in {path[1..]}; load the object and use ReplaceAsync")
                 : result;
         }

@@ -76,7 +76,9 @@ internal static class UnknownMembers
             bool isLoaded = member.FormerName is not null;
             if (!isLoaded && own != member.Default())
             {
-                merged.Remove(other);
+                // An initializer that makes a new value each time hides whether the application has set one. Both fields stay then.
+                var initial = member.Default();
+                if (initial == member.Default() && !Initializers.IsUnknown(initial, out _)) merged.Remove(other);
                 continue;
             }
 

@@ -18,6 +18,7 @@ internal sealed class ObjectLambda : ExpressionVisitor
         var loaded = Parameter(typeof(object));
         var item = lambda.Parameters[0];
         var body = Convert(new ObjectLambda().OrNull(Unboxed(Chains.Balanced(lambda.Body))), typeof(object));
+        // Compiled, because exceptions escape from these catch blocks if they are interpreted.
         var run = Lambda<Func<object, object?>>(Block([item], Assign(item, Convert(loaded, item.Type)), body), loaded).Compile();
         return value =>
         {
@@ -62,10 +63,9 @@ internal sealed class ObjectLambda : ExpressionVisitor
         if (node.NodeType is not (ExpressionType.Equal or ExpressionType.NotEqual) || node.Type != typeof(bool))
             return base.VisitBinary(node);
         var (left, right) = (OrNull(node.Left), OrNull(node.Right));
-        Expression isEqual = Unboxed(node.Left).Type == typeof(byte[])
-            ? Own(nameof(HaveSameContents), left, right)
-            : MakeBinary(ExpressionType.Equal, left, right, liftToNull: false, node.NodeType == ExpressionType.Equal ? node.Method : null);
-        return node.NodeType == ExpressionType.Equal ? isEqual : Not(isEqual);
+        return Unboxed(node.Left).Type == typeof(byte[])
+            ? MakeBinary(node.NodeType, Own(nameof(HaveSameContents), left, right), Constant(true))
+            : MakeBinary(node.NodeType, left, right, liftToNull: false, node.Method);
     }
 
     protected override Expression VisitMethodCall(MethodCallExpression node)
@@ -78,6 +78,10 @@ internal sealed class ObjectLambda : ExpressionVisitor
         {
             ("Equals" or "SequenceEqual", [var first, var second]) when Unwrap(first).Type == typeof(byte[]) =>
                 Own(nameof(HaveSameContents), OrNull(Unwrap(first)), OrNull(Unwrap(second))),
+            // A list may have thousands of ids. Only the framework's values are sure to have a hash that fits their equality.
+            ("Contains", [var list, var value]) when IsConstant(list) && TypedComputation.NameOf(value.Type) is not null
+                && TryEvaluate(Unwrap(list), out object? given) && given is IEnumerable values && Comparers.IsUsualIn(values) =>
+                Call(Constant(values.Cast<object?>().ToHashSet()), nameof(HashSet<>.Contains), null, Boxed(OrNull(value))),
             ("Contains", [var list, var value]) when IsConstant(list) || list.Type.IsByRefLike || value.Type == typeof(byte[]) =>
                 Own(nameof(Has), Boxed(Visit(Unwrap(list))!), Boxed(OrNull(value))),
             ("GetValueOrDefault", [var owner, ..]) when IsNullable(owner) => node.Update(OrNull(owner), Visit(node.Arguments)),

@@ -187,7 +187,7 @@ public sealed class CheckedUpdateTests : StoreTest
             set
             {
                 OnLoad.Value?.Invoke(value);
-                field = value;
+                field = Math.Abs(value);
             }
         }
 

@@ -17,6 +17,8 @@ public sealed class SelectionTests : StoreTest
         await AssertAsLinqAsync(
             trimming, inClient: true, p => p.Name == "ada", p => p.Name != "ada", p => !(p.Name == "ada" && p.Group == 1),
             p => p.Group == 2 || p.Name.Length == 2, p => !(p.Group == 1 && !p.Name.StartsWith('a')));
+        int[] groups = [2, 3];
+        await AssertAsLinqAsync(trimming, inClient: true, p => groups.Contains(p.Group) && new[] { "ada", "bo" }.Contains(p.Name));
         await AssertAsLinqAsync(trimming, inClient: false, p => p.Group == 1, p => p.Id > 2, p => p.Tags.Contains("a"));
         Assert.Equal([3, 1], Ids(await trimming.OrderByDescending(p => p.Name).Skip(1).Take(2).ToListAsync()));
         Assert.Equal([2, 1], Ids(await trimming.Where(p => p.Name == "ada").OrderByDescending(p => p.Id).Skip(1).ToListAsync()));
@@ -53,9 +55,13 @@ public sealed class SelectionTests : StoreTest
     }
 
     [Fact]
-    public async Task Accessors_that_only_pass_a_field_leave_a_query_in_the_store()
+    public async Task Code_that_only_validates_or_passes_a_value_leaves_a_query_in_the_store()
     {
         await FillAsync();
+        var validating = Store.Collection<Validating>("c");
+        await AssertAsLinqAsync(validating, inClient: false, p => p.Name == "ada", p => p.Group == 1);
+        await FailsAsync(BucketError.InvalidInput, () => validating.UpdateAllAsync(u => u.Set(p => p.Group, -1)));
+        await AssertAsLinqAsync(Store.Collection<Skipping>("c"), inClient: true, p => p.Group == 0, p => p.Name == "none");
         await AssertAsLinqAsync(Store.Collection<Written>("c"), inClient: false, p => p.Name == "ada", p => p.Tags.Count == 2);
     }
 
@@ -212,6 +218,40 @@ public sealed class SelectionTests : StoreTest
         {
             Level ??= 10 * Group;
             if (!Tags.Contains("seen")) Tags.Add("seen");
+        }
+    }
+
+    private sealed class Validating(string name) : IHasId
+    {
+        public int Id { get; set; }
+
+        public string Name { get; } = name ?? throw new ArgumentNullException(nameof(name));
+
+        public int Group
+        {
+            get;
+            set
+            {
+                if (value < 0) throw new InvalidOperationException("a group is not negative");
+                field = value;
+            }
+        }
+    }
+
+    private sealed class Skipping : IHasId
+    {
+        public int Id { get; set; }
+
+        public string? Name { get; set => field = value ?? "none"; }
+
+        public int Group
+        {
+            get;
+            set
+            {
+                if (value > 1) return;
+                field = value;
+            }
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed record MemberType(Type Type, string? Form, object?[] Values)
         Of(Number, 1m, 2.0m, 0.5m), Of(Number, State.Open, State.Paid, State.Sent), Of(Number, TimeSpan.Zero, TimeSpan.FromTicks(2)),
         Of(null, NamedState.Open, NamedState.Paid, NamedState.Sent), Of("boolean", true, false),
         Of("text", null, "ada", "Ada", "Paid", "2026-10-24", "http://a/1"), Of("UUID", Uuid, Guid.Empty),
-        Of("ObjectId", ObjectId.Empty, new ObjectId("65f000000000000000000001")), Of("time", Noon, Noon.AddDays(1)),
+        Of("ObjectId", new ObjectId("65f000000000000000000001"), new("65f000000000000000000002")), Of("time", Noon, Noon.AddDays(1)),
         Of<DateTime?>("time", null, Noon, Noon.AddDays(-1)), Of("instant", new DateTimeOffset(Noon), new(Noon.AddDays(1))),
         Of("day", new DateOnly(2026, 10, 24), new(2026, 10, 25)), Of("clock", new TimeOnly(9, 0), new(12, 30)),
         Of("text", new Uri("http://a/1"), new("http://A/1#top"), new("http://a/2")), Of<List<int>>("list", [], [1, 1], [1, 2]),

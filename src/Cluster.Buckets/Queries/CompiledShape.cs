@@ -39,7 +39,13 @@ internal sealed class CompiledShape
         return _others.Count > 0 && (IsWrittenDate(value) || Shapes.Fits(RawBson.Decode(value), _others));
     }
 
-    private static bool IsText(RawValue value, int length) => value.Type == BsonType.String && value.Text.Length == length;
+    private static bool IsTime(RawValue value, ReadOnlySpan<byte> name)
+    {
+        if (value.Type != BsonType.Document) return false;
+        foreach (var part in value)
+            if (part.Type != BsonType.String || !(part.Name.SequenceEqual(name) || part.Name.SequenceEqual("zone"u8))) return false;
+        return value.Field(name) is { Exists: true } time && time.Text.Length == StoredTime.Length;
+    }
 
     private static bool FitsFields(RawValue owner, (byte[] Name, CompiledShape Shape)[] fields)
     {
@@ -51,8 +57,8 @@ internal sealed class CompiledShape
     /// <summary>Whether it is a date of the named type, as far as its form shows.</summary>
     private bool IsWrittenDate(RawValue value) => (_others[0] as BsonString)?.Value switch
     {
-        nameof(DateTime) => value.Type == BsonType.Document && IsText(value.Field("time"u8), StoredTime.Length),
-        nameof(DateTimeOffset) => value.Type == BsonType.Document && IsText(value.Field("utc"u8), StoredTime.Length),
+        nameof(DateTime) => IsTime(value, "time"u8),
+        nameof(DateTimeOffset) => IsTime(value, "utc"u8),
         nameof(DateOnly) => value.Type == BsonType.String && value.Text is [_, _, _, _, (byte)'-', _, _, (byte)'-', _, _],
         _ => false,
     };

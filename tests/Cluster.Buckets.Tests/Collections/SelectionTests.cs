@@ -104,6 +104,8 @@ public sealed class SelectionTests : StoreTest
         await AssertRefusedAsync<DateTime, DateOnly>(now.UtcDateTime, box => box.Value > day);
         await AssertRefusedAsync<string, DateOnly>("soon", box => box.Value > day);
         await AssertRefusedAsync<Box<int>, DateTimeOffset>(new(1, 2), box => box.Value > now);
+        var withMore = new Dictionary<string, string> { ["utc"] = "2026-01-31T12:00:00.0000000", ["zone"] = "Z", ["city"] = "Oslo" };
+        await AssertRefusedAsync<Dictionary<string, string>, DateTimeOffset>(withMore, box => box.Value > now);
         await AssertRefusedAsync<int[], int>([7], box => box.Value == 7);
         await AssertRefusedAsync<int?, int>(null, box => box.Value > 7);
         await AssertRefusedAsync<int, int[]>(7, box => box.Value.Contains(7), box => box.Value.Length == 0);

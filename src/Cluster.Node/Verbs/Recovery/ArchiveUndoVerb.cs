@@ -16,6 +16,7 @@ namespace Cluster.Node.Verbs.Recovery;
 internal static class ArchiveUndoVerb
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan QuietWaitMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(45);
 
     public static Command Create()
@@ -75,12 +76,19 @@ internal static class ArchiveUndoVerb
     private static async Task WaitUntilArchivedAsync(ArchivedMoment present, CancellationToken cancellation)
     {
         var waiting = Stopwatch.StartNew();
+        bool hasSaidSo = false;
         for (ArchiveCatalog? known = null; ; await Task.Delay(LookInterval, cancellation).ConfigureAwait(false))
         {
             var planning = await present.Archive.PlanningAsync(cancellation, known).ConfigureAwait(false);
             var plan = await planning.PlanAsync(present.Request, exact: false, cancellation).ConfigureAwait(false);
             if (plan.IsPossible) return;
             known = planning.Catalog;
+            if (!hasSaidSo && waiting.Elapsed > QuietWaitMax)
+            {
+                present.Errors.WriteLine($"cluster: waiting until the archive has the present, {present.Request}");
+                hasSaidSo = true;
+            }
+
             if (plan.Problems.Any(problem => problem.Kind != RestoreObstacle.TooLate))
                 throw new RestoreRefusedException(plan.Problems, planning.Damage);
             if (waiting.Elapsed > ArchiveTimeout)

@@ -11,6 +11,8 @@ internal sealed class Listing<TState>(TextWriter output, bool isJson)
 
     public long this[TState state] => _totals.GetValueOrDefault(state);
 
+    public bool IsEmpty => _totals.Values.All(total => total == 0);
+
     public void Count(TState state, long items = 1) => _totals[state] = this[state] + items;
 
     public void Show(TState state, string item, string? reason)

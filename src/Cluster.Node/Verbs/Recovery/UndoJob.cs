@@ -45,12 +45,20 @@ internal sealed record UndoJob(
         if (IsDryRun || effect == UndoEffect.Conflict) Listing.Show(effect, item, reason);
     }
 
-    /// <summary>Prints the totals, and returns the exit code: 1 if there are conflicts.</summary>
+    /// <summary>Prints the totals, and returns the exit code: 1 if there are conflicts, or if nothing was found.</summary>
     public int Finish()
     {
+        if (Listing.IsEmpty)
+        {
+            Listing.Say("nothing found: the span has not changed that data. Check the name, and get the times from `cluster archive find`");
+            return ExitCode.Failed;
+        }
+
         bool hasConflicts = Listing[UndoEffect.Conflict] > 0;
-        string remark = IsDryRun ? "; nothing was changed" : hasConflicts ? "; each conflict stays as it is now" : "";
+        string remark = IsDryRun ? "; nothing was changed" : hasConflicts ? $"; each conflict stays as it is now. {CopyAdvice}" : "";
         Listing.Say(Listing.Totals() + remark);
         return hasConflicts ? ExitCode.Failed : ExitCode.Ok;
     }
+
+    private string CopyAdvice => $"For a copy of the earlier data, run `cluster archive restore --time {Before.Request} --as NAME …`";
 }

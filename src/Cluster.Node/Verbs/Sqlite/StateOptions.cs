@@ -23,6 +23,8 @@ internal enum IfCompacted
 /// <summary>The flags that choose a state of a replica.</summary>
 internal sealed partial class StateOptions
 {
+    private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(1);
+
     private readonly Option<string> _txId = new("--txid") { HelpName = "TXID" };
     private readonly Option<string> _timestamp = new("--timestamp") { HelpName = "TIME" };
     private readonly Option<bool> _exact = new("--exact")
@@ -68,6 +70,10 @@ internal sealed partial class StateOptions
         bool asksExact = parsed.GetValue(_exact);
         bool asksNearest = parsed.GetValue(_nearest);
         if (asksExact && asksNearest) throw new SettingsException("cannot specify both -exact and -nearest");
+
+        // A local time with a Z would otherwise roll nothing back, and report success.
+        if (_rule == IfCompacted.FailUnlessNearest && !asksNearest && options.Timestamp > DateTimeOffset.UtcNow + ClockSkewMax)
+            throw new SettingsException($"-timestamp is in the future: it is {DateTime.UtcNow:s}Z now. Leave it out for the latest state");
         if (options.Timestamp is not null)
             return options with { IsExact = asksExact || (_rule == IfCompacted.FailUnlessNearest && !asksNearest) };
         return asksExact || asksNearest ? throw new SettingsException($"{(asksExact ? "-exact" : "-nearest")} needs -timestamp") : options;

@@ -120,7 +120,8 @@ public sealed class KeyUndoTests
         await node.ExpectAsync(0, "undo", undo);
 
         Assert.Equal("6001", await node.RunAsync("XLEN stream"));
-        Assert.Matches(@"^\d+ unchanged\n$", await node.ExpectAsync(0, "undo", undo));
+        await node.ExpectAsync(1, "undo", "--since", since, "--until", until, "--keys", "misspelt");
+        Assert.Matches(@"(?m)^\d+ unchanged\n\z", await node.ExpectAsync(0, "undo", undo));
         await node.RunAsync("XDEL stream 7000-1");
         string[] undone = await Contents.OfAsync([node.Port]);
         Contents.AssertEqual([.. expected.Where(IsNoStream)], [.. undone.Where(IsNoStream)]);

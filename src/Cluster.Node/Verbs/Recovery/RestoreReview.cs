@@ -30,6 +30,8 @@ internal sealed class RestoreReview(IfDifferent choice, bool isDryRun, Listing<P
 
     private bool _hasFailures;
 
+    public bool IsDryRun => isDryRun;
+
     public bool Replaces => choice == IfDifferent.Replace;
 
     /// <summary>Valid once every item is noted.</summary>

@@ -17,6 +17,10 @@ internal sealed record ForeignKey(Table Child, string[] From, string Parent, str
     public static List<ForeignKey> ReadAll(LocalDatabase database) =>
         [.. database.Tables.Where(table => table.Kind == TableKind.Ordinary).SelectMany(table => Read(database, table))];
 
+    /// <summary>Whether it can be followed between these versions of its tables.</summary>
+    public bool Links(Table parent, Table child) =>
+        Collations is not null && parent.Key.Length > 0 && parent.HasColumns(To) && child.HasColumns(From);
+
     /// <summary>Returns a row if the child with that key refers to a parent that does not exist.</summary>
     public Query IsOrphan(Table child, object?[] key)
     {
@@ -27,6 +31,10 @@ internal sealed record ForeignKey(Table Child, string[] From, string Parent, str
     /// <summary>Returns a row if a child refers to these values, and no parent has them.</summary>
     public Query HasOrphans(object?[] values) =>
         new($"SELECT 1 FROM {Quote(Child.Name)} AS c WHERE {Are("c", From, values)} AND {LacksParent} LIMIT 1", values);
+
+    /// <summary>Returns a row if more children than that refer to these values.</summary>
+    public Query HasMoreChildren(object?[] values, long count) => new(
+        $"SELECT 1 FROM {Quote(Child.Name)} AS c WHERE {Are("c", From, values)} LIMIT 1 OFFSET ?{values.Length + 1}", [.. values, count]);
 
     /// <summary>Returns the values to which the children of that parent refer.</summary>
     public Query ValuesOf(Table parent, object?[] key) =>

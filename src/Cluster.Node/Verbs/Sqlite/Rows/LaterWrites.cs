@@ -25,6 +25,13 @@ internal sealed class LaterWrites
 
     /// <param name="state">As the mistake left it.</param>
     public LaterWrites(IEnumerable<TableChanges> mistake, LocalDatabase state)
+        : this(mistake, changes => changes.Rows.Concat(changes.Parents), state)
+    {
+    }
+
+    /// <param name="watched">Chooses the rows of a table.</param>
+    /// <param name="state">Before the first sync that it is told of.</param>
+    public LaterWrites(IEnumerable<TableChanges> mistake, Func<TableChanges, IEnumerable<RowChange>> watched, LocalDatabase state)
     {
         state.Run("BEGIN");
         foreach (var changes in mistake)
@@ -34,7 +41,7 @@ internal sealed class LaterWrites
 
             // Only their deletion matters.
             _written.UnionWith(changes.Parents);
-            foreach (var change in changes.Rows.Concat(changes.Parents)) Watch(table, change, table.Current?.Find(state, change.Key));
+            foreach (var change in watched(changes)) Watch(table, change, table.Current?.Find(state, change.Key));
         }
 
         state.Run("COMMIT");

@@ -28,8 +28,9 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
     {
         var edit = EditOf(change);
         var relations = RelationsOf(change.Table);
-        var parents = ParentsOf(edit).Where(one => one.Parent.State == ChangeState.Pending && EditOf(one.Parent).Sets(one.Key.To));
-        List<RowChange> found = [.. parents.Select(one => one.Parent)];
+        var parents = ParentsOf(edit).Where(one => one.Parent.State == ChangeState.Pending);
+        List<RowChange> found = [.. parents.Where(one => Renews(EditOf(one.Parent), one.Key.To)).Select(one => one.Parent)];
+        foreach (var key in KeysTakenOver(edit)) found.AddRange(ChangedChildrenOf(edit, key));
         foreach (var key in relations.ToChildren.Where(key => edit.Drops(key.To))) found.AddRange(ChildrenOrSuccessor(edit, key));
         if (relations.HasUniqueIndex) found.AddRange(RivalsOf(edit));
         change.Predecessors.AddRange(found.Where(other => other.State == ChangeState.Pending && other != change));
@@ -43,9 +44,33 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
     [
         .. edits.Select(edit => new GroupStatement(edit.Differs(), Refusal.Overtaken)),
         .. edits.Select(edit => edit.Delete()).OfType<Query>().Select(query => new GroupStatement(query)),
+        .. edits.SelectMany(edit => KeysTakenOver(edit).Select(key => AdoptionCheckOf(edit, key))),
         .. edits.Select(edit => edit.Insert()).OfType<Query>().Select(query => new GroupStatement(query)),
         .. edits.SelectMany(ChecksOf),
     ];
+
+    /// <summary>Whether the row gets these values anew. If it is lost, it may be another row that has them now.</summary>
+    private static bool Renews(RowEdit edit, string[] columns) => edit.Change.IsLost || edit.Sets(columns);
+
+    /// <summary>The foreign keys by which a lost row would get the children of the row that it displaces.</summary>
+    private IEnumerable<ForeignKey> KeysTakenOver(RowEdit edit) =>
+        edit.Change is { IsLost: true, IsInPast: true, IsInLater: true, MayAdopt: false }
+            ? RelationsOf(edit.Change.Table).ToChildren.Where(key => !edit.Drops(key.To))
+            : [];
+
+    /// <summary>Runs while the group's rows are deleted. The only children that may be left then are those of the past.</summary>
+    private GroupStatement AdoptionCheckOf(RowEdit parent, ForeignKey key)
+    {
+        object?[] values = ValuesOf(parent, key);
+        long own = ChildTableOf(key) is { } children
+            ? copy.Rows(key.ChildrenWith(children.Past, values)).LongCount(child => children.IsAsInPast(child, past, copy))
+            : 0;
+        return new(key.HasMoreChildren(values, own), new($"another row has got its key, and a row of {key.Child} refers to that one"));
+    }
+
+    private IEnumerable<RowChange> ChangedChildrenOf(RowEdit parent, ForeignKey key) => ChildTableOf(key) is { } children
+        ? copy.Rows(key.ChildrenWith(children.Past, ValuesOf(parent, key))).Select(children.Find).OfType<RowChange>()
+        : [];
 
     private IEnumerable<GroupStatement> ChecksOf(RowEdit edit)
     {
@@ -62,14 +87,13 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
 
     private object?[] ValuesOf(RowEdit parent, ForeignKey key) => copy.First(key.ValuesOf(parent.Table, parent.Change.Key))!;
 
-    /// <summary>The changes of the rows to which this one referred in the past, and does not refer now.</summary>
+    /// <summary>The changes of the rows to which this one referred in the past, and may not refer now.</summary>
     private IEnumerable<(RowChange Parent, ForeignKey Key)> ParentsOf(RowEdit edit)
     {
         var child = edit.Change.Table.Past;
-        foreach (var key in RelationsOf(edit.Change.Table).ToParents.Where(key => edit.Sets(key.From)))
+        foreach (var key in RelationsOf(edit.Change.Table).ToParents.Where(key => Renews(edit, key.From)))
         {
-            if (key.Collations is null || ChangesOf(key.Parent) is not { } parents) continue;
-            if (!child.HasColumns(key.From) || !parents.Past.HasColumns(key.To)) continue;
+            if (ChangesOf(key.Parent) is not { } parents || !key.Links(parents.Past, child)) continue;
             if (past.First(key.ParentOf(parents.Past, child, edit.Change.Key)) is { } found && parents.Find(found) is { } parent)
                 yield return (parent, key);
         }
@@ -79,7 +103,7 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
     private IEnumerable<RowChange> ChildrenOrSuccessor(RowEdit edit, ForeignKey key)
     {
         object?[] values = ValuesOf(edit, key);
-        var children = ChangesOf(key.Child.Name) is { } changes && key.Child.Holds(changes.Past) ? changes : null;
+        var children = ChildTableOf(key);
         bool keepsChildren = false;
         foreach (var found in copy.Rows(key.ChildrenWith(children?.Past ?? key.Child, values)))
         {
@@ -117,6 +141,9 @@ internal sealed class RowConstraints(IReadOnlyList<TableChanges> tables, LocalDa
     }
 
     private TableChanges? ChangesOf(string table) => _tables.GetValueOrDefault(Table.Fold(table));
+
+    private TableChanges? ChildTableOf(ForeignKey key) =>
+        ChangesOf(key.Child.Name) is { } changes && key.Child.Holds(changes.Past) ? changes : null;
 
     private Relations RelationsOf(TableChanges changes)
     {

@@ -19,7 +19,7 @@ internal sealed class RowMistake
         var compared = before.Tables.Select(table => Compare(new(table, before, after), cancellation)).ToList();
         Tables = compared.FindAll(table => table.Changes.Rows.Count > 0 || table.IsDropped || table.Obstacle is not null);
         Changes = compared.ConvertAll(table => table.Changes);
-        foreach (var key in ForeignKey.ReadAll(before).Where(key => key.Collations is not null)) AddParents(key, before);
+        TableChanges.AddParents(Changes, ForeignKey.ReadAll(before), before);
         Created = [.. after.Tables.Where(table => before.Find(table.Name) is null)];
         var schema = after.ReadSchema();
         LostSchema = [.. before.ReadSchema().Except(schema)];
@@ -42,17 +42,6 @@ internal sealed class RowMistake
 
     /// <param name="row">Null if it is missing.</param>
     public bool IsAsLeft(RowChange change, Row? row) => SqlValues.Digest(row?.Values) == _left.GetValueOrDefault(change);
-
-    /// <summary>A row must not return to a parent that was deleted after the span, and whose key was used again.</summary>
-    private void AddParents(ForeignKey key, LocalDatabase before)
-    {
-        var children = Changes.Find(table => table.Past.Name == key.Child.Name)!;
-        if (Changes.Find(table => Table.IsSameName(table.Past.Name, key.Parent)) is not { Past.Key.Length: > 0 } parents) return;
-        foreach (var child in children.Rows)
-        {
-            if (before.First(key.ParentOf(parents.Past, children.Past, child.Key)) is { } parent) parents.AddParent(parent);
-        }
-    }
 
     private TableMistake Compare(TableComparison comparison, CancellationToken cancellation)
     {

@@ -39,6 +39,7 @@ internal sealed class RowRestore(RestoreReview review, LocalDatabase past, Local
         }
 
         foreach (var (table, reason) in restore._refused) job.Review.NoteFailure($"{table}", reason);
+        if (job.Review.IsDryRun && !returnsWhole) await restore.WriteAsync(target: null).ConfigureAwait(false);
         if (!job.Review.MayWrite()) return job.Review.Code;
         if (returnsWhole)
         {
@@ -100,7 +101,8 @@ internal sealed class RowRestore(RestoreReview review, LocalDatabase past, Local
         else _refused.Add((table, reason));
     }
 
-    private async Task WriteAsync(RunningDatabase target)
+    /// <param name="target">Null for a dry run.</param>
+    private async Task WriteAsync(RunningDatabase? target)
     {
         var writer = new RowWriter(past, copy, target, cancellation) { Finished = NoteOutcome };
         var sequences = past.ReadSequences();
@@ -112,7 +114,23 @@ internal sealed class RowRestore(RestoreReview review, LocalDatabase past, Local
             foreach (var change in changes.Rows) change.State = ChangeState.Blocked;
         }
 
-        await writer.WriteAsync(_tables).ConfigureAwait(false);
+        await writer.WriteAsync(WithParents()).ConfigureAwait(false);
+    }
+
+    /// <summary>Two states cannot tell an updated row from one that has reused a key, so each row counts as lost.</summary>
+    private List<TableChanges> WithParents()
+    {
+        var others = past.Tables.ExceptBy(_tables.Select(changes => changes.Past.Name), table => table.Name);
+        List<TableChanges> all = [.. _tables, .. others.Select(table => new TableChanges(table.KeyedFor(past)))];
+        TableChanges.AddParents(all, ForeignKey.ReadAll(copy), past);
+        foreach (var table in all)
+        {
+            table.Classify(table.Parents, past, copy);
+            foreach (var row in table.Rows.Concat(table.Parents)) row.IsLost = true;
+            foreach (var row in table.Rows) row.MayAdopt = review.Replaces;
+        }
+
+        return all;
     }
 
     private void NoteOutcome(RowChange change, Refusal? refusal)

@@ -23,14 +23,20 @@ internal sealed class RowUndo(
         string pastPath = Path.Combine(folder, "past.db");
         var archived = await ArchivedDatabase.RestoreAsync(job.Before, named.Database, pastPath, cancellation).ConfigureAwait(false);
         using var history = new ReplayedDatabase(pastPath, Path.Combine(folder, "history.db"));
-        using var past = new LocalDatabase(pastPath);
         using var syncs = await ArchivedSyncs.OpenAsync(job.Before, named.Database, archived.Head, history, folder, cancellation)
             .ConfigureAwait(false);
 
         await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
         var chosen = new TableChoice(named.Tables);
-        chosen.Check(past.Tables.Concat(history.State.Tables), named.Database, "at --since or --until");
-        var mistake = new RowMistake(past, history.State, cancellation);
+        RowMistake mistake;
+        using (var start = new LocalDatabase(pastPath))
+        {
+            chosen.Check(start.Tables.Concat(history.State.Tables), named.Database, "at --since or --until");
+            mistake = new(start, history.State, cancellation);
+        }
+
+        await MarkLostInSpanAsync(job, named.Database, archived, pastPath, mistake, cancellation).ConfigureAwait(false);
+        using var past = new LocalDatabase(pastPath);
         var later = new LaterWrites(mistake.Changes, history.State);
         history.Watcher = later;
         await syncs.AdvanceAsync(job.Present, cancellation).ConfigureAwait(false);
@@ -40,6 +46,26 @@ internal sealed class RowUndo(
         if (undo.ReturnsWhole()) await undo.FillAsync(target, pastPath, cancellation).ConfigureAwait(false);
         else await undo.WriteAsync(job.IsDryRun ? null : target, cancellation).ConfigureAwait(false);
         return job.Finish();
+    }
+
+    /// <summary>A row that was deleted, and whose key was used again, looks updated at the span's end. Only its syncs tell.</summary>
+    /// <param name="pastPath">It must not be open.</param>
+    private static async Task MarkLostInSpanAsync(
+        UndoJob job, string database, ArchivedDatabase archived, string pastPath, RowMistake mistake, CancellationToken cancellation)
+    {
+        if (!mistake.Changes.SelectMany(Updated).Any()) return;
+        string folder = Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(pastPath)!, "span")).FullName;
+        using (var span = new ReplayedDatabase(pastPath, Path.Combine(folder, "span.db")))
+        {
+            span.Watcher = new(mistake.Changes, Updated, span.State);
+            using var syncs = await ArchivedSyncs.OpenAsync(job.Before, database, archived.Head, span, folder, cancellation)
+                .ConfigureAwait(false);
+            await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
+        }
+
+        Directory.Delete(folder, recursive: true);
+
+        static IEnumerable<RowChange> Updated(TableChanges table) => table.Rows.Where(row => row.IsInPast && row.IsInLater);
     }
 
     private static UndoEffect EffectOf(RowChange change) =>
@@ -79,7 +105,7 @@ internal sealed class RowUndo(
             else job.Note(UndoEffect.Conflict, $"{table}", "the span has created or renamed it, and an undo drops no table");
         }
 
-        foreach (var table in mistake.Changes) Classify(table.Past, table.Parents.Where(parent => parent.IsLost));
+        foreach (var table in mistake.Changes) table.Classify(table.Parents.Where(parent => parent.IsLost), past, copy);
         await writer.WriteAsync(mistake.Changes).ConfigureAwait(false);
         foreach (var entry in mistake.LostSchema.Except(copy.ReadSchema()).Where(entry => chosen.Has(entry.Table)))
             job.Listing.Say($"the span has dropped or altered the {entry}, and its definition is not taken back");
@@ -129,7 +155,7 @@ internal sealed class RowUndo(
     private void LeaveAlone(TableMistake touched)
     {
         var table = touched.Table;
-        Classify(table, touched.Changes.Rows);
+        touched.Changes.Classify(touched.Changes.Rows, past, copy);
         var left = touched.Changes.Rows.FindAll(change => change.State == ChangeState.Blocked);
         var now = new TableComparison(table, past, copy);
         bool isBack = left.Count == 0 && !now.IsMissing && (touched.Obstacle is null || now.AreEqual());
@@ -139,14 +165,6 @@ internal sealed class RowUndo(
             : left.Count == 0 ? "changed"
             : $"removed {removed} and written {left.Count - removed} rows of";
         job.Listing.Say($"the span has also {deed} the {table}, perhaps by a cascade or a trigger. That stays unless --table names it");
-    }
-
-    /// <summary>For rows that are not written.</summary>
-    private void Classify(Table table, IEnumerable<RowChange> rows)
-    {
-        bool isComparable = copy.Find(table.Name)?.Holds(table) == true;
-        foreach (var change in rows)
-            change.State = isComparable && IsAsBefore(change, table.Find(copy, change.Key)) ? ChangeState.Done : ChangeState.Blocked;
     }
 
     private bool IsAsBefore(RowChange change, Row? row) =>

@@ -150,7 +150,7 @@ internal sealed class RowWriter(LocalDatabase past, LocalDatabase copy, RunningD
         public bool IsPending => Changes[0].State == ChangeState.Pending;
 
         public Refusal? Obstacle => LostParents.Find(parent => parent.State == ChangeState.Blocked) is { } lost
-            ? new($"its parent, {lost}, does not return")
+            ? new($"its parent, {lost}, does not return, so it could get a wrong one")
             : null;
     }
 }

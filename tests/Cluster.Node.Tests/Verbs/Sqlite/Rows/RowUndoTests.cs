@@ -19,6 +19,7 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
 
     private const string Schema = "SELECT sql FROM sqlite_master WHERE sql NOT NULL ORDER BY name";
     private const string NamesAndCodes = "SELECT name FROM customers UNION ALL SELECT code FROM orders";
+    private const string Owners = "SELECT name || code FROM orders JOIN customers ON customers.id = customer ORDER BY code";
 
     [Fact]
     public Task Later_writes_stay_even_if_they_leave_the_same_value_or_reuse_a_key() => Task.WhenAll(
@@ -49,6 +50,15 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
             "large", "CREATE TABLE t(id INTEGER PRIMARY KEY, v); INSERT INTO t VALUES(1, 'a'), (2, 'b')",
             "UPDATE t SET v = randomblob(700000)", ["UPDATE t SET v = randomblob(700000) WHERE id = 1"],
             "SELECT length(v) FROM t", "700000 1", "row t(id=1): it was written after the mistake"),
+        ReusedInSpanAsync("reused-unused", later: null, "Anna Bobb"),
+        ReusedInSpanAsync(
+            "reused-ordered", "INSERT INTO orders VALUES(9, 1, 'z')", "Bobb Evez",
+            "row customers(id=1): another row has got its key", "row orders(id=1): its parent, row customers(id=1),"),
+        ReusedInSpanAsync(
+            "reused-renamed", "UPDATE customers SET name = 'Eva'", "Bobb",
+            "row customers(id=1): it was written after", "row orders(id=1): its parent, row customers(id=1),"),
+        CheckAsync(
+            "updated-parent", Shop, "UPDATE customers SET name = 'x'", ["INSERT INTO orders VALUES(3, 1, 'c')"], Owners, "Anna Bobb Annc"),
         OvertakenAsync(),
         SchemaChangeAsync());
 
@@ -121,12 +131,24 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
         Assert.Equal(["x", "Bob"], await node.QueryAsync("moved", "SELECT name FROM customers"));
     }
 
+    /// <summary>Within the span, Eve gets the id of Ann and orders.</summary>
+    private Task ReusedInSpanAsync(string name, string? later, string expected, params string[] conflicts) => CheckAsync(
+        name, Shop, ["DELETE FROM customers", "INSERT INTO customers(name) VALUES('Eve')", "INSERT INTO orders VALUES(3, 1, 'e')"],
+        later is null ? [] : [later], Owners, expected, conflicts);
+
+    private Task CheckAsync(
+        string name, string start, string mistake, string[] later, string query, string expected, params string[] conflicts) =>
+        CheckAsync(name, start, [mistake], later, query, expected, conflicts);
+
     /// <param name="conflicts">The beginning of each line about a conflict.</param>
     private async Task CheckAsync(
-        string name, string start, string mistake, string[] later, string query, string expected, params string[] conflicts)
+        string name, string start, string[] mistake, string[] later, string query, string expected, params string[] conflicts)
     {
         await node.CreateAsync(name, start);
-        string[] span = await node.SpanOfAsync(() => node.RunAsync(name, mistake));
+        string[] span = await node.SpanOfAsync(async () =>
+        {
+            foreach (string sql in mistake) await node.RunAsync(name, sql);
+        });
         foreach (string sql in later) await node.RunAsync(name, sql);
         var undo = (await node.UndoAsync(name, span)).Expect(conflicts.Length > 0 ? 1 : 0, conflicts);
         Assert.True(conflicts.Length == undo.Items("conflict").Length, $"{name}: {undo}");

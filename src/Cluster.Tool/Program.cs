@@ -1,1 +1,8 @@
-return await Cluster.Node.EntryPoint.Main(args);
+using Cluster.Node;
+
+namespace Cluster.Tool;
+
+internal static class Program
+{
+    private static Task<int> Main(string[] args) => EntryPoint.Main(args);
+}

@@ -90,7 +90,10 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
         return replies[0]["id"].ToInt64();
     }
 
-    /// <summary>Builds an index unless it exists. Returns whether it was built.</summary>
+    /// <summary>
+    /// Builds an index unless it exists. Returns whether it was built. It reads all documents, and fails if one has a member of the index
+    /// in another form than the class.
+    /// </summary>
     /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
     /// <param name="unique">
     /// Refuse two objects with equal values. As in SQL, a null equals nothing. Documents that are older than a member may share its value.
@@ -140,15 +143,13 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     }
 
     /// <summary>
-    /// An index on a field inside a member has null for a value of another form, such as a DateTime for a DateTimeOffset. No query
-    /// through it would meet those documents, so they are looked for before it is built.
+    /// An index has a value of another form, such as a DateTime for a DateOnly, outside the ranges that its queries read. None would
+    /// meet those documents, so they are looked for here. An index that exists may be from an older class.
     /// </summary>
     private async Task CheckFormsAsync(Expression<Func<T, object?>> members, CancellationToken cancellation)
     {
-        BsonDocument[] checks = [.. IndexedBy(members).Where(member => member.FullSteps.Length > 1).Select(member => member.FormCheck)];
-        if (checks is [] || await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is not { } status) return;
-        string fields = Fields(members)["fields"].AsString;
-        if (Replies.Decode<BucketStatus>(status).Indexes.Any(index => index.Fields == fields)) return;
+        BsonDocument[] checks = [.. IndexedBy(members).Where(member => !member.IsKey).Select(member => member.FormCheck)];
+        if (Array.TrueForAll(checks, check => check.ElementCount == 0)) return;
         await Handle.ReadOneAsync("count", CommandArguments.Query(new BucketQuery().And(checks)), cancellation).ConfigureAwait(false);
     }
 

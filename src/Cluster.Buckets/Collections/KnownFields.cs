@@ -25,6 +25,7 @@ internal sealed class KnownFields
         _members = owner.Members.ToDictionary(member => member.Name);
         _onlyRead = [.. properties.Where(IsRead).Select(property => property.Name).Except(_members.Keys)];
         _hasExtensionData = properties.Any(property => property.IsExtensionData);
+        DependsOnOrder = LoadingCode.DependsOnOrder(owner.Contract);
         Spellings =
         [
             .. from member in owner.Members
@@ -35,6 +36,9 @@ internal sealed class KnownFields
     }
 
     public Type Type { get; }
+
+    /// <inheritdoc cref="LoadingCode.DependsOnOrder"/>
+    public bool DependsOnOrder { get; }
 
     /// <summary>The members that another version of the class may store under a second name, such as Mail for mail.</summary>
     public (StoredMember Member, string Other)[] Spellings { get; }

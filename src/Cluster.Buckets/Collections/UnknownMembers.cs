@@ -82,11 +82,31 @@ internal static class UnknownMembers
                 continue;
             }
 
+            // The store cannot tell whether a converter reads the former field, so queries need the value under its own name.
+            if (isLoaded && member.IsOpaque)
+            {
+                merged.Remove(other);
+                continue;
+            }
+
             merged[other] = isLoaded ? Merge(member, stored[other], own, Below(path, other)) : stored[other];
             merged.Remove(member.Name);
         }
 
-        return merged;
+        return merged.ElementCount == written.ElementCount || known.DependsOnOrder ? merged : WithChangesLast(known, stored, merged);
+    }
+
+    /// <summary>
+    /// A newer class may load a known and an unknown field into one member, as after a rename. The later field wins there. So the members
+    /// that the application has changed go last, those that only have their default go first, and all others keep their order.
+    /// </summary>
+    private static BsonDocument WithChangesLast(KnownFields known, BsonDocument stored, BsonDocument merged)
+    {
+        return new(merged.OrderBy(field => IsChanged(field) ? int.MaxValue : Math.Max(0, stored.IndexOfName(field.Name))));
+
+        bool IsChanged(BsonElement field) => known.Member(field.Name) is { } member && (stored.TryGetValue(field.Name, out var before)
+            ? before != field.Value
+            : !field.Value.IsBsonNull && field.Value != member.Default());
     }
 
     /// <summary>Elements have no identity, so only a list that still begins with the stored elements can keep their fields.</summary>

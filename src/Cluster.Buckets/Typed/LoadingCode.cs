@@ -12,12 +12,17 @@ internal static class LoadingCode
     private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     /// <summary>Whether its load runs an accessor, constructor or callback of the application, or adds to an initial value.</summary>
-    public static bool Runs(JsonTypeInfo type, JsonPropertyInfo member) =>
-        HasAccessorCode(member) || MayChange(type, member) || type.OnDeserialized is not null
-        || (IsParameter(member) && type.Type.GetMethod("PrintMembers", Own) is null); // no record
+    public static bool Runs(JsonTypeInfo type, JsonPropertyInfo member) => HasCode(type, member) || IsWrittenParameter(type, member);
 
-    /// <summary>Whether the load of an object runs any such code.</summary>
-    public static bool RunsIn(JsonTypeInfo type) => type.Properties.Any(member => IsLoaded(member) && Runs(type, member));
+    /// <summary>Whether the load of an object runs any such code, apart from a constructor that only stores its parameters.</summary>
+    public static bool RunsIn(JsonTypeInfo type) => type.Properties.Where(IsLoaded).Any(member => HasCode(type, member)
+        || (IsWrittenParameter(type, member) && !(type.ConstructorAttributeProvider is ConstructorInfo own && OnlyStores(own))));
+
+    /// <summary>Whether the setter of a stored member uses another field, so that the order of a document's fields matters.</summary>
+    public static bool DependsOnOrder(JsonTypeInfo type) => type.Properties.Where(Contracts.IsStored).Where(HasAccessorCode)
+        .Select(member => (member.AttributeProvider as PropertyInfo)?.SetMethod).OfType<MethodInfo>()
+        .Any(setter => MethodCode.ReachedFrom([setter], type.Type).Select(step => step.Member).OfType<FieldInfo>()
+            .Where(field => !field.IsStatic).Distinct().Count() > 1);
 
     /// <summary>False if the member is known to get the stored value itself, and to return it.</summary>
     public static bool MayChange(JsonTypeInfo type, JsonPropertyInfo member) =>
@@ -47,6 +52,26 @@ internal static class LoadingCode
         return code.Zip(code.Skip(1)).Where(pair => pair.First.LoadsArgument(0)).Select(pair => pair.Second.Member)
             .OfType<MemberInfo>().Distinct().Count() > 1;
     }
+
+    private static bool HasCode(JsonTypeInfo type, JsonPropertyInfo member) =>
+        HasAccessorCode(member) || MayChange(type, member) || type.OnDeserialized is not null;
+
+    private static bool IsWrittenParameter(JsonTypeInfo type, JsonPropertyInfo member) =>
+        IsParameter(member) && type.Type.GetMethod("PrintMembers", Own) is null; // no record
+
+    /// <summary>Whether it can neither reject nor compute with a parameter. An initializer such as an empty list takes none.</summary>
+    private static bool OnlyStores(MethodBase constructor) => MethodCode.Of(constructor).TrueForAll(step => step.Member switch
+    {
+        MethodBase next when IsChained(step, constructor) => OnlyStores(next),
+        MethodBase called when ExpressionValues.IsOfFramework(called.DeclaringType) =>
+            called.GetParameters() is [] && (called.IsStatic || called.IsConstructor),
+        MethodBase called => called.IsSpecialName && IsGenerated(called),
+        _ => !step.IsBranch && !step.IsArithmetic && step.Code != OpCodes.Throw,
+    });
+
+    /// <summary>Whether it is the call <c>base(…)</c> or <c>this(…)</c> of that method.</summary>
+    private static bool IsChained(Instruction step, MethodBase method) => method.IsConstructor && step.Code == OpCodes.Call
+        && step.Member is ConstructorInfo next && next != method && next.DeclaringType!.IsAssignableFrom(method.DeclaringType);
 
     private static bool IsLoaded(JsonPropertyInfo member) => member.Set is not null || member.AssociatedParameter is not null
         || Contracts.IsStored(member);
@@ -89,15 +114,32 @@ internal static class LoadingCode
     private static bool AlwaysStores(JsonTypeInfo type, MethodBase method, int argument, params MemberInfo?[] targets)
     {
         var code = WithoutNullChecks(MethodCode.Of(method));
-        var stores = code.Index().Where(step => targets.Any(step.Item.Names)).ToList();
-        if (stores is not [(>= 2 and var at, var store)] || !code[at - 2].LoadsArgument(0) || !code[at - 1].LoadsArgument(argument))
-            return false;
-        return !code.Exists(step => (step.IsBranch && step.Offset < store.Offset && step.Number > code[at - 2].Offset)
-            || (step.Code == OpCodes.Ret && step.Offset < store.Offset)
-            || ((step.Code == OpCodes.Starg_S || step.Code == OpCodes.Starg) && step.Number == argument)
+        bool mayInterfere = code.Exists(step => ((step.Code == OpCodes.Starg_S || step.Code == OpCodes.Starg) && step.Number == argument)
             || (step is { IsCall: true, Member: MethodInfo { IsStatic: false } called } && !IsGenerated(called)
                 && called.DeclaringType != typeof(object) && called.DeclaringType!.IsAssignableFrom(type.Type)));
+        if (mayInterfere) return false;
+        var stores = code.Index().Where(step => targets.Any(step.Item.Names)).ToList();
+        if (stores is not [])
+        {
+            return stores is [(>= 2 and var at, _)] && code[at - 2].LoadsArgument(0) && code[at - 1].LoadsArgument(argument)
+                && AlwaysRuns(code, at - 2, at);
+        }
+
+        int call = code.FindIndex(step => IsChained(step, method));
+        if (call < 0 || code[call].Member is not MethodBase next) return false;
+        // From the last argument backwards, as long as each is one instruction.
+        for (int position = next.GetParameters().Length, load = call - 1; position > 0 && IsOneValue(code[load]); position--, load--)
+            if (code[load].LoadsArgument(argument) && AlwaysRuns(code, load, call) && AlwaysStores(type, next, position, targets))
+                return true;
+        return false;
     }
+
+    private static bool IsOneValue(Instruction step) =>
+        step.Code.StackBehaviourPop == StackBehaviour.Pop0 && step.Code.StackBehaviourPush != StackBehaviour.Push0;
+
+    /// <summary>Whether a method that does not throw runs all instructions between these two positions.</summary>
+    private static bool AlwaysRuns(List<Instruction> code, int first, int last) =>
+        !code.Take(last).Any(step => step.Code == OpCodes.Ret || (step.IsBranch && step.Number > code[first].Offset));
 
     /// <summary>Removes each <c>?? throw …</c>, which leaves its value as it is.</summary>
     private static List<Instruction> WithoutNullChecks(List<Instruction> code)

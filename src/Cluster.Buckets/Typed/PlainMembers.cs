@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets.Typed;
 
@@ -16,18 +18,41 @@ internal static class PlainMembers
     /// <summary>The methods of the framework that an equality may call and still be that of its one field.</summary>
     private static readonly string[] EqualityMethods = ["Equals", "op_Equality", "op_Inequality", "get_Default", "GetType"];
 
+    private static readonly Type[] IdTypes = [typeof(string), typeof(Guid), typeof(ObjectId)];
+
     private static readonly ConcurrentDictionary<(Type Owner, string Name), bool> Members = [];
     private static readonly ConcurrentDictionary<Type, bool> Equalities = [];
 
     /// <summary>Whether this place is plain, and all places around it. The id always counts as plain, as it does for a lookup.</summary>
-    public static bool IsPlain(StoredMember place) =>
+    public static bool IsPlain(StoredMember place) => KeepsItsValue(place) && (place.IsKey || !IsConverted(place));
+
+    /// <summary>Whether the classes around this place return the value that its converter has read.</summary>
+    public static bool KeepsItsValue(StoredMember place) =>
         (place.Property is null || place.IsKey || Members.GetOrAdd((place.Parent!.ValueType, place.Name), _ => IsPlainInAllKinds(place)))
-        && ((place.Parent ?? place.List) is not { } outer || IsPlain(outer));
+        && ((place.Parent ?? place.List) is not { } outer || KeepsItsValue(outer));
 
     /// <summary>Whether two values of a type are equal only if all their data is.</summary>
     public static bool HasPlainEquality(Type type) => Equalities.GetOrAdd(type, static type => HasPlainEquality(type, []));
 
     public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : [.. FieldsOf(type.BaseType), .. type.GetFields(Own)];
+
+    /// <summary>An application's converter may read any stored value as any other, unless it is that of a typed id.</summary>
+    private static bool IsConverted(StoredMember place)
+    {
+        // A list may hold itself.
+        for (int depth = 0; depth < RawBson.DepthMax && place.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary; depth++)
+            place = place.Element;
+        if (!place.HasOwnConverter || IsTypedId(place.ValueType)) return false;
+        return place.Property?.CustomConverter is null
+            || (MemberRules.AttributeOf<JsonConverterAttribute>(place.Property) is { } given && !IsBuiltIn(given.ConverterType));
+    }
+
+    /// <summary>A subclass of the converter for the names of enums can only choose its options.</summary>
+    private static bool IsBuiltIn(Type? converter) => converter is not null
+        && ((converter.Assembly == typeof(JsonConverter).Assembly && !converter.IsAbstract) || IsBuiltIn(converter.BaseType));
+
+    private static bool IsTypedId(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
+        && FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || IdTypes.Contains(value));
 
     private static bool IsPlainInAllKinds(StoredMember place) => Initializers.KindsOf(place.Parent!.Contract).TrueForAll(kind =>
         kind.Properties.FirstOrDefault(own => own.Name == place.Name) is not { } member

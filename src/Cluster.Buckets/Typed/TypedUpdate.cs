@@ -29,8 +29,8 @@ internal sealed class TypedUpdate(StoredMember root)
     public string? RandomRefusal { get; private set; }
 
     /// <summary>Whether code of the application has a say in a value that the update reads, compares or writes.</summary>
-    public bool NeedsObjects => _removed is not [] || _changed.Exists(HasCode)
-        || !_read.Concat(_changed).All(PlainMembers.IsPlain) || _read.Exists(member => member.IsSet);
+    public bool NeedsObjects => _removed is not [] || _changed.Exists(HasCode) || !_changed.TrueForAll(PlainMembers.KeepsItsValue)
+        || !_read.TrueForAll(PlainMembers.IsPlain) || _read.Exists(member => member.IsSet);
 
     private IEnumerable<BsonDocument> CastChecks => _changed.SelectMany(member => member.CheckCasts()).Distinct();
 
@@ -83,7 +83,8 @@ internal sealed class TypedUpdate(StoredMember root)
     {
         var list = List(place);
         if (list.Element.Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
-        if (!PlainMembers.HasPlainEquality(list.Element.Type)) _removed.Add((list, [.. items.Cast<object?>()]));
+        if (!PlainMembers.HasPlainEquality(list.Element.Type) || !PlainMembers.IsPlain(list.Element))
+            _removed.Add((list, [.. items.Cast<object?>()]));
         var element = list.Element.Compared;
         var values = new EqualForms(element, place.Body).Of(items.Cast<object?>());
         if (!element.IsTimeField) Put("$pullAll", list, values);

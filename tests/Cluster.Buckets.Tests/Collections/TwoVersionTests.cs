@@ -247,6 +247,8 @@ public sealed class TwoVersionTests : StoreTest
         Assert.Equal([key, Guid.Empty], (await references.ToListAsync()).Select(own => own.Value.Key));
         await AssertAsLinqAsync(references, own => own.Value == new Reference(key));
         await FailsAsync(BucketError.InvalidInput, () => references.Where(own => own.Value == default).CountAsync());
+        foreach (var own in await references.ToListAsync()) await references.ReplaceAsync(own);
+        await AssertAsLinqAsync(references, own => own.Value == default, own => own.Value == new Reference(key));
     }
 
     [Fact]

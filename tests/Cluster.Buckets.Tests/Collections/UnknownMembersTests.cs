@@ -29,7 +29,7 @@ public sealed class UnknownMembersTests : StoreTest
     {
         await New.InsertAsync(Sample());
         await Old.ReplaceAsync(new(1, null, null, [], []));
-        var expected = BsonDocument.Parse("{_id: 1, mail: null, home: null, lines: [], byName: {}, blocked: true}");
+        var expected = BsonDocument.Parse("{_id: 1, blocked: true, mail: null, home: null, lines: [], byName: {}}");
         Assert.Equal(expected, (await Old.GetRawAsync(1))!.Document);
     }
 
@@ -68,6 +68,38 @@ public sealed class UnknownMembersTests : StoreTest
         var renamed = Store.Collection<Renamed>("c");
         await renamed.ReplaceAsync(new() { Id = 1, Address = "bo" });
         Assert.Equal(["_id", "address"], (await renamed.GetRawAsync(1))!.Document.Names);
+    }
+
+    [Fact]
+    public async Task An_old_name_wins_the_load_only_if_the_older_class_has_changed_it()
+    {
+        var (users, renamed) = (Store.Collection<User>("c"), Store.Collection<Renamed>("c"));
+        await renamed.InsertAsync(new() { Id = 1, Address = "ada" });
+        await AssertKeptAsync("ada");
+        await users.ReplaceAsync(new(1, "bo"));
+        await AssertKeptAsync("bo");
+        await renamed.UpdateAllAsync(u => u.Set(user => user.Address, "cy"));
+        await AssertKeptAsync("cy");
+        await renamed.ReplaceAsync((await renamed.GetAsync(1))!);
+        await users.ReplaceAsync(new(1, "di"));
+        await AssertKeptAsync("di");
+
+        async Task AssertKeptAsync(string address)
+        {
+            Assert.Equal(address, (await renamed.GetAsync(1))!.Address);
+            await users.ReplaceAsync((await users.GetAsync(1))!);
+            Assert.Equal(address, (await renamed.GetAsync(1))!.Address);
+        }
+    }
+
+    [Fact]
+    public async Task A_replace_keeps_the_order_that_the_setters_of_its_class_need()
+    {
+        var stocks = Store.Collection<Stock>("c");
+        await stocks.InsertAsync(new() { Id = 1 });
+        await stocks.ReplaceRawAsync(BsonDocument.Parse("{_id: 1, count: 5, reserved: 3, note: 'a'}"));
+        await stocks.ReplaceAsync(new() { Id = 1, Count = 4, Reserved = 3 });
+        Assert.Equal(4, (await stocks.GetAsync(1))!.Count);
     }
 
     [Fact]
@@ -189,6 +221,15 @@ public sealed class UnknownMembersTests : StoreTest
     {
         [JsonExtensionData]
         public Dictionary<string, JsonElement>? Rest { get; init; }
+    }
+
+    private sealed class Stock
+    {
+        public int Id { get; set; }
+
+        public int Count { get; set; }
+
+        public int Reserved { get; set => field = value <= Count ? value : throw new InvalidOperationException("more than the count"); }
     }
 
     private sealed class Renamed

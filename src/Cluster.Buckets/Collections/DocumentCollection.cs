@@ -91,8 +91,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     }
 
     /// <summary>
-    /// Builds an index unless it exists. Returns whether it was built. It reads all documents, and fails if one has a member of the index
-    /// in another form than the class.
+    /// Builds an index unless it exists. Returns whether it was built. It fails if a document has a member of a new index in another form
+    /// than the class.
     /// </summary>
     /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
     /// <param name="unique">
@@ -144,12 +144,15 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
 
     /// <summary>
     /// An index has a value of another form, such as a DateTime for a DateOnly, outside the ranges that its queries read. None would
-    /// meet those documents, so they are looked for here. An index that exists may be from an older class.
+    /// meet those documents, so they are looked for before it is built. Each start calls this, so an index that exists reads nothing.
     /// </summary>
     private async Task CheckFormsAsync(Expression<Func<T, object?>> members, CancellationToken cancellation)
     {
         BsonDocument[] checks = [.. IndexedBy(members).Where(member => !member.IsKey).Select(member => member.FormCheck)];
         if (Array.TrueForAll(checks, check => check.ElementCount == 0)) return;
+        if (await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is not { } status) return;
+        string fields = Fields(members)["fields"].AsString;
+        if (Replies.Decode<BucketStatus>(status).Indexes.Any(index => index.Fields == fields)) return;
         await Handle.ReadOneAsync("count", CommandArguments.Query(new BucketQuery().And(checks)), cancellation).ConfigureAwait(false);
     }
 

@@ -135,15 +135,13 @@ public sealed class SelectionTests : StoreTest
     }
 
     [Fact]
-    public async Task An_index_on_a_member_of_another_form_is_refused_also_if_it_exists()
+    public async Task An_index_on_a_member_of_another_form_is_refused()
     {
         await Of<DateTime>().InsertAsync(new(1, DateTime.UnixEpoch));
         await FailsAsync(BucketError.InvalidInput, () => Of<DateOnly>().EnsureIndexAsync(box => box.Value));
         await Of<DateOnly>().ReplaceAsync(new(1, DateOnly.MaxValue));
         Assert.True(await Of<DateOnly>().EnsureIndexAsync(box => box.Value));
         Assert.False(await Of<DateOnly>().EnsureIndexAsync(box => box.Value));
-        await Of<DateTime>().InsertAsync(new(2, DateTime.UnixEpoch));
-        await FailsAsync(BucketError.InvalidInput, () => Of<DateOnly>().EnsureIndexAsync(box => box.Value));
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Cluster.Commands.Execution;
-using Cluster.Platform.Diagnostics;
 using Cluster.Platform;
 using Cluster.Replication;
 using Cluster.Server;

@@ -49,19 +49,25 @@ internal ref struct EventChanges(Keyspace keys)
 
     /// <summary>
     /// C89: imports events of one id into an open partition, if the id's oldest event or its highest number is as the caller has seen it.
-    /// Replies with 0 if not, and also if it would remove an event that a snapshot includes.
+    /// Replies with 0 if not, and also if it would remove an event that a snapshot includes. KEEP and DROP instead require the
+    /// highest number, and the token of the newest snapshot. DROP removes that snapshot in the same record.
     /// </summary>
     public static void Amend(ref CommandCall call)
     {
-        const int firstEvent = 4;
+        bool drops = call[2].SequenceEqual("DROP"u8), namesSnapshot = drops || call[2].SequenceEqual("KEEP"u8);
+        int firstEvent = namesSnapshot ? 5 : 4;
         var clock = new StoredNumber(call.Keys, JournalKeys.Clock);
         var changes = new EventChanges(call.Keys) { _time = clock.Read(call[1]) };
-        bool mayRun = changes.IsAsSeen(ref call, call[firstEvent]) && !changes.RemovesFromSnapshot(ref call, firstEvent);
+        var id = call[firstEvent];
+        long snapshot = namesSnapshot ? SnapshotCommands.NewestWith(ref call, id, token: call.Number(4, least: 1)) : -1;
+        bool mayRun = changes.IsAsSeen(ref call, id, isHighest: namesSnapshot || call[2].SequenceEqual("HIGHEST"u8))
+            && (namesSnapshot ? snapshot >= 0 : !changes.RemovesFromSnapshot(ref call, firstEvent));
         call.Reply.Integer(mayRun ? 1 : 0);
         if (!mayRun) return;
+        if (drops) SnapshotCommands.TryDrop(ref call, id, snapshot, token: call.Number(4));
         for (int at = firstEvent; at < call.Count;)
         {
-            if (!call[at].SequenceEqual(call[firstEvent])) throw new CommandLimitException("ERR the events must have one persistence id");
+            if (!call[at].SequenceEqual(id)) throw new CommandLimitException("ERR the events must have one persistence id");
             changes.ImportOne(ref call, ref at);
         }
 
@@ -98,11 +104,11 @@ internal ref struct EventChanges(Keyspace keys)
     }
 
     /// <summary>An id without events has the number after its highest as its oldest. An unfinished deletion fails that condition.</summary>
-    private bool IsAsSeen(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id)
+    private bool IsAsSeen(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, bool isHighest)
     {
         _events.Open(call[1], JournalKeys.Events, id);
-        if (call[2].SequenceEqual("HIGHEST"u8)) return _events.Last == call.Number(3);
-        if (!call[2].SequenceEqual("OLDEST"u8)) throw new CommandLimitException("ERR the condition is OLDEST or HIGHEST");
+        if (isHighest) return _events.Last == call.Number(3);
+        if (!call[2].SequenceEqual("OLDEST"u8)) throw new CommandLimitException("ERR the condition is OLDEST, HIGHEST, KEEP or DROP");
         long through = _events.Read(0, long.MaxValue, _found, bytes: 1), oldest = _found.Length > 0 ? through : _events.Last + 1;
         return oldest == call.Number(3) && new StoredNumber(keys, JournalKeys.Deletion).Read(call[1], id) == 0;
     }

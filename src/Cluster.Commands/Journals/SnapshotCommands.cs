@@ -28,8 +28,8 @@ internal static class SnapshotCommands
         call.Reply.Ok();
         if (part < received) return;
 
-        if (part == 0) Discard(ref call, upload);
-        staged.Put(KeyOfPart(ref call, token, part), call[8]);
+        if (part == 0) Discard(ref call, call[2], upload);
+        staged.Put(KeyOfPart(ref call, call[2], token, part), call[8]);
         buffer.Clear();
         buffer.AppendVarint(token);
         buffer.AppendVarint(part + 1);
@@ -40,7 +40,7 @@ internal static class SnapshotCommands
             return;
         }
 
-        Discard(ref call, replaced);
+        Discard(ref call, call[2], replaced);
         list.Set(number, buffer.Span);
         list.Save();
         // The token outlives its snapshot, because a repetition may arrive at any time.
@@ -74,33 +74,51 @@ internal static class SnapshotCommands
     public static void Load(ref CommandCall call)
     {
         var part = call.Keys.RentBuffer();
-        if (call.Keys.Staged.TryRead(KeyOfPart(ref call, call.Number(3), call.Number(4)), part)) call.Reply.Bulk(part.Span);
+        if (call.Keys.Staged.TryRead(KeyOfPart(ref call, call[2], call.Number(3), call.Number(4)), part)) call.Reply.Bulk(part.Span);
         else call.Reply.Nil();
     }
 
     /// <summary>The token keeps a late repetition from dropping a newer snapshot with the same number.</summary>
     public static void Drop(ref CommandCall call)
     {
-        long number = call.Number(3), token = call.Number(4, least: 1);
+        bool isDropped = TryDrop(ref call, call[2], call.Number(3), call.Number(4, least: 1));
+        call.Reply.Integer(isDropped ? 1 : 0);
+    }
+
+    public static bool TryDrop(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, long number, long token)
+    {
         var list = new Series(call.Keys);
-        list.Open(call[1], JournalKeys.Snapshots, call[2]);
+        list.Open(call[1], JournalKeys.Snapshots, id);
         var parts = list.TryFind(number, call.Keys.RentBuffer(), out var value) ? Parts.Read(value) : default;
-        call.Reply.Integer(parts.Token == token ? 1 : 0);
-        if (parts.Token != token) return;
-        Discard(ref call, parts);
+        if (parts.Token != token) return false;
+        Discard(ref call, id, parts);
         list.Remove(number);
         list.Save();
+        return true;
     }
 
-    private static void Discard(ref CommandCall call, Parts parts)
+    /// <summary>The number of the id's newest snapshot if that has the token, and else -1.</summary>
+    public static long NewestWith(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, long token)
     {
-        for (long part = 0; part < parts.Count; part++) call.Keys.Staged.Delete(KeyOfPart(ref call, parts.Token, part));
+        var list = new Series(call.Keys);
+        list.Open(call[1], JournalKeys.Snapshots, id);
+        var page = call.Keys.RentBuffer();
+        list.ReadBack(long.MaxValue, page);
+        if (page.Length == 0) return -1;
+        var newest = SeriesEntry.At(page.Span, 0);
+        while (newest.End < page.Length) newest = SeriesEntry.At(page.Span, newest.End);
+        return Parts.Read(newest.ValueIn(page)).Token == token ? newest.Number : -1;
     }
 
-    private static ReadOnlySpan<byte> KeyOfPart(scoped ref CommandCall call, long token, long part)
+    private static void Discard(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, Parts parts)
+    {
+        for (long part = 0; part < parts.Count; part++) call.Keys.Staged.Delete(KeyOfPart(ref call, id, parts.Token, part));
+    }
+
+    private static ReadOnlySpan<byte> KeyOfPart(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, long token, long part)
     {
         var key = call.Keys.Scratch;
-        JournalKeys.Of(call[1], JournalKeys.Part, call[2], key);
+        JournalKeys.Of(call[1], JournalKeys.Part, id, key);
         key.AppendVarint(token);
         key.AppendVarint(part);
         return key.Span;

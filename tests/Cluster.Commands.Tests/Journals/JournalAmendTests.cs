@@ -58,6 +58,22 @@ public class JournalAmendTests
     }
 
     [Fact]
+    public void Events_and_their_snapshot_go_only_while_that_is_the_newest_and_the_actor_has_not_persisted()
+    {
+        _keys.Run("journal.append p 0 a 2 1 0 kept 2 0 wrong");
+        _keys.Run("journal.save p a 1 10 0 0 1 earlier");
+        _keys.Run("journal.save p a 2 11 0 0 1 state");
+        Assert.Equal(":0", _keys.Run("journal.amend p KEEP 2 10 a 0 2 0  a 0 3 0 "));
+        Assert.Equal(":1", _keys.Run("journal.amend p KEEP 2 11 a 0 2 0  a 0 3 0 "));
+        Assert.Equal(":0", _keys.Run("journal.amend p DROP 2 11 a 0 3 0 "));
+        Assert.Contains("state", _keys.Run("journal.load p a 11 0"));
+        Assert.Equal(":1", _keys.Run("journal.amend p DROP 3 11 a 0 4 0 "));
+        Assert.DoesNotContain("state", _keys.Run("journal.load p a 11 0"));
+        Assert.Contains("earlier", _keys.Run("journal.load p a 10 0"));
+        Assert.StartsWith("*2 :0 ", _keys.Run("journal.append p 0 a NEXT 1 4 0 stale"));
+    }
+
+    [Fact]
     public void A_snapshot_returns_only_where_there_is_none_and_the_actor_has_not_begun_again()
     {
         Assert.Equal("+OK", _keys.Run("journal.savenx p a 5 11 0 0 1 old 0"));

@@ -10,7 +10,7 @@ namespace Cluster.Scenarios.Undo;
 [Trait("Tier", "2")]
 public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<ArchivedNode>, IDisposable
 {
-    private const string Drop = "{command: 'drop-collection'}";
+    private const string Drop = "{command: 'drop-collection'}", DeleteExpired = "{command: 'delete-expired'}";
 
     private readonly List<Shelf> _shelves = [];
 
@@ -55,7 +55,7 @@ public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<Arc
         });
         await busy.RunAsync(Put(3000, "k: 3001"), Put(2999, "k: -1"), Put(2999, "k: 3000"));
         await dropped.RunAsync(Drop);
-        await own.RunAsync("{command: 'delete-expired'}");
+        await own.RunAsync(DeleteExpired);
 
         // More changes than the bucket retains, in a transaction of several parts. A vacuum then replaces its log.
         await busy.RunAsync([.. Enumerable.Range(5000, 6000).Select(id => Put(id, $"noise: '{RandomNumberGenerator.GetHexString(900)}'"))]);
@@ -73,6 +73,7 @@ public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<Arc
 
         (await node.RunAsync([.. undo, "--bucket", "own"])).Is(0);
         Assert.Equal(before, await own.ReadAsync());
+        await Task.WhenAll(CheckShortenedExpiryAsync(), CheckLengthenedExpiryAsync());
     }
 
     [Fact]
@@ -114,11 +115,67 @@ public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<Arc
             .Is(1, "different expiry of at", "expired document 1", "missing document 2");
         (await node.RunAsync([.. restore, "sessions", "--only-missing"])).Is(0, "different expiry of at");
         Assert.Equal([2, 3], (await sessions.ReadAsync()).Keys);
+        await CheckRestoreUnderOtherIndexesAsync();
     }
 
     private static async Task<long> SequenceAsync(Shelf shelf) => (await shelf.StatusAsync())!["sequence"].ToInt64();
 
     private static async Task<string> WhoAsync(Shelf shelf) => string.Join(' ', (await shelf.ReadAsync()).Values.Select(one => one["who"]));
+
+    private static string Expiry(int seconds) => $"{{command: 'set-expiry', field: 'at', seconds: {seconds}}}";
+
+    private static string Dated(int id, int hoursAgo) => Put(id, $"at: {new BsonDateTime(DateTime.UtcNow.AddHours(-hoursAgo)).ToJson()}");
+
+    /// <summary>Document 1 is written again, 2 is new, 3 would have expired anyway, and the application deletes 4 and 5.</summary>
+    private async Task CheckShortenedExpiryAsync()
+    {
+        var shelf = Open("shortened", null);
+        await shelf.RunAsync(Expiry(86400), Dated(1, hoursAgo: 0));
+        string[] undo = [.. await UndoOfAsync(() => shelf.RunAsync(Expiry(1800))), "--bucket", "shortened"];
+        await shelf.RunAsync(Dated(1, hoursAgo: 1), Dated(2, hoursAgo: 1), Dated(3, hoursAgo: 30), Dated(4, hoursAgo: 0));
+        await shelf.RunAsync(Delete(4), DeleteExpired);
+
+        // The expiry deletes one more after the undo has read the archive. Its second request for the status comes after that.
+        string text = await node.InterruptAsync(undo, node.Node.HttpAddress.Port, "/status", times: 2, async () =>
+        {
+            await shelf.RunAsync(Dated(6, hoursAgo: 1));
+            await shelf.RunAsync(DeleteExpired);
+        });
+        Assert.Contains("run the undo again", text);
+        Assert.Equal([1, 2], (await shelf.ReadAsync()).Keys);
+        await shelf.RunAsync(Dated(5, hoursAgo: 1));
+        await shelf.RunAsync(Delete(5));
+        (await node.RunAsync(undo)).Is(0);
+        Assert.Equal([1, 2, 6], (await shelf.ReadAsync()).Keys);
+    }
+
+    private async Task CheckLengthenedExpiryAsync()
+    {
+        var shelf = Open("lengthened", null);
+        await shelf.RunAsync(Expiry(1800));
+        string[] undo = [.. await UndoOfAsync(() => shelf.RunAsync(Expiry(86400), Dated(1, hoursAgo: 1))), "--bucket", "lengthened"];
+        await shelf.RunAsync(Dated(2, hoursAgo: 1), Dated(3, hoursAgo: 0));
+        (await node.RunAsync(undo)).Is(1, "conflict index at");
+        Assert.Equal([2, 3], (await shelf.ReadAsync()).Keys);
+
+        await shelf.RunAsync(Delete(2));
+        (await node.RunAsync(undo)).Is(0);
+        Assert.Equal(1800, (await shelf.StatusAsync())!["indexes"][1]["expireAfterSeconds"].ToInt32());
+    }
+
+    private async Task CheckRestoreUnderOtherIndexesAsync()
+    {
+        var shelf = Open("options", null);
+        await shelf.RunAsync(Expiry(86400), Index("k", unique: true), Dated(1, hoursAgo: 1));
+        var indexes = (await shelf.StatusAsync())!["indexes"];
+        string[] restore = ["restore", "--time", Now(), "--bucket", "options"];
+        await shelf.RunAsync(Expiry(60), "{command: 'drop-index', fields: 'k'}", Index("k"), DeleteExpired);
+
+        (await node.RunAsync(restore)).Is(1, "different index at", "different index k", "different document 1");
+        (await node.RunAsync([.. restore, "--replace"])).Is(0);
+        Assert.Equal([1], (await shelf.ReadAsync()).Keys);
+        Assert.Equal(indexes, (await shelf.StatusAsync())!["indexes"]);
+    }
 
     private Shelf Open(string bucket, string? collection)
     {

@@ -107,10 +107,43 @@ public sealed class EventUndoScenarios(ArchivedNode node) : IClassFixture<Archiv
         await running(Texts("new", 1));
         Assert.Equal("old 0,old 1,old 2,old 3,old 4,old 5,new 0", await RecoveredAsync(diary, "trimmed"));
         Assert.Equal("new 0,new 1", await RecoveredAsync(diary, "reused"));
+        await CheckSnapshotOverDeletedEventsAsync(diary);
     }
 
     private static string[] Texts(string word, int count) => [.. Enumerable.Range(0, count).Select(i => $"{word} {i}")];
 
     /// <summary>Without the highest number, which an undo raises.</summary>
     private static async Task<string> RecoveredAsync(Diary diary, string id) => (await diary.RecoverAsync(id)).Split(' ', 3)[2];
+
+    /// <summary>The mistake adds events 11 to 20 and a snapshot, and deletes some or all of them. Only the snapshot has those.</summary>
+    private async Task CheckSnapshotOverDeletedEventsAsync(Diary diary)
+    {
+        (string Id, long Deleted)[] actors = [("some", 15), ("all", 20), ("killed", 15)];
+        await Task.WhenAll(actors.Select(one => diary.WriteAsync(one.Id, [Texts("old", 10)])));
+        string[] undo = await UndoOfAsync(() =>
+            Task.WhenAll(actors.Select(one => diary.WriteAsync(one.Id, Texts("wrong", 10), "wrong state", one.Deleted))));
+        undo = [.. undo, "--journal", "diary", "--actor"];
+        string wrong = await RecoveredAsync(diary, "killed");
+        await Task.WhenAll(OvertakeAsync("some"), OvertakeAsync("all"), KillAsync());
+
+        // The actor persists while the deleted events return.
+        async Task OvertakeAsync(string id)
+        {
+            var running = await diary.StartAsync(id);
+            string text = await node.InterruptAsync([.. undo, id], ClientPort, "JOURNAL.AMEND", 1, () => running(Texts("new", 1)));
+            Assert.Contains($"\"conflict\",\"item\":\"snapshot 20 of {id}\"", text);
+            Assert.Equal($"{wrong},new 0", await RecoveredAsync(diary, id));
+        }
+
+        // An actor that starts between the two runs still has the mistake in its state.
+        async Task KillAsync()
+        {
+            await node.InterruptAsync([.. undo, "killed"], ClientPort, "JOURNAL.AMEND", times: 2);
+            Assert.Equal(wrong, await RecoveredAsync(diary, "killed"));
+            var stale = await diary.StartAsync("killed");
+            (await node.RunAsync([.. undo, "killed"])).Is(0);
+            await Assert.ThrowsAsync<StaleWriterException>(() => stale(Texts("stale", 1)));
+            Assert.Equal(string.Join(',', Texts("old", 10)), await RecoveredAsync(diary, "killed"));
+        }
+    }
 }

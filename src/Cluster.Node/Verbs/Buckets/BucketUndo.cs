@@ -20,7 +20,8 @@ internal static class BucketUndo
             using var before = await ArchivedBucket.ReadAsync(job.Before, named.Bucket, ArchivedBucket.AsCopy, cancellation);
             using var present = await ArchivedBucket.ReadAsync(job.Present, named.Bucket, ArchivedBucket.AsCopy, cancellation);
             using var past = before.Bucket.OpenState();
-            var mistakes = await FindMistakesAsync(job, named, past, present, cancellation);
+            using var scratch = Bucket.CreateScratchFile(present.Keys.Folder);
+            var mistakes = await FindMistakesAsync(job, named, past, present, scratch, cancellation);
 
             using var rehearsal = new FileChannel(present.Bucket, ownsBucket: false);
             if (!job.IsDryRun && past.Own.Mapping != present.Bucket.RecordedMapping && mistakes.Exists(mistake => !mistake.IsDroppedLater))
@@ -37,7 +38,7 @@ internal static class BucketUndo
     }
 
     private static async Task<List<CollectionMistake>> FindMistakesAsync(
-        UndoJob job, NamedData.Documents named, StoredState past, ArchivedBucket present, CancellationToken cancellation)
+        UndoJob job, NamedData.Documents named, StoredState past, ArchivedBucket present, Stream scratch, CancellationToken cancellation)
     {
         using var after = await ArchivedBucket.ReadAsync(job.After, named.Bucket, ArchivedBucket.AsCopy, cancellation);
         List<CollectionMistake> mistakes;
@@ -50,7 +51,7 @@ internal static class BucketUndo
                     + "began; nothing was changed. Restore it under another name: `cluster archive restore --as`");
             }
 
-            mistakes = NamesOf(named, past, left).ConvertAll(name => new CollectionMistake(name, past, left, now));
+            mistakes = NamesOf(named, past, left).ConvertAll(name => new CollectionMistake(name, past, left, now, scratch));
             mistakes.RemoveAll(mistake => mistake.IsEmpty);
         }
 

@@ -8,7 +8,11 @@ namespace Cluster.Node.Verbs.Buckets;
 
 /// <summary>A document as one side of a mistake has it. Its bytes stay in that side's file.</summary>
 /// <param name="UniqueKeys">Its keys in the unique indexes, except that of _id.</param>
-internal sealed record DocumentSide(long Record, string Version, int Bytes, bool HasExpired, string[] UniqueKeys);
+internal sealed record DocumentSide(long Record, string Version, int Bytes, bool HasExpired, string[] UniqueKeys)
+{
+    /// <summary>For one that the mistake's expiry has deleted later, which neither side has: its offset in the scratch file.</summary>
+    public long? SavedAt { get; init; }
+}
 
 /// <summary>A document that a mistake has removed, changed, added or let expire.</summary>
 internal sealed class TouchedDocument(BsonValue id, DocumentSide? before, DocumentSide? after)
@@ -21,6 +25,9 @@ internal sealed class TouchedDocument(BsonValue id, DocumentSide? before, Docume
     public bool WouldHaveExpired => before is { HasExpired: true };
 
     public DocumentSide? After => after;
+
+    /// <summary>The mistake has changed only when it expires.</summary>
+    public bool HasOnlyExpired => before?.SavedAt is not null || before?.Version == after?.Version;
 
     public bool IsWrittenLater { get; set; }
 
@@ -40,19 +47,28 @@ internal sealed class CollectionMistake
     private readonly Dictionary<string, TouchedDocument> _byId = [];
     private readonly HashSet<string> _laterIndexes = [];
     private readonly StoredIndex[] _unique;
+    private readonly Stream _scratch;
+
+    /// <summary>Those that would have expired by now without the mistake.</summary>
+    private readonly ExpiredDocuments? _expiredBefore;
 
     /// <summary>Those that the mistake has left in place, in the order of their records. Marks of rewrites name them so.</summary>
     private readonly List<TouchedDocument> _stored;
     private readonly long[] _records;
 
-    public CollectionMistake(string? name, StoredState before, StoredState after, StoredState present)
+    /// <param name="scratch">An empty file, which all collections may share.</param>
+    public CollectionMistake(string? name, StoredState before, StoredState after, StoredState present, Stream scratch)
     {
+        _scratch = scratch;
         Name = name;
         Before = before.CatalogOf(name);
         After = after.CatalogOf(name);
-        var indexes = Before.Indexes.Concat(present.CatalogOf(name).Indexes);
+        Present = present.CatalogOf(name);
+        var indexes = Before.Indexes.Concat(Present.Indexes);
         _unique = [.. indexes.Where(index => index.IsUnique && index.Name != RawBson.IdName).DistinctBy(index => index.Name)];
-        Compare(before, after);
+        var now = TimeProvider.System.GetUtcNow();
+        _expiredBefore = ExpiredDocuments.Of(Before, () => now);
+        Compare(before, after, ExpiredDocuments.Of(After, () => now));
         _stored = [.. Documents.Where(one => one.After is not null).OrderBy(one => one.After!.Record)];
         _records = [.. _stored.Select(one => one.After!.Record)];
         var names = Before.Indexes.Concat(After.Indexes).Select(index => index.Name).Distinct();
@@ -64,6 +80,8 @@ internal sealed class CollectionMistake
     public Catalog Before { get; }
 
     public Catalog After { get; }
+
+    public Catalog Present { get; }
 
     public IReadOnlyCollection<TouchedDocument> Documents => _byId.Values;
 
@@ -84,6 +102,19 @@ internal sealed class CollectionMistake
     public static BucketIndex? IndexOf(Catalog catalog, string name) =>
         Array.Find(catalog.Indexes, index => index.Name == name)?.Describe();
 
+    /// <summary>Whether documents expire sooner with the one index than with the other.</summary>
+    public static bool ExpiresSooner(BucketIndex? index, BucketIndex? other) =>
+        index?.ExpireAfterSeconds < (other?.ExpireAfterSeconds ?? long.MaxValue);
+
+    public StoredDocument Load(DocumentSide wanted, StoredState before)
+    {
+        if (wanted.SavedAt is not { } offset) return before.Load(Before, wanted.Record);
+        byte[] bson = new byte[wanted.Bytes];
+        _scratch.Position = offset;
+        _scratch.ReadExactly(bson);
+        return new(wanted.Record, bson);
+    }
+
     public bool IsIndexChangedLater(string name) => _laterIndexes.Contains(name);
 
     /// <summary>Notes what one transaction after the mistake has written.</summary>
@@ -96,35 +127,49 @@ internal sealed class CollectionMistake
         _laterIndexes.UnionWith(Indexes.Where(index => IndexOf(old, index) != IndexOf(now, index)));
         foreach (var (first, last) in next.Rewritten(Name)) NoteRewritten(first, last);
 
+        bool hasHastenedExpiry = Indexes.Any(index => ExpiresSooner(IndexOf(After, index), IndexOf(Before, index)));
         if (now.Counters.TrimmedChange <= old.Counters.LastChange)
         {
             foreach (var change in next.ChangesAfter(now, old.Counters.LastChange))
-            {
-                if (_byId.TryGetValue(TargetCollection.KeyOf(change.Id), out var document))
-                    NoteChange(document, change.Kind == BucketChangeKind.Delete, change.Time);
-            }
-
+                NoteChange(change.Id, change.Kind == BucketChangeKind.Delete, change.Time);
             return;
         }
 
         // The transaction had more changes than the bucket retains.
-        foreach (var document in Documents.Where(one => !one.IsWrittenLater))
+        var ids = Documents.Select(one => one.Id);
+        if (hasHastenedExpiry) ids = ids.UnionBy(previous.InOrderOfRecords(old).Select(one => one.Id), TargetCollection.KeyOf);
+        foreach (var id in ids.ToList())
         {
-            StoredDocument? was = previous.Find(old, document.Id), stored = next.Find(now, document.Id);
-            if (was?.Record != stored?.Record || !(was?.Bson).AsSpan().SequenceEqual(stored?.Bson))
-                NoteChange(document, stored is null, time);
+            StoredDocument? was = previous.Find(old, id), stored = next.Find(now, id);
+            if (was?.Record != stored?.Record || !(was?.Bson).AsSpan().SequenceEqual(stored?.Bson)) NoteChange(id, stored is null, time);
         }
 
         // An expiry that the mistake has caused belongs to the mistake, although it deletes later.
-        void NoteChange(TouchedDocument document, bool isDeleted, DateTimeOffset at)
+        void NoteChange(BsonValue id, bool isDeleted, DateTimeOffset at)
         {
-            bool hasExpired = isDeleted && ExpiredDocuments.Of(After, () => at + ExpiryMargin) is { } expired
-                && previous.Find(old, document.Id) is { } stored && expired.Contains(stored.Bson);
-            document.IsWrittenLater |= !hasExpired;
+            var document = _byId.GetValueOrDefault(TargetCollection.KeyOf(id));
+            if (document is null && !hasHastenedExpiry) return;
+            var deleted = isDeleted && After.HasExpiry ? previous.Find(old, id) : null;
+
+            // Once the expiry is corrected, a deletion is the application's again.
+            if (deleted is null || !IsExpired(deleted, After, at) || !IsExpired(deleted, old, at)) document?.IsWrittenLater = true;
+            else if (hasHastenedExpiry && document is null or { IsWrittenLater: true, HasOnlyExpired: true }) NoteLost(deleted);
         }
     }
 
+    private static bool IsExpired(StoredDocument document, Catalog catalog, DateTimeOffset at) =>
+        ExpiredDocuments.Of(catalog, () => at + ExpiryMargin)?.Contains(document.Bson) == true;
+
     private static byte[] KeyOf(StoredDocument document) => KeyBuffer.Encode(RawBson.IdOf(document.Bson)).ToArray();
+
+    /// <summary>The application has written it after the mistake, whose expiry has then deleted it. It returns as it was last.</summary>
+    private void NoteLost(StoredDocument document)
+    {
+        if (_expiredBefore?.Contains(document.Bson) == true) return;
+        var side = SideOf(document, hasExpired: false)! with { SavedAt = _scratch.Seek(0, SeekOrigin.End) };
+        _scratch.Write(document.Bson);
+        _byId[TargetCollection.KeyOf(document.Id)] = new(document.Id, side, after: null);
+    }
 
     private void NoteRewritten(long first, long last)
     {
@@ -133,17 +178,15 @@ internal sealed class CollectionMistake
     }
 
     /// <summary>Merges both sides in the order of their ids.</summary>
-    private void Compare(StoredState before, StoredState after)
+    private void Compare(StoredState before, StoredState after, ExpiredDocuments? expiredAfter)
     {
-        var now = TimeProvider.System.GetUtcNow();
-        ExpiredDocuments? expiredBefore = ExpiredDocuments.Of(Before, () => now), expiredAfter = ExpiredDocuments.Of(After, () => now);
         using var olds = before.InOrderOfIds(Before).GetEnumerator();
         using var news = after.InOrderOfIds(After).GetEnumerator();
         for (StoredDocument? old = Next(olds), later = Next(news); old is not null || later is not null;)
         {
             int order = old is null ? 1 : later is null ? -1 : KeyOrder.Compare(KeyOf(old), KeyOf(later));
             StoredDocument? was = order <= 0 ? old : null, became = order >= 0 ? later : null;
-            bool wasExpired = was is not null && expiredBefore?.Contains(was.Bson) == true;
+            bool wasExpired = was is not null && _expiredBefore?.Contains(was.Bson) == true;
             bool becameExpired = became is not null && expiredAfter?.Contains(became.Bson) == true;
             if (order != 0 || wasExpired != becameExpired || !was!.Bson.AsSpan().SequenceEqual(became!.Bson))
             {

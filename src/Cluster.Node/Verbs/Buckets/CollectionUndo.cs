@@ -19,7 +19,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
     {
         if (!mistake.IsDroppedLater) await target.RetireIdsAsync(mistake.Before.LastId);
 
-        // Indexes come first, so that they hold for the documents. One that the mistake's own documents violate has a second chance.
+        // Indexes come first, so that they hold for the documents. One that the present documents do not fit has a second chance.
         List<string> violated = [];
         foreach (string index in mistake.Indexes)
             if (!await TryUndoIndexAsync(index, isLastChance: false)) violated.Add(index);
@@ -37,7 +37,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
 
     private bool HasLostRules(StoredIndex index) => StoredIndex.Find(mistake.After.Indexes, index.Name)?.LoadRules is null;
 
-    /// <summary>False if documents violate it, and it is not yet noted.</summary>
+    /// <summary>False if documents violate it or would expire by it, and it is not yet noted.</summary>
     private async Task<bool> TryUndoIndexAsync(string name, bool isLastChance)
     {
         BucketIndex? wanted = CollectionMistake.IndexOf(mistake.Before, name), left = CollectionMistake.IndexOf(mistake.After, name);
@@ -53,23 +53,31 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
             : found != left || mistake.IsIndexChangedLater(name) ? WrittenLater
             : mistake is { HasCreatedIt: true, HasLaterInserts: true } ? "its collection has later documents"
             : null;
-        if (conflict is null && await target.TryCommitAsync(StepsBetween(left, wanted)) is { } refusal)
+        if (conflict is null && CollectionMistake.ExpiresSooner(wanted, left) && await WouldEndDocumentsAsync(name))
+        {
+            if (!isLastChance) return false;
+            conflict = "its expiry would delete documents that were written after the mistake";
+        }
+
+        if (conflict is null && await target.TryCommitAsync(target.StepsBetween(left, wanted)) is { } refusal)
         {
             if (refusal.Error == BucketError.DuplicateKey && !isLastChance) return false;
             conflict = TargetCollection.ReasonOf(refusal);
         }
 
         job.Note(conflict is null ? EffectOf(wanted is not null, left is not null) : UndoEffect.Conflict, item, conflict);
+        if (conflict is null && CollectionMistake.ExpiresSooner(left, wanted)) await NoteUnseenExpiryAsync(name);
         return true;
     }
 
-    /// <summary>The first step fails if the index has got other options meanwhile.</summary>
-    private IEnumerable<BsonDocument> StepsBetween(BucketIndex? left, BucketIndex? wanted)
+    private Task<bool> WouldEndDocumentsAsync(string index) =>
+        target.HasAnyAsync(StoredIndex.Find(mistake.Before.Indexes, index)!.ExpiredAt(TimeProvider.System.GetUtcNow()).Filter);
+
+    /// <summary>The wrong expiry has gone on since the archive was read. It has ended now, so the next run sees all its work.</summary>
+    private async Task NoteUnseenExpiryAsync(string index)
     {
-        IEnumerable<BsonDocument> drop = left is null
-            ? []
-            : [.. target.Ensure(left with { ExpireAfterSeconds = null }), target.Step("drop-index", new("fields", left.Fields))];
-        return wanted is null ? drop : drop.Concat(target.Ensure(wanted));
+        if ((await target.StatusAsync())?.LastChange == mistake.Present.Counters.LastChange) return;
+        job.Note(UndoEffect.Conflict, $"expiry of {index}", "it may have deleted more documents during this run; run the undo again");
     }
 
     /// <summary>A collection that has documents or indexes needs no step of its own.</summary>
@@ -121,7 +129,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         return false;
     }
 
-    private StoredDocument WantedOf(TouchedDocument document) => before.Load(mistake.Before, document.Wanted!.Record);
+    private StoredDocument WantedOf(TouchedDocument document) => mistake.Load(document.Wanted!, before);
 
     private BsonDocument StepOf(TouchedDocument document) => document switch
     {

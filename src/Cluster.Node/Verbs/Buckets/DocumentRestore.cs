@@ -1,5 +1,6 @@
 using System.Collections;
 using Cluster.Buckets;
+using Cluster.Buckets.Bson;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Documents;
 using Cluster.Node.Verbs.Recovery;
@@ -13,8 +14,10 @@ namespace Cluster.Node.Verbs.Buckets;
 /// </summary>
 internal sealed class DocumentRestore(StoredState past, TargetCollection target, RestoreReview review)
 {
+    private const string WouldExpire = "the bucket's present expiry would delete it at once";
+
     private readonly Catalog _catalog = past.CatalogOf(target.Name);
-    private readonly List<BucketIndex> _missingIndexes = [];
+    private readonly List<(BucketIndex? Found, BucketIndex Wanted)> _dueIndexes = [];
 
     /// <summary>A bit for each past document, in the order of records: whether it is to be written.</summary>
     private BitArray _isDue = new(0);
@@ -24,7 +27,7 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
     /// <summary>Only reads.</summary>
     public async Task CompareAsync()
     {
-        await CompareIndexesAsync();
+        var expiredInTarget = ExpiredBy(await CompareIndexesAsync());
         var expired = ExpiredDocuments.Of(_catalog, TimeProvider.System.GetUtcNow);
         _isDue = new(checked((int)_catalog.Counters.Documents));
         int position = 0;
@@ -37,8 +40,12 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
                     : !versions.TryGetValue(TargetCollection.KeyOf(document.Id), out string? version) ? Presence.Missing
                     : version == DocumentVersion.Of(document.Bson) ? Presence.Equal
                     : Presence.Different;
-                review.Note(presence, target.Describe(document.Id));
-                _isDue[position++] = presence == Presence.Missing || (presence == Presence.Different && review.Replaces);
+                bool isDue = presence == Presence.Missing || (presence == Presence.Different && review.Replaces);
+                bool wouldExpire = isDue && expiredInTarget?.Contains(document.Bson) == true;
+                if (!wouldExpire) review.Note(presence, target.Describe(document.Id));
+                else if (review.Replaces) review.NoteFailure(target.Describe(document.Id), WouldExpire);
+                else review.Note(Presence.Different, target.Describe(document.Id), WouldExpire);
+                _isDue[position++] = isDue && !wouldExpire;
             }
         }
     }
@@ -46,9 +53,9 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
     public async Task WriteAsync()
     {
         await target.RetireIdsAsync(_catalog.LastId);
-        foreach (var index in _missingIndexes)
+        foreach (var (found, index) in _dueIndexes)
         {
-            if (await target.TryCommitAsync(target.Ensure(index)) is { } refusal)
+            if (await target.TryCommitAsync(target.StepsBetween(found, index)) is { } refusal)
                 review.NoteFailure(target.Describe($"index {index.Fields}"), TargetCollection.ReasonOf(refusal));
         }
 
@@ -68,19 +75,48 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
     private static IEnumerable<List<StoredDocument>> InRequests(IEnumerable<StoredDocument> documents) =>
         TargetCollection.InRequests(documents, document => document.Bson.Length);
 
-    /// <summary>An index that exists stays as it is. An expiry that would end documents of the cluster is a difference.</summary>
-    private async Task CompareIndexesAsync()
+    private static ExpiredDocuments? ExpiredBy(IEnumerable<BucketIndex> indexes)
     {
-        var present = (await target.StatusAsync())?.Indexes ?? [];
-        foreach (var index in _catalog.Indexes.Skip(1).Select(index => index.Describe()).ExceptBy(present.Select(NameOf), NameOf))
+        var stored = indexes.Select(index =>
+            new StoredIndex(OrderedField.ReadList(index.Fields), IndexTraits.None, Root: 0, KeyVersion.Second)
+            {
+                ExpirySeconds = index.ExpireAfterSeconds,
+            });
+        return ExpiredDocuments.Of(Catalog.Empty with { Indexes = [.. stored] }, TimeProvider.System.GetUtcNow);
+    }
+
+    /// <summary>
+    /// An index with other options is a difference, and so is a missing expiry that would end documents of the cluster.
+    /// Returns the indexes of the cluster that stay as they are.
+    /// </summary>
+    private async Task<IEnumerable<BucketIndex>> CompareIndexesAsync()
+    {
+        var staying = ((await target.StatusAsync())?.Indexes ?? []).ToDictionary(index => index.Fields);
+        foreach (var index in _catalog.Indexes.Skip(1).Select(index => index.Describe()))
         {
-            var hasDate = new BsonDocument(index.Fields.TrimStart('-'), new BsonDocument("$lte", new BsonDateTime(long.MaxValue)));
-            bool endsOthers = index.ExpireAfterSeconds is not null && await target.HasAnyAsync(hasDate);
-            if (endsOthers) review.Note(Presence.Different, $"expiry of {index.Fields}", "the bucket has documents that it would delete");
-            _missingIndexes.Add(endsOthers && !review.Replaces ? index with { ExpireAfterSeconds = null } : index);
+            if (!staying.TryGetValue(index.Fields, out var found)) await NoteMissingAsync(index);
+            else if (found != index)
+            {
+                string reason = $"it is {OptionsOf(found)}, and was {OptionsOf(index)}";
+                review.Note(Presence.Different, target.Describe($"index {index.Fields}"), reason);
+                if (!review.Replaces) continue;
+                _dueIndexes.Add((found, index));
+                staying.Remove(index.Fields);
+            }
         }
 
-        static string NameOf(BucketIndex index) => index.Fields;
+        return staying.Values;
+
+        static string OptionsOf(BucketIndex index) => (index.Unique ? "unique" : "not unique") + (index.Sparse ? " and sparse" : "")
+            + (index.ExpireAfterSeconds is { } seconds ? $" with an expiry of {seconds} s" : "");
+    }
+
+    private async Task NoteMissingAsync(BucketIndex index)
+    {
+        var hasDate = new BsonDocument(index.Fields.TrimStart('-'), new BsonDocument("$lte", new BsonDateTime(long.MaxValue)));
+        bool endsOthers = index.ExpireAfterSeconds is not null && await target.HasAnyAsync(hasDate);
+        if (endsOthers) review.Note(Presence.Different, $"expiry of {index.Fields}", "the bucket has documents that it would delete");
+        _dueIndexes.Add((null, endsOthers && !review.Replaces ? index with { ExpireAfterSeconds = null } : index));
     }
 
     private BsonDocument StepOf(StoredDocument document) =>

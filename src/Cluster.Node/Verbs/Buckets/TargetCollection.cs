@@ -118,6 +118,15 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
             yield return Step("set-expiry", new() { ["field"] = index.Fields, ["seconds"] = seconds });
     }
 
+    /// <summary>Null stands for no index. The first step fails if the index has got other options meanwhile.</summary>
+    public IEnumerable<BsonDocument> StepsBetween(BucketIndex? found, BucketIndex? wanted)
+    {
+        IEnumerable<BsonDocument> drop = found is null
+            ? []
+            : [.. Ensure(found with { ExpireAfterSeconds = null }), Step("drop-index", new("fields", found.Fields))];
+        return wanted is null ? drop : drop.Concat(Ensure(wanted));
+    }
+
     /// <summary>Returns the result of each step. A single index goes as its own command, which has a longer timeout.</summary>
     public async Task<BsonArray> CommitAsync(IEnumerable<BsonDocument> steps)
     {

@@ -143,38 +143,46 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
             from step in steps where step.First <= removedThrough select step with { Last = Math.Min(step.Last, removedThrough) }, reason);
     }
 
-    /// <summary>The newest first, so that the rest is always a state that the actor has had.</summary>
+    /// <summary>
+    /// Events go first, and then snapshots, each the newest first. A snapshot may be all that bridges events which the mistake has added
+    /// and deleted, so it stays until no event follows those. Invariant: after each step, a recovery gives a state that the actor has had.
+    /// Each step requires that the actor has not written since the one before, and uses up a number.
+    /// </summary>
     private async Task TakeBackAsync(Added added, string? conflict)
     {
+        long highest = _found.Highest;
+        var steps = added.Events.Steps;
+        StoredSnapshots.Listed? newest = added.Snapshots is [var first, ..] ? first : null;
+        int done = 0;
+        while (done < steps.Count && await TryAsync(() => live.RetractAsync(steps[^(done + 1)], highest, newest))) done++;
+        Note(UndoEffect.Conflict, steps.SkipLast(done), conflict);
+        Note(UndoEffect.Removed, steps.TakeLast(done));
+
         foreach (long number in added.GoneSnapshots) job.Note(UndoEffect.Unchanged, SnapshotAt(number));
         foreach (var snapshot in added.Snapshots)
         {
-            if (conflict is null && !job.IsDryRun) await live.DropSnapshotAsync(snapshot);
-            job.Note(conflict is null ? UndoEffect.Removed : UndoEffect.Conflict, SnapshotAt(snapshot.Number), conflict);
+            bool isDropped = await TryAsync(() => live.DropSnapshotAsync(snapshot, highest));
+            job.Note(isDropped ? UndoEffect.Removed : UndoEffect.Conflict, SnapshotAt(snapshot.Number), conflict);
         }
 
-        var steps = added.Events.Steps;
-        int done = conflict is not null ? 0 : job.IsDryRun ? steps.Count : await RetractAsync(steps);
-        Note(UndoEffect.Conflict, steps.SkipLast(done), conflict ?? Overtaken);
-        Note(UndoEffect.Removed, steps.TakeLast(done));
+        // The mistake may have deleted all its own events. A running actor still has them in its state.
+        bool needsFence = conflict is null && highest == _highestAfter && highest > _found.PastHighest;
+        if (needsFence && !await TryAsync(() => live.UseUpAsync(highest + 1, highest)))
+            Note(UndoEffect.Conflict, [new(_found.PastHighest + 1, _highestAfter)], conflict);
 
         // Events that the actor has deleted live on in what has followed them. Those that an earlier run has removed do not.
         var gone = added.GoneEvents.Steps.ToLookup(step => added.IsFollowed && step.First < _found.Oldest);
         Note(UndoEffect.Conflict, gone[true], Followed);
         Note(UndoEffect.Unchanged, gone[false]);
-    }
 
-    /// <summary>Returns how many steps it has removed.</summary>
-    private async Task<int> RetractAsync(List<EventRange> steps)
-    {
-        // The mistake may have deleted its own events. A running actor still has them in its state.
-        if (steps is [] && _found.Highest == _highestAfter && _highestAfter > _found.PastHighest)
-            _hasRetracted = await live.UseUpAsync(_highestAfter + 1, _highestAfter);
-
-        int done = 0;
-        while (done < steps.Count && await live.RetractAsync(steps[^(done + 1)], _found.Highest + done)) done++;
-        _hasRetracted |= done > 0;
-        return done;
+        async Task<bool> TryAsync(Func<Task<bool>> step)
+        {
+            if (conflict is null && !job.IsDryRun && !await step()) conflict = Overtaken;
+            if (conflict is not null) return false;
+            _hasRetracted = !job.IsDryRun;
+            highest++;
+            return true;
+        }
     }
 
     private string SnapshotAt(long number) => $"snapshot {number} of {Id}";
@@ -191,6 +199,7 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
 
         public EventRanges GoneEvents { get; } = new();
 
+        /// <summary>The newest first.</summary>
         public List<StoredSnapshots.Listed> Snapshots { get; } = [];
 
         public List<long> GoneSnapshots { get; } = [];

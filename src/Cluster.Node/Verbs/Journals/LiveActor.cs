@@ -11,7 +11,7 @@ namespace Cluster.Node.Verbs.Journals;
 /// </summary>
 internal sealed class LiveActor(Store store, string id)
 {
-    private const string Oldest = "OLDEST", Highest = "HIGHEST";
+    private const string Oldest = "OLDEST", Highest = "HIGHEST", Keep = "KEEP", Drop = "DROP";
 
     private readonly Partition _partition = store.PartitionOf(id);
     private readonly StoredSnapshots _snapshots = new(store.PartitionOf(id), id);
@@ -34,8 +34,11 @@ internal sealed class LiveActor(Store store, string id)
     public async Task<bool> AddSnapshotAsync(SourceRow snapshot, long highestMax) =>
         await _snapshots.SaveAsync(new(id, snapshot.Number, new DateTime(snapshot.Time, DateTimeKind.Utc)), snapshot.Bytes, highestMax) > 0;
 
-    /// <summary>One that has replaced it meanwhile stays.</summary>
-    public Task DropSnapshotAsync(StoredSnapshots.Listed stored) => _snapshots.DropAsync(stored);
+    /// <summary>Only if it is the newest. It uses up one more number, so an actor that has recovered it cannot persist.</summary>
+    public async Task<bool> DropSnapshotAsync(StoredSnapshots.Listed stored, long highest) =>
+        await AmendAsync(Drop, highest, [Unused(highest + 1)], stored.Token)
+        || (await IsUsedUpAsync(highest + 1)
+            && !await _snapshots.FindAsync(SnapshotSelectionCriteria.Latest).Take(1).AnyAsync(newest => newest.Number >= stored.Number));
 
     /// <summary>Removes what an unfinished deletion has hidden (C85). No reader sees a change.</summary>
     public Task FinishDeletionAsync(long oldest) => _partition.DeleteAsync(id, oldest - 1);
@@ -48,14 +51,21 @@ internal sealed class LiveActor(Store store, string id)
 
     /// <summary>Uses up the numbers through one, so that no event gets them.</summary>
     public async Task<bool> UseUpAsync(long number, long highest) =>
-        await AmendAsync(Highest, highest, [Unused(number)]) || await HighestAsync() >= number;
+        await AmendAsync(Highest, highest, [Unused(number)]) || await IsUsedUpAsync(number);
 
     /// <summary>
     /// Removes the newest events, and uses up one more number. An actor that has recovered them therefore fails at its next persist.
     /// </summary>
-    public async Task<bool> RetractAsync(EventRange events, long highest) =>
-        await AmendAsync(Highest, highest, Enumerable.Sequence(events.First, events.Last, 1).Append(highest + 1).Select(Unused))
-        || !await EventsAsync(events.First, events.Last).AnyAsync();
+    /// <param name="newest">The newest snapshot, which may include them. If it is null, none may.</param>
+    public async Task<bool> RetractAsync(EventRange events, long highest, StoredSnapshots.Listed? newest)
+    {
+        var unused = Enumerable.Sequence(events.First, events.Last, 1).Append(highest + 1).Select(Unused);
+        return await AmendAsync(newest is null ? Highest : Keep, highest, unused, newest?.Token)
+            || (await IsUsedUpAsync(highest + 1) && !await EventsAsync(events.First, events.Last).AnyAsync());
+    }
+
+    /// <summary>Tells a command whose reply was lost from one that the actor has overtaken.</summary>
+    private async Task<bool> IsUsedUpAsync(long number) => await HighestAsync() >= number && !await EventsAsync(number, number).AnyAsync();
 
     private SourceRow Unused(long number) => new(id, number, Time: 0, [], []);
 
@@ -63,9 +73,10 @@ internal sealed class LiveActor(Store store, string id)
     private async Task<bool> AddAsync(string condition, long seen, List<SourceRow> events) =>
         await AmendAsync(condition, seen, events) || await EventsAsync(events[^1].Number, events[^1].Number).AnyAsync(events[^1].IsSameAs);
 
-    private async Task<bool> AmendAsync(string condition, long seen, IEnumerable<SourceRow> events)
+    private async Task<bool> AmendAsync(string condition, long seen, IEnumerable<SourceRow> events, long? token = null)
     {
         var request = Request.Of("JOURNAL.AMEND", _partition.Key, condition).Add(seen);
+        if (token is not null) request.Add(token.Value);
         foreach (var row in events) row.AddTo(request);
         return (await _partition.CallAsync(request)).Number == 1;
     }

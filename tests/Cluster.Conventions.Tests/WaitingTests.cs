@@ -13,7 +13,7 @@ public class WaitingTests
         "Hold.cs", // the means
         "FailoverScenarios.cs", "FarReaderScenarios.cs", "LifeRun.cs", "World.cs", // when a fault begins, and how long it lasts
         "ApplicationFaults.cs", "ClockFaults.cs", "DiskFaults.cs", "NetworkFaults.cs", "ProcessFaults.cs", // the same
-        "ArchiveSteps.cs", // the moment of a restore is further from two writes than the clocks may differ
+        "UndoStep.cs", // each end of the span is further from two writes than the clocks may differ
         "Fleet.cs", // founders start at different moments
         "RedisShop.cs", // the window in which no key event may come again
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured

@@ -155,6 +155,7 @@ public class AwkwardSettingTests
     [Theory]
     [InlineData("hunter#2", "begins a comment")]
     [InlineData("hunter//2", "begins a comment")]
+    [InlineData("\"hunter2\";", "includes the semicolon")]
     [InlineData("'hunter2' # note", "includes its quotes")]
     [InlineData("\u201chunter2\u201d", "includes its quotes")]
     public void A_value_that_is_probably_misread_gets_a_warning_with_its_line_and_without_its_text(string value, string reading)

@@ -9,6 +9,17 @@ namespace Cluster.Server.Tests.Settings;
 
 public sealed class TextFileTests
 {
+    [Fact]
+    public void A_file_in_Windows_1252_is_refused_and_changes_no_password()
+    {
+        using var folder = new TemporaryFolder();
+        string path = Path.Combine(folder.Path, "file");
+        File.WriteAllText(path, "cluster.resp.password = \"grün\"", Encoding.Latin1);
+        Assert.Contains("not valid UTF-8", Assert.Throws<SettingsException>(() => ConfigLayer.FromFile(path)).Message);
+        File.WriteAllText(path, "user app on >grün", Encoding.Latin1);
+        Assert.Contains("not valid UTF-8", new AclFile(path, new AccessControl([])).Load());
+    }
+
     [Theory]
     [InlineData("\r", "us-ascii")]
     [InlineData("\r", "utf-16")]

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Platform.Files;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
@@ -24,11 +25,13 @@ internal sealed class AclFile(string path, AccessControl access)
             string text;
             try
             {
-                using var file = File.OpenRead(path);
-                if (file.Length > BytesMax) return $"{path}: the file has more than {BytesMax} bytes";
-                byte[] bytes = new byte[file.Length];
-                file.ReadExactly(bytes);
-                text = Decode(bytes);
+                using var file = TextFile.Open(path);
+                if (file.BaseStream.Length > BytesMax) return $"{path}: the file has more than {BytesMax} bytes";
+                text = file.ReadToEnd();
+            }
+            catch (DecoderFallbackException)
+            {
+                return $"{path}: {TextFile.NotUtf8}";
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -48,20 +51,14 @@ internal sealed class AclFile(string path, AccessControl access)
         }
     }
 
-    /// <summary>Returns one character per byte. UTF-16 becomes UTF-8 first, which is what clients send.</summary>
-    private static string Decode(byte[] bytes) => Encoding.Latin1.GetString(bytes switch
-    {
-        [0xEF, 0xBB, 0xBF, ..] => bytes[3..],
-        [0xFF, 0xFE, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, bytes[2..]),
-        [0xFE, 0xFF, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, bytes[2..]),
-        _ => bytes,
-    });
-
     private string? ReadLine(string line, Dictionary<string, UserRules> users)
     {
-        string[] words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+        // Names and rules have one character for each byte that a client sends.
+        string[] words = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(line)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         if (line.StartsWith('\0') || line is [_, '\0', ..]) return "the file is neither UTF-8 nor UTF-16 with a byte order mark";
         if (words is [] or [['#', ..], ..]) return null;
+        if (line.Any(letter => char.IsWhiteSpace(letter) && !char.IsAscii(letter)))
+            return "it has a no-break space or the like; use a plain space, or give such a password by its hash";
         if (words is not ["user", var name, .. var rules]) return "expected `user NAME RULE ...`";
         if (users.ContainsKey(name)) return $"Duplicate user '{name}' found";
         if (users.Count == AccessControl.UsersMax) return $"a node has at most {AccessControl.UsersMax} users";

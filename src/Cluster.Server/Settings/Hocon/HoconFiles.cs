@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.RegularExpressions;
+using Cluster.Platform.Files;
 
 namespace Cluster.Server.Settings.Hocon;
 
@@ -21,9 +23,13 @@ internal sealed partial class HoconFiles(string main)
         string text;
         try
         {
-            using var reader = new StreamReader(path);
+            using var reader = TextFile.Open(path);
             if (!reader.BaseStream.CanSeek) Pipe = path;
             text = reader.ReadToEnd();
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new SettingsException($"{path}: {TextFile.NotUtf8}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
         {

@@ -102,6 +102,8 @@ internal sealed class HoconParser
         }
 
         if (isUnquoted && value.Parts is [ValuePart.Text only]) value.Doubt = DoubtAbout(only.Value);
+        if (!isUnquoted && value.Parts is [_, .., ValuePart.Text last] && last.Value.Trim() == ";")
+            value.Doubt = "includes the semicolon after its quotes; remove it";
         return value;
     }
 

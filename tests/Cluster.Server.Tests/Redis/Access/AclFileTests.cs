@@ -39,6 +39,8 @@ public sealed class AclFileTests : IDisposable
     [InlineData("user b >p on alldogs", ":1: 'alldogs': Syntax error")]
     [InlineData("user b on http:veiw", ":1: 'http:veiw': Syntax error")]
     [InlineData("user b -config|sett", ":1: '-config|sett': Unknown command or category name in ACL")]
+    [InlineData("user b on >p\u00a0+@all",
+        ":1: it has a no-break space or the like; use a plain space, or give such a password by its hash")]
     [InlineData("b on", ":1: expected `user NAME RULE ...`")]
     [InlineData("", ": there is no user in it")]
     public void A_bad_file_is_named_with_its_line_and_leaves_the_users(string text, string problem)

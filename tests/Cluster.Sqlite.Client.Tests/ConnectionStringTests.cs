@@ -48,8 +48,8 @@ public sealed class ConnectionStringTests(TestNode node)
     public void A_missing_database_is_not_created_unasked() => Assert.Contains("Create=true", Refusal(node.NewDatabase()));
 
     [Fact]
-    public void The_packages_need_no_other_part_of_the_product() => Assert.Equal(
-        ["Cluster.Sqlite.Client"],
+    public void The_packages_need_of_the_product_only_what_all_clients_share() => Assert.Equal(
+        ["Cluster.Connections", "Cluster.Sqlite.Client"],
         ((Type[])[typeof(ClusterSqliteConnection), typeof(Microsoft.EntityFrameworkCore.ClusterSqliteOptionsExtensions)])
         .SelectMany(type => type.Assembly.GetReferencedAssemblies(), (_, used) => used.Name!).Where(name => name.Contains("Cluster")));
 

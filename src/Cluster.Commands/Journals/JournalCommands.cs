@@ -25,7 +25,7 @@ internal static class JournalCommands
         Of("journal.import", -8, Administers, OneKey, "key claim id time number count word [word ...]", "Sets events with their times.",
             Changing(EventChanges.Import, claimAt: 2)),
         Of("journal.amend", -9, Administers | CommandTraits.Removes, OneKey,
-            "key OLDEST|HIGHEST|KEEP|DROP seen [token] id time number count word [word ...]",
+            "key <OLDEST | HIGHEST | KEEP | DROP> seen [token] id time number count word [word ...]",
             "Sets or removes events of a persistence id, if it is unchanged.", Changing(EventChanges.Amend)),
         Of("journal.savenx", 10, Administers, OneKey, "key id number token timestamp part parts bytes highest",
             "Stores a part of a snapshot, unless its number has one.", Changing(SnapshotCommands.SaveIfMissing)),

@@ -20,7 +20,8 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
         TheoryData<string, bool> programs = [];
         foreach (string example in BuiltTree.Release.Examples)
         {
-            programs.Add(example, false);
+            // It names BucketException, which has moved to another assembly. The changelog says to recompile.
+            if (example != "manual") programs.Add(example, false);
             if (RebuiltExamples.UsesLibraries(example)) programs.Add(example, true);
         }
 

@@ -42,7 +42,6 @@ public class CommandLineTests
     [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --since 1800000000000001 --until 1800000000000000", "before")]
     [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --since 09:15 --until 1800000000000000", "--since: expected")]
     [InlineData("archive undo --from /nowhere --into 127.0.0.1:1 --keys k --bucket b --since 1 --until 1", "only one of")]
-    [InlineData("sqlite export -timestamp 2999-01-01T00:00:00Z cluster://127.0.0.1:1/shop /nowhere/x", "in the future")]
     [InlineData("archive find --from /nowhere", "--key K")]
     [InlineData("archive find --from /nowhere --command SET", "FLUSHALL")]
     public async Task A_wrong_call_is_one_line_on_stderr_and_code_2(string arguments, string named)

@@ -46,6 +46,7 @@ public sealed class SqliteRestoreVerbTests : IDisposable
     [InlineData(1, "restore -exact -o OUT URL", "needs -timestamp")]
     [InlineData(1, "import -archive FOLDER URL cluster://127.0.0.1:1/app", "-archive needs -timestamp")]
     [InlineData(1, "import -nearest URL cluster://127.0.0.1:1/app", "-nearest needs -timestamp")]
+    [InlineData(1, "export -timestamp 2999-01-01T00:00:00Z cluster://127.0.0.1:1/app OUT", "is in the future")]
     [InlineData(1, "export -exact -nearest -timestamp 2026-11-21T06:00:00Z cluster://127.0.0.1:1/app OUT", "both -exact and -nearest")]
     [InlineData(1, "restore -f -txid 0000000000000001 -o OUT URL", "cannot be combined")]
     [InlineData(1, "restore -f -follow-interval 0s -o OUT URL", "duration")]

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Feed;
 using Cluster.Server.Api.Access;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Status;
 using ClusterConnections;
 
 namespace Cluster.Node.Feeds;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Cluster.Node.Local;
 using Cluster.Platform;
-using Cluster.Server.Api.ClusterConfig;
-using Cluster.Server.Api.Restarts;
+using Cluster.Server.Control.Restarts;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Logging;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;

@@ -1,4 +1,4 @@
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Start;
 using Cluster.Shards.Topology;
 using static ClusterConnections.HostAndPort;

@@ -1,19 +1,18 @@
 using Cluster.Buckets.Commands;
 using Cluster.Server.Api.Access;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Archive;
-using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
-using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
-using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.OpenApi;
-using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Buckets;
+using Cluster.Server.Control;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Http.Serving;
@@ -36,7 +35,6 @@ internal sealed class NodeApi(
     NodeHandle self, NodeHealth health, PeerClient peers, AuditLog audit, PageLogHost pageLogs, ClusterDatabases? sqlite,
     Lazy<ClusterBuckets>? buckets)
 {
-    private readonly TopologyGatherer _topology = new(self.NodeId, self.Topology, peers);
     private readonly ArchiveGatherer _archive = new(self, peers);
 
     /// <summary>Null until the shards are known, or if archiving is off.</summary>
@@ -46,7 +44,7 @@ internal sealed class NodeApi(
 
     public required NodeMetrics Metrics { get; init; }
 
-    public required NodeAlarms Alarms { private get; init; }
+    public required StatusEndpoint Status { private get; init; }
 
     public required SharedConfigEndpoint SharedConfig { private get; init; }
 
@@ -89,8 +87,8 @@ internal sealed class NodeApi(
             new(Get, "/api/openapi.json", context => context.ReplyJsonAsync(OpenApiDocument.Of(Routes())), Right.SignedIn),
             new(Get, "/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(self)), Right.View),
             new(Get, "/api/replication", context => context.ReplyJsonAsync(ReplicationDocument.Of(self)), Right.View),
-            new(Get, "/api/status", new StatusGatherer(self, health, Alarms, _topology, peers, WebConsole.Recorder).GetAsync, Right.View),
-            new(Get, "/api/topology", _topology.GetAsync, Right.View),
+            new(Get, ControlPaths.Status, Status.GetStatusAsync, Right.View),
+            new(Get, ControlPaths.Topology, Status.GetTopologyAsync, Right.View),
             new(Get, "/api/feeds/{slot}", context => Feed(context).ReadAsync(), Right.Feed),
             new(Put, "/api/feeds/{slot}", context => Feed(context).ConfirmAsync(), Right.Feed),
             new(Get, "/api/archive", context => _archive.ReplyAsync(context, order: false), Right.View),

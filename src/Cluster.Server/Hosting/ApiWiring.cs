@@ -1,19 +1,22 @@
 using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
-using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
-using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Joining;
-using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.Restarts;
+using Cluster.Server.Control.Status;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
+using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.Topology;
@@ -28,26 +31,29 @@ internal static class ApiWiring
         SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null, NodeKeys? keys = null)
     {
         var self = resp.Node;
-        var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard);
+        var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard.Recent);
         var metrics = new NodeMetrics(self, resp.Version, health, alarms, new ClientMetrics(resp));
+        var recorder = new NodeRecorder(self, resp.Metrics, resp.Clients) { Version = resp.Version, StartedAt = resp.StartedAt };
+        var topology = new TopologyGatherer(self.NodeId, self.Topology, peers);
+        var status = new StatusGatherer(self, health, alarms, topology, peers, recorder.Operations);
         health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
         return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
             {
-                Recorder = new NodeRecorder(self, resp.Metrics, resp.Clients) { Version = resp.Version, StartedAt = resp.StartedAt },
+                Recorder = recorder,
                 Load = new LoadGatherer(self, resp.Clients, resp.SlowLog, peers),
             },
             Metrics = metrics,
-            Alarms = alarms,
+            Status = new StatusEndpoint(self.Topology, status, topology),
             SharedConfig = new SharedConfigEndpoint(self, () => sharedConfig?.Refresh()),
             Config = new ConfigEndpoint(self, resp.Access, health.Settings),
             Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
-            Restart = new RestartEndpoint(self, health, alarms, peers),
+            Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
             Keys = new KeysEndpoint(self, keys),
             Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), context),
-            NewGuard = settings =>
-                new HttpGuard(settings, resp.Access, resp.Audit, remote => resp.ApplyDefaults(new ClientSession(0, remote, null))),
+            NewGuard = settings => new HttpGuard(
+                settings, resp.Access, resp.Audit, remote => ClientList.Line(resp.ApplyDefaults(new ClientSession(0, remote, null)))),
             Ports = resp.Ports,
             ReadsAnyAge = resp.MaxStaleness <= TimeSpan.Zero,
         };

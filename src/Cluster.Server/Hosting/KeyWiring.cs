@@ -1,4 +1,4 @@
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;

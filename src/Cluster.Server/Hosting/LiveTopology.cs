@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Actors;
 using Cluster.Commands.Placement;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Control.Health;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;

@@ -9,16 +9,16 @@ using Cluster.Platform.Threading;
 using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
-using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Keys;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
 using Cluster.Server.Buckets;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.StoredConfig;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Documents;
@@ -26,11 +26,11 @@ using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Config;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Sqlite;
+using Cluster.Server.Users;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.Contracts;
@@ -237,13 +237,17 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         var usersLog = _logs.CreateLogger("users");
         var userLines = new ChangedUserLines(
             _storage.Folder, FirstUsers.Parse(_settings.Get(RespSection.FirstUsers)), _resp.Access, _failures, usersLog);
-        _sharedConfig = new SharedConfigService(_resp, _peers, stored?.SharedConfig, userLines, usersLog)
+        var follower = new ConfigFollower(_resp, usersLog);
+        var copy = new SharedCopy(_resp.Access, _configuration, _failures, follower, usersLog);
+        _sharedConfig = new SharedConfigService(_resp.Node, _resp.Access, _peers, copy, stored?.SharedConfig, userLines, usersLog)
         {
             Refuse = line => _refused.TrySetResult(line),
             RefusalOfUsers = () => OpenPort.RefusalIn(_node!.Topology!.Content, _settings, _resp.Access.OwnDefault),
             MayGoOn = HasNewestSettings,
             Amendment = () => BringsArchive ? _configuration.WithOwnArchive() : null,
         };
+        _resp.Share = _sharedConfig.CommitAsync;
+        _resp.ShareChangedLines = _sharedConfig.StoreChangedLinesAsync;
         _health.Hold = () => _resp.Access.IsBehind ? AccessControl.BehindText : null;
         _health.Settings = new SettingsWatch(
             _resp.Node, _resp.Access, new LiveSettings(_resp, _configuration), _peers, () => _node?.Topology?.Content)
@@ -260,7 +264,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _api = ApiWiring.Create(_resp, _health, _peers, _sqlite, _buckets, _sharedConfig, _pageLogs, _keys);
         (_api.WebConsole.Space, _api.WebConsole.Settings) = (_storage.Environment.Space, _settings);
         _recording = new Timer(_ => _api.WebConsole.Recorder.Tick(), null, NodeRecorder.Interval, NodeRecorder.Interval);
-        if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp, _log);
+        if (_settings.AclFile.Length > 0) _aclFile = AclFileWatch.Start(_settings.AclFile, _resp.Access, follower.CloseRevoked, _log);
         if (stored is null)
             _founding = SharedDocument.Founding(
                 StoredSettings.Of(_configuration.Own), FirstUsers.Of(_settings.Get(RespSection.FirstUsers), _resp.Access));

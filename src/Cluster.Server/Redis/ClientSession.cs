@@ -28,7 +28,7 @@ internal sealed class ClientSession(long id, EndPoint? remote, EndPoint? local)
     /// <summary>The node could not judge its password yet. The rest of its handshake must not call that password missing.</summary>
     public bool WasSignInPostponed { get; set; }
 
-    /// <summary>What it has signed in with, for <see cref="Redis.Access.AccessControl.Review"/>.</summary>
+    /// <summary>What it has signed in with, for <see cref="Access.SignIns.ReviewSignIn"/>.</summary>
     public string PasswordHash { get; set; } = "";
 
     public int AccessGeneration { get; set; }

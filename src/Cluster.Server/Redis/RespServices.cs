@@ -1,10 +1,10 @@
-using Cluster.Server.Redis.Shared;
 using System.Collections.Concurrent;
 using System.Net;
 using Cluster.Commands.Scripting;
 using Cluster.Platform.Memory;
 using Cluster.Replication;
 using Cluster.Server.Backend;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Commands;
@@ -13,6 +13,7 @@ using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Sentinels;
 using Cluster.Server.Redis.Steering;
 using Cluster.Server.Settings;
+using Cluster.Server.Users;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Status;
@@ -153,7 +154,8 @@ internal sealed class RespServices(
                 };
                 // The caller may be gone or unknown. Libraries parse the fields of the entry's client, so a blank one stands in.
                 broker.ClientDenied = (client, reason, user, denied) => Access.Log.Add(
-                    reason.ToString().ToLowerInvariant(), "lua", denied, user, Clients.Find(client) ?? ApplyDefaults(new(0, null, null)));
+                    reason.ToString().ToLowerInvariant(), "lua", denied, user,
+                    ClientList.Line(Clients.Find(client) ?? ApplyDefaults(new(0, null, null))));
             }
 
             _backend = value;

@@ -1,4 +1,5 @@
 using Cluster.Platform.Memory;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Storage.Keys.Pages;

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Cluster.Actors.Peers.Security;
 using Cluster.Replication;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Settings.Table;
+using Cluster.Server.Users;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Status;
 using Cluster.Storage.Keys.Merge;

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Shards.Topology;

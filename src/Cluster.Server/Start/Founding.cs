@@ -1,5 +1,5 @@
-using Cluster.Server.Api.Keys;
-using Cluster.Server.Hosting;
+using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;

@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Cluster.ObjectStores.Age;
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;

@@ -1,10 +1,10 @@
-using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Control.StoredConfig;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Hosting;
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Server.Users;
 using Cluster.Shards.Topology;
 using Cluster.Storage.State;
 

@@ -1,5 +1,5 @@
 using Cluster.Actors.Peers.Security;
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;

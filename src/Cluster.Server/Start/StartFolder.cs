@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Platform;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage.Diagnostics;

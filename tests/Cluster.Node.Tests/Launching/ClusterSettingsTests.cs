@@ -1,7 +1,8 @@
 using System.Net;
 using Cluster.Scenarios.Harness;
-using Cluster.Server.Api.ClusterConfig;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Api.Administration;
+using Cluster.Server.Control.Status;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings;
 using Cluster.Server.Tests.Settings;
 using Xunit;

@@ -1,7 +1,7 @@
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
+using Cluster.Server.Users;
 using Xunit;
 using static Cluster.Node.Tests.Launching.RequestedFolder;
 

@@ -1,9 +1,9 @@
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
+using Cluster.Server.Users;
 using Cluster.TestSupport;
 using Xunit;
 using static Cluster.Node.Tests.Launching.RequestedFolder;

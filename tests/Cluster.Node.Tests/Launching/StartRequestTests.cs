@@ -2,12 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
+using Cluster.Server.Users;
 using Xunit;
 
 namespace Cluster.Node.Tests.Launching;

@@ -1,7 +1,7 @@
 using System.Net;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Status;
 using Cluster.Server.Resources;
 using Xunit;
 

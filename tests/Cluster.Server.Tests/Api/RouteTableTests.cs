@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Server.Api.OpenApi;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;

@@ -1,7 +1,7 @@
 using System.Net;
 using Akka.Configuration;
 using Akka.Dispatch;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Control.Health;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

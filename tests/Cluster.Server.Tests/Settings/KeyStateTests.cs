@@ -1,4 +1,4 @@
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 using Xunit;
 
 namespace Cluster.Server.Tests.Settings;

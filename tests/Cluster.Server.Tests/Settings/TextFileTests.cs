@@ -1,6 +1,6 @@
 using System.Text;
 using Cluster.Actors.Peers.Security;
-using Cluster.Server.Redis.Access;
+using Cluster.Server.Users;
 using Cluster.Sqlite.Daemon.Configuration;
 using Cluster.TestSupport;
 using Xunit;

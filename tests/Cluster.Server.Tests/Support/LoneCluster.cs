@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis;
-using Cluster.Server.Redis.Access;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Users;
 using Cluster.Shards.Topology;
 using Cluster.Storage.Levels;
@@ -21,10 +21,13 @@ internal sealed class LoneCluster
 
     private LoneCluster(RespServices services)
     {
-        (_node, _copy) = (services.NodeId, new SharedCopy(services, NullLogger.Instance));
+        (_node, _copy) = (services.NodeId, CopyFor(services));
         _content = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [new(_node, "a", "", "", "", "")], Features.HighestLevel);
         services.Share = change => Task.FromResult(Commit(change));
     }
+
+    public static SharedCopy CopyFor(RespServices services) =>
+        new(services.Access, services.Settings, services.Failures, new ConfigFollower(services, NullLogger.Instance), NullLogger.Instance);
 
     /// <summary>It can be repeated.</summary>
     public static void Serve(RespServices services)

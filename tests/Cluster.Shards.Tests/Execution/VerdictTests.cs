@@ -1,6 +1,6 @@
 using Cluster.Actors.Topology;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 using Cluster.Shards.Tests.Support;
 using Cluster.TestSupport;
 using Xunit;

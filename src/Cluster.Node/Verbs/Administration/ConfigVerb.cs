@@ -1,5 +1,6 @@
 using System.CommandLine;
-using Cluster.Server.Api.ClusterConfig;
+using Cluster.Server.Api.Administration;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Config;
 using Microsoft.AspNetCore.Http;
 

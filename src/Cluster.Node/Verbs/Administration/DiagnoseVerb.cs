@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text;
 using Cluster.Server;
-using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 

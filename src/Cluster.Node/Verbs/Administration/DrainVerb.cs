@@ -1,5 +1,6 @@
 using System.CommandLine;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Administration;
+using Cluster.Server.Control.Health;
 using Cluster.Shards.Topology.Moves;
 
 namespace Cluster.Node.Verbs.Administration;

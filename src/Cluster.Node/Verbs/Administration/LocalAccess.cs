@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;

@@ -1,6 +1,8 @@
 using System.CommandLine;
-using Cluster.Server.Api.Restarts;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Api.Administration;
+using Cluster.Server.Control;
+using Cluster.Server.Control.Restarts;
+using Cluster.Server.Control.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -47,7 +49,7 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
     /// <exception cref="NodeRefusedException">No node was touched.</exception>
     public async Task<int> RunAsync(IReadOnlyCollection<string>? names, CancellationToken cancellation)
     {
-        var status = await AdminClient.AskAsync<ClusterStatus>(_root, HttpMethod.Get, StatusGatherer.Path, RequestPatience, cancellation)
+        var status = await AdminClient.AskAsync<ClusterStatus>(_root, HttpMethod.Get, ControlPaths.Status, RequestPatience, cancellation)
             .ConfigureAwait(false);
         string[] order = InOrder(status);
         if (order is []) throw new NodeRefusedException($"the node at {_root.Authority} has not joined a cluster yet");

@@ -1,5 +1,5 @@
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 

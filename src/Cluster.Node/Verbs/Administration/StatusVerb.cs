@@ -1,5 +1,6 @@
 using System.CommandLine;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control;
+using Cluster.Server.Control.Status;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -20,7 +21,7 @@ internal static class StatusVerb
         command.SetAction(async (parsed, cancellation) =>
         {
             var node = AdminClient.RootOf(parsed.GetValue(http)!);
-            var status = await AdminClient.AskAsync<ClusterStatus>(node, HttpMethod.Get, StatusGatherer.Path, Patience, cancellation)
+            var status = await AdminClient.AskAsync<ClusterStatus>(node, HttpMethod.Get, ControlPaths.Status, Patience, cancellation)
                 .ConfigureAwait(false);
             var output = parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(json))

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Cluster.Archive.Restore;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Shards.Topology;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;

@@ -8,7 +8,7 @@ using Cluster.Node.Verbs.Recovery;
 using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Topology;
 using Cluster.Shards.UnsafeRecovery;

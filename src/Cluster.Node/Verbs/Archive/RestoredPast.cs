@@ -1,8 +1,7 @@
 using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
-using Cluster.Server.Api.ClusterConfig;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Start;
 
 namespace Cluster.Node.Verbs.Keys;

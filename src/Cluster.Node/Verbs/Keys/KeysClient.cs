@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Joining;
-using Cluster.Server.Api.Keys;
+using Cluster.Server.Control.Keys;
 
 namespace Cluster.Node.Verbs.Keys;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Commands.Protocol;
 using Cluster.Server.Http;
 using Cluster.Server.Redis.Commands;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Server.Api.Access;
 
@@ -15,6 +16,8 @@ internal static class CallerCommands
     /// <summary>Whether a list may name that key.</summary>
     public static bool MaySee(this Caller caller, int database, ReadOnlySpan<byte> key) =>
         caller.MayRead(database, key) && caller.MaySelect(database);
+
+    public static bool MaySee(this Caller caller, SampleKey key) => caller.MaySee(key.Database, key.Name);
 
     public static bool MayRun(this Caller caller, int database, params byte[][] words)
     {

@@ -2,8 +2,6 @@ using System.Net;
 using System.Text;
 using Cluster.Actors.Peers.Security;
 using Cluster.Server.Http;
-using Cluster.Server.Redis;
-using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 
@@ -12,7 +10,7 @@ namespace Cluster.Server.Api.Access;
 /// <summary>Finds the caller that a password, the shared secret or a session stands for. It asks no other node.</summary>
 /// <param name="clientAt">Describes a caller to the ACL log, as a connection that has not signed in.</param>
 internal sealed class Credentials(
-    SharedSecrets secrets, AccessControl access, Func<EndPoint?, ClientSession> clientAt, bool usersNeedGrants)
+    SharedSecrets secrets, AccessControl access, Func<EndPoint?, string> clientAt, bool usersNeedGrants)
 {
     public HttpSessions Sessions { get; } = new(TimeProvider.System);
 

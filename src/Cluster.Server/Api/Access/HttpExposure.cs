@@ -1,5 +1,5 @@
-using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
+using Cluster.Server.Users;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Api.Access;

@@ -2,7 +2,6 @@ using System.Net;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
-using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
@@ -26,7 +25,7 @@ internal sealed class HttpGuard
     /// <summary>Each running request, and whether it may go on.</summary>
     private readonly Dictionary<HttpContext, Func<bool>> _running = [];
 
-    public HttpGuard(ClusterSettings settings, AccessControl access, AuditLog audit, Func<EndPoint?, ClientSession> clientAt)
+    public HttpGuard(ClusterSettings settings, AccessControl access, AuditLog audit, Func<EndPoint?, string> clientAt)
     {
         (_settings, _access, _audit) = (settings, access, audit);
         _credentials = new Credentials(settings.Secret, access, clientAt, HttpExposure.UsersNeedGrants(settings));

@@ -1,11 +1,12 @@
 using Cluster.Actors;
 using Cluster.Server.Api.Access;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Journals;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
@@ -89,12 +90,12 @@ internal sealed class ConsoleApi(
     {
         var caller = Caller.Of(request.Context);
         var own = Recorder.Report(
-            alarms.Find().For(caller), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
+            alarms.Find().For(caller.MaySee), Space?.FreeBytes(), request.Number("seconds"), request.Number("step"));
         if (request.Context.IsLocalView()) return own;
         var topology = new TopologyGatherer(self.NodeId, self.Topology, peers).GatherAsync(PeerClient.BusyPatience);
         var others = await peers.AskOthersAsync<NodeOverview>(self, request.Context).ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
-        var answers = reports.ToDictionary(one => one.Node, one => one.Findings!.For(caller));
+        var answers = reports.ToDictionary(one => one.Node, one => one.Findings!.For(caller.MaySee));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
         return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))

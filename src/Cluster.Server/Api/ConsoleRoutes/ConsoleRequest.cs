@@ -9,12 +9,6 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 
-/// <summary>Ends a request of the console with that status, and the message as its error.</summary>
-internal sealed class RequestRefusedException(int status, string message) : Exception(message)
-{
-    public int Status => status;
-}
-
 /// <summary>The parameters that the console's routes share. A wrong one is a <see cref="RequestRefusedException"/>.</summary>
 internal sealed class ConsoleRequest(HttpContext context)
 {
@@ -42,7 +36,7 @@ internal sealed class ConsoleRequest(HttpContext context)
     /// <summary>`http:admin` alone gives no right on keys, so it must not lead to the secret or change who may use them.</summary>
     public bool HasAllRights => Caller.User.Rules.HasAllRights;
 
-    public static RequestRefusedException Invalid(string cause) => new(Status400BadRequest, cause);
+    public static RequestRefusedException Invalid(string cause) => RequestRefusedException.Invalid(cause);
 
     /// <summary>A command from bytes, text and numbers.</summary>
     public static byte[][] Words(params object[] words) => Recovery.KeyCommand.WordsOf(words);

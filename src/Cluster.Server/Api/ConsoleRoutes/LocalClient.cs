@@ -3,6 +3,7 @@ using System.Net;
 using Cluster.Commands.Dump;
 using Cluster.Commands.Protocol;
 using Cluster.Server.Api.Recovery;
+using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Pipelines;
+using Cluster.Server.Http.Serving;
 using ClusterConnections;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

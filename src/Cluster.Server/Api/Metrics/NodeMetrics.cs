@@ -1,8 +1,7 @@
 using Cluster.Platform.Files;
 using Cluster.Platform.Memory;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Status;
 using Cluster.Server.Backend;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Status;

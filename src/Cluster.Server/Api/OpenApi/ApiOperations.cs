@@ -1,11 +1,13 @@
 using Cluster.Server.Api.Access;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Archive;
-using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Api.Joining;
-using Cluster.Server.Api.Keys;
-using Cluster.Server.Api.Restarts;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.Restarts;
+using Cluster.Server.Control.Status;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Sqlite;
 using static Cluster.Server.Api.OpenApi.ApiBody;

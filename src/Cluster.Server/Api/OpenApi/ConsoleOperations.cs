@@ -1,7 +1,7 @@
 using Cluster.Server.Api.ConsoleRoutes;
-using Cluster.Server.Api.Health;
 using Cluster.Server.Api.Journals;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Control.Health;
 using static Cluster.Server.Api.OpenApi.ApiBody;
 using static Cluster.Server.Api.OpenApi.ApiField;
 

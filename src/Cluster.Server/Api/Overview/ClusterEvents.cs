@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Redis.Commands;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 using Cluster.Shards.Topology;
 
 namespace Cluster.Server.Api.Overview;
@@ -53,7 +53,7 @@ internal sealed class ClusterEvents
         if (isKnown || isReached) _nodes[node.Node] = (isReached, node.Duty);
         if (!isKnown) yield break;
         if (old.IsReached != isReached) yield return isReached ? ("node", $"{name} is back") : ("lost", $"{name} is unreachable");
-        if (old.Duty != node.Duty) yield return ("node", $"{name} is now {TopologyCommands.DutyText(node.Duty)}");
+        if (old.Duty != node.Duty) yield return ("node", $"{name} is now {DutyName.Of(node.Duty)}");
     }
 
     private IEnumerable<(string Kind, string Text)> ChangesOf(ShardView shard, TopologyView view)

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Cluster.Platform.Memory;
-using Cluster.Server.Api.Health;
 using Cluster.Server.Backend;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Redis;
 using Cluster.Server.Redis.Protocol;
 using Cluster.Shards.Status;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 using Cluster.Server.Http.Documents;
 using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Moves;

@@ -3,9 +3,10 @@ using System.Text;
 using Cluster.Commands.Access;
 using Cluster.Commands.Execution;
 using Cluster.Commands.Protocol;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Commands;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Protocol;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Users;
 
 namespace Cluster.Server.Redis.Access;
@@ -178,6 +179,27 @@ internal static class AclCommand
             output.Ok();
         }
         else if (arguments.Count == 3 && !StrictInteger.TryParse(arguments[2], out count)) output.Error(CommandCall.NotAnInteger);
-        else log.Write(ref output, (int)Math.Clamp(count, 0, int.MaxValue));
+        else WriteLog(ref output, log.Newest((int)Math.Clamp(count, 0, int.MaxValue)));
+    }
+
+    private static void WriteLog(ref RespOutput output, AclLog.Entry[] entries)
+    {
+        long now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        output.ArrayHeader(entries.Length);
+        foreach (var entry in entries)
+        {
+            output.MapHeader(10);
+            output.Pair("count", entry.Count);
+            output.Pair("reason", entry.Event.Reason);
+            output.Pair("context", entry.Event.Context);
+            output.Pair("object", entry.Event.Object);
+            output.Pair("username", entry.Event.User);
+            output.Bulk("age-seconds"u8);
+            output.Double((now - entry.UpdatedAt) / 1000.0);
+            output.Pair("client-info", entry.Client);
+            output.Pair("entry-id", entry.Id);
+            output.Pair("timestamp-created", entry.CreatedAt);
+            output.Pair("timestamp-last-updated", entry.UpdatedAt);
+        }
     }
 }

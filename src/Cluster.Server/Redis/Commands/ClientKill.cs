@@ -1,4 +1,5 @@
 using Cluster.Commands.Protocol;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Protocol;
 
 namespace Cluster.Server.Redis.Commands;

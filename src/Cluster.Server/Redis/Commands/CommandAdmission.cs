@@ -3,7 +3,6 @@ using System.Text;
 using Cluster.Commands.Access;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
-using Cluster.Server.Redis.Access;
 using Cluster.Server.Users;
 using Cluster.Shards.Batches;
 
@@ -79,7 +78,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
         router.IsCollecting || router.Transaction is { IsOpen: true } ? "multi" : "toplevel",
         denial.Argument == 0 ? denial.Command.NameBytes : arguments[denial.Argument],
         Encoding.Latin1.GetBytes(Session.User.Rules.Name),
-        Session);
+        ClientList.Line(Session));
 
     /// <summary>Users that may be outdated can only look at the node (M14).</summary>
     private bool RunsWhileLoading(CommandSpec spec, CommandSpec named) => spec.HasAny(CommandTraits.Loading)

@@ -1,10 +1,10 @@
 using Cluster.Commands.Collections;
-using Cluster.Commands.Journals;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Server.Backend;
+using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Settings;
@@ -108,7 +108,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     {
         _round = round;
         Backend = services.Backend;
-        if (!services.Access.Review(session)) Backend = null;
+        if (!services.Access.ReviewSignIn(session)) Backend = null;
         FollowMap();
         int entries = Backend is null ? 0 : 2 * Map.Shards.Length;
         if (_batchOf.Length == entries) return;

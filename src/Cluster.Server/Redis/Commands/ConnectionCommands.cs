@@ -2,7 +2,6 @@ using System.Text;
 using Cluster.Commands.Execution;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
-using Cluster.Server.Redis.Access;
 using Cluster.Server.Redis.PubSub;
 using Cluster.Server.Redis.Steering;
 using Cluster.Server.Users;
@@ -129,7 +128,7 @@ internal static class ConnectionCommands
             return true;
         }
 
-        access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
+        access.Log.Add("auth", "toplevel", arguments[0], name, ClientList.Line(router.Session));
         router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName) && AccessControl.MayPostpone(password);
         if (router.Session.WasSignInPostponed) router.Fail("LOADING " + AccessControl.BehindText);
         else router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Cluster.Commands.Protocol;
+using Cluster.Server.Control.Status;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Topology;
 
@@ -122,7 +123,7 @@ internal static class TopologyCommands
                 ? DateTime.UnixEpoch.AddTicks(node.Away * TimeSpan.TicksPerMicrosecond)
                     .ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture)
                 : node.IsHeard ? "here" : "unheard";
-            text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyText(node.Duty)} "
+            text.Append(CultureInfo.InvariantCulture, $"node={topology.NameOf(node.Node)} duty={DutyName.Of(node.Duty)} "
                 + $"replicas={node.Replicas} leaders={node.Leaders} silent-since={away}");
             if (topology.Find(node.Node)?.Reader is { } reader)
                 text.Append(" role=reader databases=" + (Reader.TextOf(reader.Databases) ?? "all"));
@@ -169,11 +170,4 @@ internal static class TopologyCommands
         output.Flush();
         router.Round.Plan.EndLocal(from);
     }
-
-    public static string DutyText(NodeDuty duty) => duty switch
-    {
-        NodeDuty.Serving => "serving",
-        NodeDuty.Draining => "draining",
-        _ => "given-up",
-    };
 }

@@ -1,4 +1,4 @@
-using Cluster.Server.Redis.Access;
+using Cluster.Server.Users;
 using static Cluster.Server.Redis.Config.ConfigSetting;
 
 namespace Cluster.Server.Redis.Config;

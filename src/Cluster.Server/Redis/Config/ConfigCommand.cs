@@ -2,7 +2,6 @@ using System.Text;
 using Cluster.Commands.Protocol;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Protocol;
-using Cluster.Server.Redis.Shared;
 
 namespace Cluster.Server.Redis.Config;
 

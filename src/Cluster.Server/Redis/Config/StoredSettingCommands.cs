@@ -1,7 +1,7 @@
 using System.Text;
 using Cluster.Commands.Protocol;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Commands;
-using Cluster.Server.Redis.Shared;
 using Cluster.Server.Settings;
 
 namespace Cluster.Server.Redis.Config;

@@ -1,4 +1,4 @@
-using Cluster.Server.Api.Health;
+using Cluster.Server.Control.Health;
 
 namespace Cluster.Server.Redis.Steering;
 

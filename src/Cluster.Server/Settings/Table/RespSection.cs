@@ -1,4 +1,6 @@
 using Cluster.Actors.Peers.Security;
+using Cluster.Server.Control.UserLines;
+using Cluster.Server.Users;
 using Cluster.Shards.PubSub;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;

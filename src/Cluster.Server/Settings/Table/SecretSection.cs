@@ -1,3 +1,4 @@
+using Cluster.Server.Control.Keys;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 

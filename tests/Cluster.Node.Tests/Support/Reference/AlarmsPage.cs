@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Control.Health;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -4,7 +4,7 @@ using System.Threading.Channels;
 using Cluster.Node.Tests.Support;
 using Cluster.Node.Verbs.Administration;
 using Cluster.Scenarios.Harness;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Status;
 using Cluster.TestSupport;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Cluster.Server.Api.Health;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.TestSupport;

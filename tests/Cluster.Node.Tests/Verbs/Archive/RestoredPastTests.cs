@@ -1,5 +1,5 @@
 using Cluster.Node.Verbs.Archive;
-using Cluster.Server.Redis.Shared;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings;
 using Xunit;
 

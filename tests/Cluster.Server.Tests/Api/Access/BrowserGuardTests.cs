@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Hosting.Network;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;

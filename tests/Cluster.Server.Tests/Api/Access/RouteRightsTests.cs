@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Cluster.Server.Api;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Redis;
 using Cluster.Server.Tests.Support;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Cluster.Platform.Diagnostics;
 using Cluster.Server.Api.Metrics;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Tests.Support;
 using Xunit;

@@ -1,6 +1,6 @@
 using Cluster.Node.Verbs.Administration;
 using Cluster.Server.Api.Overview;
-using Cluster.Server.Tests.Api.Health;
+using Cluster.Server.Tests.Control.Health;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Xunit;

@@ -1,7 +1,7 @@
 using Cluster.Actors.Topology;
 using Cluster.Commands.Placement;
-using Cluster.Server.Api.Health;
-using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Status;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Tests.Support;
 using Cluster.Shards.Status;

@@ -1,0 +1,93 @@
+using System.Text;
+using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Backend;
+using Cluster.Server.Control;
+using Cluster.Server.Control.StoredConfig;
+using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
+using Cluster.Server.Settings;
+using Cluster.Server.Users;
+using Cluster.Shards.Topology;
+using ClusterConnections;
+using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
+using static Microsoft.AspNetCore.Http.StatusCodes;
+
+namespace Cluster.Server.Api.Administration;
+
+/// <summary>/api/config: the cluster's settings and users.</summary>
+/// <param name="watch">Null for a port that has no node behind it.</param>
+internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SettingsWatch? watch)
+{
+    public const string Path = ControlPaths.Config;
+
+    private NodeValues Own => watch?.Own ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
+
+    public HttpRoute[] Routes() => [new(HttpRoute.Get, Path, Replying(GetAsync), Right.View)];
+
+    private static string Unicode(string latin1) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(latin1));
+
+    private static ConfigDocument.UserRow RowOf(UserRules user)
+    {
+        var words = user.ToString().Split(' ').Skip(2 + user.Flags.Length + user.PasswordHashes.Length);
+        return new(Unicode(user.Name), user.IsOn, !user.NeedsNoPassword, user.PasswordHashes.Length, Unicode(string.Join(' ', words)));
+    }
+
+    private async Task<object> GetAsync(ConsoleRequest request)
+    {
+        var own = Own;
+        if (request.Caller == Caller.Node) return own;
+        NodeValues[] nodes = [own, .. await watch!.AskOthersAsync().ConfigureAwait(false)];
+        var values = watch.OfCluster();
+        string set = watch.Settings.Stored.Values.GetValueOrDefault(StoredSettings.CompleteKey, "");
+        var defaults = SettingsLoader.Load([]);
+        var rows = values.OrderBy(setting => setting.Key, StringComparer.Ordinal).Select(setting => new ConfigDocument.SettingRow(
+            setting.Key, setting.Value, defaults.ValueOf(setting.Key),
+            [.. nodes.Where(node => node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value).Select(node => node.Name)],
+            SettingScopes.OtherCommandFor(setting.Key)));
+        return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. access.All.Select(RowOf)] : null)
+        {
+            Connections = ConnectionsTo([.. self.Topology.Current.Nodes.Where(node => !node.IsReader)], watch!.Settings.InForce.Settings),
+            Silent = SilentBesides(nodes) is [_, ..] silent ? silent : null,
+            Warnings = request.Context.Request.Query["with"] is [_, ..] changes ? WarningsOf(changes!) : null,
+        };
+    }
+
+    /// <summary>Other keys are not checked here, because the check of some would tell a viewer which files exist.</summary>
+    private string[] WarningsOf(IEnumerable<string> changes)
+    {
+        Dictionary<string, string> values = [];
+        foreach (string change in changes)
+        {
+            if (change.Split('=', 2) is not [var key, var value]) throw Invalid("with: expected KEY=VALUE");
+            if (SettingsWatch.MayStopWrites(key)) values[key] = value.Trim();
+        }
+
+        try
+        {
+            return [.. watch!.HarmsOf(values)];
+        }
+        catch (SettingsException e)
+        {
+            throw Invalid(e.Message);
+        }
+    }
+
+    private static Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
+    {
+        string scheme = settings.EnableSsl ? "https://" : "";
+        string http = string.Join(',', voters.Select(node => scheme + HostAndPort.InUrl(node.Http)));
+        return new()
+        {
+            ["Cluster.Client"] = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
+                + (settings.RespTls ? ";User=USER;Password=PASSWORD;Authority=authority.pem" : ""),
+            ["StackExchange.Redis"] =
+                RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp)) + (settings.RespTls ? ",ssl=true" : ""),
+            ["SQL"] = $"Nodes={http};Database=NAME",
+            ["buckets"] = http,
+            ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}" + (settings.RespTls ? ", tls = on" : ""),
+        };
+    }
+
+    private string[] SilentBesides(NodeValues[] nodes) =>
+        [.. self.Topology.Current.Nodes.Select(node => node.Name).Except(nodes.Select(node => node.Name))];
+}

@@ -13,7 +13,7 @@ internal static class AlarmsPage
             `cluster status` prints each alarm with a remedy that has the real names in its commands. The kind is in `verdict.alarms` of
             `status --json`, and is the label of the metric `cluster_alarms`. [Monitoring](../operations/monitoring.md) covers alerts.
             """);
-        string source = Repository.Text("src", "Cluster.Server", "Api", "Health", "Alarm.cs");
+        string source = Repository.Text("src", "Cluster.Server", "Control", "Health", "Alarm.cs");
         foreach (var kind in Enum.GetValues<AlarmKind>())
         {
             var comment = Regex.Match(source, $@"<summary>(.*)</summary>\s+/// <remarks>(.*)</remarks>\s+{kind},");

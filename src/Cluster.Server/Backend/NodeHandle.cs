@@ -19,4 +19,7 @@ internal sealed class NodeHandle(
 
     /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
     public string Loading => loading();
+
+    /// <summary>This node has a name before it is in the topology.</summary>
+    public string NameOf(Guid node) => node == NodeId ? NodeName : Topology.Current.NameOf(node);
 }

@@ -14,15 +14,14 @@ import { alarmList, eventList, nodeTone, replicaState } from './status.js';
 export function nodePage(parameters, signal) {
   const name = parameters.get('name') ?? '';
   const [top, charts, bottom] = [h('div', 'stack live', waiting()), loadCharts(signal, name), h('div', 'split lead-wide live')];
-  /** @param {{ text: string }} line */
-  const namesIt = ({ text }) => text.split(/[\s,:;]+/).includes(name);
   live.watch(signal, overview => {
     const node = overview.nodes.find(one => one.name === name);
     charts.hidden = !node;
     patch(top, node
-      ? [title(node, overview), alarmList(overview.alarms.filter(namesIt), overview.health), summary(node)]
+      ? [title(node, overview), alarmList(overview.alarms.filter(alarm => alarm.node === name), overview.health), summary(node)]
       : heading(name, 'The cluster has no node with this name.', link('', {}, 'Show all nodes', 'button')));
-    patch(bottom, node && [replicas(name, overview), eventList(overview.events.filter(namesIt), overview.node)]);
+    const events = overview.events.filter(event => event.nodes.includes(name));
+    patch(bottom, node && [replicas(name, overview), eventList(events, overview.node)]);
   });
   return [top, charts, bottom];
 }

@@ -1,5 +1,5 @@
 // What the overview, the page of a node and the page of the shards have in common.
-/** @import { Overview, Replica, Shard } from './live.js' */
+/** @import { Finding, Overview, Replica, Shard } from './live.js' */
 import { cancelMove, transfer } from './actions.js';
 import { may } from './api.js';
 import { h } from './dom.js';
@@ -26,13 +26,17 @@ export function inService({ replicas, leader }) {
 export const transferButton = shard => may('admin') && shard.leader && shard.replicas.some(one => one.votes && one.state === 'follower')
   && button('Transfer', () => transfer(shard), { 'aria-label': `Transfer shard ${shard.shard}` });
 
+/** @param {string} title @param {Finding} finding */
+const findingItem = (title, { text, remedy }) =>
+  h('li', '', h('div', '', h('strong', '', prose(capital(title))), text !== '' && h('p', '', prose(text))), h('p', '', prose(remedy)));
+
 /** @param {Overview['alarms']} alarms @param {Overview['health']} health */
 export const alarmList = (alarms, health) => alarms.length > 0 && h('ul', { class: `alarms ${tones[health]}`, 'aria-label': 'Alarms' },
-  alarms.map(({ text, remedy }) => h('li', '', h('strong', '', prose(text)), h('p', '', prose(remedy)))));
+  alarms.map(alarm => findingItem(alarm.title ?? 'alarm', alarm)));
 
-/** @param {Overview} overview */
-export const adviceList = ({ advice }) => advice && h('ul', { class: 'alarms', 'aria-label': 'Advice' },
-  advice.map(text => h('li', '', h('strong', '', capital(text.split(': ')[0] ?? '')), h('p', '', prose(text.replace(/^.*?: /, ''))))));
+/** Advice from a node of release 0.6.0 has an empty title. @param {Overview} overview */
+export const adviceList = ({ adviceDetails }) => adviceDetails && h('ul', { class: 'alarms', 'aria-label': 'Advice' },
+  adviceDetails.map(advice => findingItem(advice.title || 'advice', advice)));
 
 /** @param {Overview} overview */
 export const moveProgress = ({ move }) => move && card('Resharding',

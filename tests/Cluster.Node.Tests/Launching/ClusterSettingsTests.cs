@@ -1,6 +1,7 @@
 using System.Net;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Administration;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Control.Status;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings;
@@ -132,7 +133,7 @@ public sealed class ClusterSettingsTests
         }
 
         string said = await UntilAsync(second, status => status is { Alarms: [], Advice: not null });
-        Assert.StartsWith("first: its configuration has cluster.down-after = 9s, which has no effect", said);
+        Assert.StartsWith("first ignores a setting: its configuration has cluster.down-after = 9s, which has no effect", said);
         Assert.All((await ConfigAsync(second)).Settings, row => Assert.Empty(row.Differing));
         Assert.Contains("--lose-copies", (await first.TryVerbAsync("drain", "second")).Output);
         Assert.Contains("second is empty", await first.VerbAsync("drain", "second", "--lose-copies"));

@@ -30,13 +30,14 @@ public sealed class KeyStateTests
 
     [Fact]
     public void A_new_authority_reminds_of_the_folder_keep() => Assert.Contains(
-        "`cluster keep`", Assert.Single(KeyAdvice.Of(Finished(KeyState.None.Beginning(KeyState.Authority, "id")), _ => true)));
+        "`cluster keep`", Assert.Single(KeyAdvice.Of(Finished(KeyState.None.Beginning(KeyState.Authority, "id")), _ => true)).Remedy);
 
     [Fact]
     public void The_advice_names_only_keys_that_data_folders_have()
     {
         var state = KeyState.None.WithForgotten(1);
-        Assert.Contains("`cluster dismiss secret authority`", Assert.Single(KeyAdvice.Of(state, kind => kind != KeyState.Credentials)));
+        var advice = Assert.Single(KeyAdvice.Of(state, kind => kind != KeyState.Credentials));
+        Assert.Contains("`cluster dismiss secret authority`", advice.Remedy);
         Assert.Empty(KeyAdvice.Of(state, _ => false));
     }
 

@@ -97,7 +97,7 @@ internal static class ConfigVerb
         foreach (string warning in config.Warnings ?? []) yield return warning;
         if (changes.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
             && Protection.AdviceOnEncryption(config.Settings.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
-            yield return advice;
+            yield return advice.ToString();
     }
 
     private static List<KeyValuePair<string, string>> PairsOf(string[] words)

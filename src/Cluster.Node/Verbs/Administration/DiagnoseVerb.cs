@@ -22,6 +22,7 @@ internal sealed record Diagnosis(
 internal static class DiagnoseVerb
 {
     private const string TooOld = "runs an older release, which cannot send this part: name an upgraded node with --at, if there is one";
+    private const string LeftOut = "(left out: `cluster status` shows it)";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -56,13 +57,20 @@ internal static class DiagnoseVerb
         return command;
     }
 
-    /// <summary>Advice names keys and clients after its colon.</summary>
+    /// <summary>Only the titles of advice are kept, because its texts name keys and clients.</summary>
     public static OverviewDocument WithoutData(OverviewDocument overview) => overview with
     {
-        Alarms = Array.ConvertAll(overview.Alarms, alarm => new Alarm(
-            PlainAlarms.Contains(alarm.Kind) ? alarm.Text : "(left out: `cluster status` shows it)", Remedy: "", alarm.Kind)),
-        Advice = overview.Advice?.Select(advice => advice.Split(": ")[0]).ToArray(),
+        Alarms = Array.ConvertAll(overview.Alarms, WithoutData),
+        Advice = overview.AdviceDetails?.Select(advice => advice.Title.Length > 0 ? advice.Title : LeftOut).ToArray()
+            ?? overview.Advice?.Select(_ => LeftOut).ToArray(),
+        AdviceDetails = null,
         Move = overview.Move?.WithoutKeys(),
+    };
+
+    private static Alarm WithoutData(Alarm alarm) => alarm with
+    {
+        Text = PlainAlarms.Contains(alarm.Kind) ? alarm.Text : LeftOut,
+        Remedy = "",
     };
 
     private static async Task<Diagnosis> GatherAsync(Uri node, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using System.Net;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Settings;
 using Microsoft.AspNetCore.Http;
 

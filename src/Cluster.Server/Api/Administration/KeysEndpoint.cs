@@ -2,6 +2,7 @@ using System.Text.Json;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Backend;
 using Cluster.Server.Control;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Control.Keys;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -84,6 +85,6 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
         var rows = await Task.WhenAll(view.State.Rotations.Select(async one => new KeysDocument.RotationRow(
             one.Key, ApiJson.NameOf(one.Value.Stage), await Keys.Rotations.WaitsForAsync(view, one.Key).ConfigureAwait(false))))
             .ConfigureAwait(false);
-        return new(rows, [.. Keys.Advice()]);
+        return new(rows, Advice.LinesOf([.. Keys.Advice()]) ?? []);
     }
 }

@@ -95,7 +95,8 @@ internal sealed class ConsoleApi(
         var topology = new TopologyGatherer(self.NodeId, self.Topology, peers).GatherAsync(PeerClient.BusyPatience);
         var others = await peers.AskOthersAsync<NodeOverview>(self, request.Context).ConfigureAwait(false);
         var reports = others.Where(other => other.Answer?.Node == other.Node.Id).Select(other => other.Answer!).Append(own);
-        var answers = reports.ToDictionary(one => one.Node, one => one.Findings!.For(caller.MaySee));
+        var answers = reports.ToDictionary(
+            report => report.Node, report => report.Findings!.From(self.NameOf(report.Node)).For(caller.MaySee));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
         return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))

@@ -5,6 +5,7 @@ using Cluster.Commands.Execution;
 using Cluster.Platform.Memory;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Recovery;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;

@@ -6,7 +6,8 @@ using Cluster.Shards.Topology;
 namespace Cluster.Server.Api.Overview;
 
 /// <param name="Kind">lost, node, leader or move.</param>
-internal sealed record ClusterEvent(DateTime Time, string Kind, string Text);
+/// <param name="Nodes">The names of those that it concerns. Release 0.6.0 sends none.</param>
+internal sealed record ClusterEvent(DateTime Time, string Kind, string Text, string[]? Nodes = null);
 
 /// <summary>Derives events from successive views of the topology. One thread observes, and any may read.</summary>
 internal sealed class ClusterEvents
@@ -32,42 +33,53 @@ internal sealed class ClusterEvents
             from shard in view.Serving
             from change in ChangesOf(shard, view)
             group shard.Shard by change into same
-            select (same.Key.Kind, ShardList.Before(same.Key.Text, same)!);
-        foreach (var (kind, text) in ofNodes.Concat(ofShards).Concat(ChangesOf(view)))
-            Recent = [new(now, kind, text), .. Recent.Take(KeptMax - 1)];
+            select same.Key with { Text = ShardList.Before(same.Key.Text, same)! };
+        foreach (var change in ofNodes.Concat(ofShards).Concat(ChangesOf(view)))
+            Recent = [change.At(now), .. Recent.Take(KeptMax - 1)];
         foreach (int retired in _shards.Keys.Except(view.Serving.Select(shard => shard.Shard)).ToList()) _shards.Remove(retired);
     }
 
-    private IEnumerable<(string, string)> ChangesOf(TopologyView view)
+    private IEnumerable<Change> ChangesOf(TopologyView view)
     {
         var old = _move;
         _move = (view.Move?.Move ?? 0, view.Move is { Children.IsEmpty: false });
         if (old is null || old == _move || view.Move is not { } move) yield break;
-        yield return ("move", move.Children.IsEmpty ? move.WithoutKeys().ToString() : $"move {move.Move} has begun");
+        yield return new("move", move.Children.IsEmpty ? move.WithoutKeys().ToString() : $"move {move.Move} has begun");
     }
 
-    private IEnumerable<(string, string)> ChangesOf(NodePlacement node, TopologyView view, bool isReached)
+    private IEnumerable<Change> ChangesOf(NodePlacement node, TopologyView view, bool isReached)
     {
         string name = view.NameOf(node.Node);
         bool isKnown = _nodes.TryGetValue(node.Node, out var old);
         if (isKnown || isReached) _nodes[node.Node] = (isReached, node.Duty);
         if (!isKnown) yield break;
-        if (old.IsReached != isReached) yield return isReached ? ("node", $"{name} is back") : ("lost", $"{name} is unreachable");
-        if (old.Duty != node.Duty) yield return ("node", $"{name} is now {DutyName.Of(node.Duty)}");
+        if (old.IsReached != isReached)
+            yield return isReached ? new("node", $"{name} is back", name) : new("lost", $"{name} is unreachable", name);
+        if (old.Duty != node.Duty) yield return new("node", $"{name} is now {DutyName.Of(node.Duty)}", name);
     }
 
-    private IEnumerable<(string Kind, string Text)> ChangesOf(ShardView shard, TopologyView view)
+    private IEnumerable<Change> ChangesOf(ShardView shard, TopologyView view)
     {
         if (shard is not { Leader: { } leader, Replicas.IsEmpty: false }) yield break;
         var old = _shards.GetValueOrDefault(shard.Shard, shard);
         _shards[shard.Shard] = shard;
         if (old.Leader is { } former && former != leader)
-            yield return ("leader", $"{view.NameOf(leader)} took over from {view.NameOf(former)}");
+        {
+            string successor = view.NameOf(leader);
+            string predecessor = view.NameOf(former);
+            yield return new("leader", $"{successor} took over from {predecessor}", successor, predecessor);
+        }
 
-        foreach (string node in OnlyIn(shard, old)) yield return ("move", $"replica added on {node}");
-        foreach (string node in OnlyIn(old, shard)) yield return ("move", $"replica removed from {node}");
+        foreach (string node in OnlyIn(shard, old)) yield return new("move", $"replica added on {node}", node);
+        foreach (string node in OnlyIn(old, shard)) yield return new("move", $"replica removed from {node}", node);
 
         IEnumerable<string> OnlyIn(ShardView one, ShardView other) =>
             from replica in one.Replicas where other.Replicas.All(any => any.Node != replica.Node) select view.NameOf(replica.Node);
+    }
+
+    /// <summary>Equal changes of several shards become one event.</summary>
+    private sealed record Change(string Kind, string Text, string? Node = null, string? OtherNode = null)
+    {
+        public ClusterEvent At(DateTime time) => new(time, Kind, Text, [.. new[] { Node, OtherNode }.OfType<string>()]);
     }
 }

@@ -16,7 +16,7 @@ internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
     MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null,
-    BackupStatus? Backup = null)
+    BackupStatus? Backup = null, Advice[]? AdviceDetails = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(
@@ -51,7 +51,7 @@ internal sealed record OverviewDocument(
             self, verdict.Health, verdict.Summary, verdict.Spare, Archives: false, topology.Placement.Moving, [.. nodes],
             [.. shards], verdict.Alarms, Events: [],
             status.Move, status.Advice, Meta: health.Meta is { } meta ? RowOf(health, meta, []) : null, topology.Epoch, topology.Level,
-            status.Backup);
+            status.Backup, status.AdviceDetails);
     }
 
     private static ShardRow RowOf(ClusterHealth health, ShardFacts shard, NodeOverview.ReplicaUsage[] reported)

@@ -144,9 +144,11 @@ internal enum AlarmKind
 /// <summary>A line of `cluster status`, and what ends it.</summary>
 /// <param name="Remedy">Commands are in backticks, with the real names filled in.</param>
 /// <param name="Kind">A text, because a later release may have more kinds. An older one sends none.</param>
-internal sealed record Alarm(string Text, string Remedy, string? Kind = null)
+/// <param name="Title">The same for all alarms of that kind. Release 0.6.0 sends none.</param>
+/// <param name="Node">The name of the node that it concerns. Null if it concerns shards, and from release 0.6.0.</param>
+internal sealed record Alarm(string Text, string Remedy, string? Kind = null, string? Title = null, string? Node = null)
 {
-    public static Alarm Of(AlarmKind kind, string text, string remedy) => new(text, remedy, ApiJson.NameOf(kind));
+    public static Alarm Of(AlarmKind kind, string text, string remedy) => new(text, remedy, ApiJson.NameOf(kind), AlarmTitles.Of(kind));
 
     /// <summary>One for all of those shards; none without shards.</summary>
     public static Alarm[] OfShards(AlarmKind kind, string problem, IEnumerable<int> shards, string remedy) =>

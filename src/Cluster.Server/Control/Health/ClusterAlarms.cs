@@ -10,7 +10,8 @@ internal static class ClusterAlarms
     public static IEnumerable<Alarm> Of(ClusterHealth health, TopologyView topology) =>
     [
         .. health.Nodes.Where(node => !node.Runs).Select(node =>
-            Alarm.Of(AlarmKind.NodeDown, $"{node.Name}: no answer at {topology.Find(node.Id)?.Remote}", ForDown(health, node))),
+            Alarm.Of(AlarmKind.NodeDown, $"{node.Name}: no answer at {topology.Find(node.Id)?.Remote}", ForDown(health, node))
+                with { Node = node.Name }),
         .. OfShards(AlarmKind.NoLeader, "no leader", health.Needed.Where(shard => shard.Leader is null),
             shards => ForLeaderless(health, shards)),
         .. OfShards(AlarmKind.ReplicaOut, "not every replica is in service",

@@ -14,32 +14,6 @@ using Cluster.Shards.Topology.Reports;
 
 namespace Cluster.Server.Control.Health;
 
-/// <summary>What a node does with writes, by the functions that admit them.</summary>
-/// <param name="Policy">Its `cluster.commit-policy`.</param>
-/// <param name="Loading">Why it answers every command with -LOADING.</param>
-/// <param name="Errors">By shard that it leads: the error that every write gets there.</param>
-internal sealed record NodeAdmission(string Policy, string? Loading = null, Dictionary<int, string>? Errors = null);
-
-/// <summary>What one node answers about itself.</summary>
-/// <param name="Replicas">See <see cref="ReplicaWatch.Read"/>. Empty while it starts. An older release may send null.</param>
-/// <param name="Readers">By node, in the shards that this one leads.</param>
-/// <param name="Backup">Null without an archive.</param>
-/// <param name="Admission">Null while it starts, and for an older release.</param>
-/// <param name="WaitsToStop">True if it was told to stop, and has no permit.</param>
-internal sealed record NodeFindings(
-    Alarm[] Alarms, string? Replicas = null, CrossShardRefusals[]? CrossShard = null, Dictionary<Guid, ReaderLag>? Readers = null,
-    BackupStatus? Backup = null, string[]? Advice = null, NodeAdmission? Admission = null, bool? WaitsToStop = null)
-{
-    /// <summary>Without the names of keys that the caller may not see.</summary>
-    public NodeFindings For(Predicate<SampleKey> maySee) => this with
-    {
-        CrossShard = CrossShard?.Select(refusals => refusals with { Keys = Array.FindAll(refusals.Keys, maySee) }).ToArray(),
-    };
-
-    /// <summary>Release 0.6.0 expects them beside the findings.</summary>
-    public string[] Texts() => [.. Alarms.Select(alarm => alarm.Text)];
-}
-
 /// <summary>Collects the facts for the verdict. Each node speaks for its own replicas. Thread-safe; it wakes no shard.</summary>
 internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePolicy policy)
 {

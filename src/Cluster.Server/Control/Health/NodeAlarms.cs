@@ -32,12 +32,12 @@ internal sealed class NodeAlarms(
 
         var settings = health.Settings?.Judge();
         alarms = alarms.Concat(settings?.Alarms ?? []);
-        string[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source()), .. OfDataLimit()];
+        Advice[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source()), .. OfDataLimit()];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas ?? "",
             crossShard(self.Backend?.Router.Map), self.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
-            BackupStatus.Of(self.Backend?.Archive), advice is [] ? null : advice, health.Survey?.OwnAdmission,
-            health.Permit is { WaitsToStop: true } ? true : null);
+            BackupStatus.Of(self.Backend?.Archive), Advice.LinesOf(advice), health.Survey?.OwnAdmission,
+            health.Permit is { WaitsToStop: true } ? true : null, advice is [] ? null : advice);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
@@ -61,8 +61,8 @@ internal sealed class NodeAlarms(
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
 
     /// <summary>A cache that refuses writes at its bound does what it was told to, so this is no alarm.</summary>
-    private string[] OfDataLimit() => self.Backend?.Directory.Shares.IsFull == true
-        ? ["maxmemory is reached: commands that add data get -OOM. Delete keys, or change maxmemory or maxmemory-policy."]
+    private Advice[] OfDataLimit() => self.Backend?.Directory.Shares.IsFull == true
+        ? [new("maxmemory is reached", "commands that add data get -OOM", "Delete keys, or change maxmemory or maxmemory-policy.")]
         : [];
 
     private IEnumerable<Alarm> OfProcess(string name)

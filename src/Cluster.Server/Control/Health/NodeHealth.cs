@@ -73,7 +73,7 @@ internal sealed class NodeHealth
 
     internal ConcurrentQueue<Func<IEnumerable<Alarm>>> AlarmSources { get; } = new();
 
-    internal ConcurrentQueue<Func<IEnumerable<string>>> AdviceSources { get; } = new();
+    internal ConcurrentQueue<Func<IEnumerable<Advice>>> AdviceSources { get; } = new();
 
     internal SettingsWatch? Settings { get; set; }
 

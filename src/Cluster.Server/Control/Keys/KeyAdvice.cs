@@ -1,3 +1,4 @@
+using Cluster.Server.Control.Health;
 using Cluster.Server.Settings;
 
 namespace Cluster.Server.Control.Keys;
@@ -6,38 +7,49 @@ namespace Cluster.Server.Control.Keys;
 internal static class KeyAdvice
 {
     /// <param name="isInFolder">Whether data folders have keys of that kind.</param>
-    public static IEnumerable<string> Of(KeyState state, Func<string, bool> isInFolder)
+    public static IEnumerable<Advice> Of(KeyState state, Func<string, bool> isInFolder)
     {
-        foreach (var (kind, rotation) in state.Unfinished)
-        {
-            yield return rotation.Stage == RotationStage.Pause
-                ? "the nodes still use the old authority. Give all clients the file that `cluster rotate authority` writes, "
-                    + "and then run `cluster rotate authority --finish`."
-                : $"the rotation of the {kind} is not finished. `cluster rotate {kind}` says what it waits for.";
-        }
+        foreach (var (kind, rotation) in state.Unfinished) yield return OnUnfinished(kind, rotation.Stage);
 
         // The advice above has the next step of a rotation that is under way.
         var resting = KeyState.Kinds.Except(state.Unfinished.Select(rotation => rotation.Key));
         string[] exposed = [.. resting.Where(kind => state.Reminders.ContainsKey(kind) && isInFolder(kind))];
-        if (exposed is not [])
-            yield return $"the folder of a forgotten node may still have {string.Join(" and ", exposed.Select(NameOf))}. "
-                + $"Run {string.Join(" and ", exposed.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
-                + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', exposed)}` ends this advice.";
-        string? place = state.Reminders.GetValueOrDefault(KeyState.ArchiveKey);
-        // Only `cluster start` leaves that key on a node, and only it puts the secret into the data folder.
-        if (place is "" && isInFolder(KeyState.Secret))
-            yield return "check that you have the archive's private key, because a node that has left may have had the only copy. If you "
-                + $"do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.";
-        if (place is [_, ..])
-            yield return $"{place} off that machine: if its disk is lost, nothing can be restored. If it is lost already, and you have no "
-                + $"copy, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` then ends this advice.";
+        if (exposed is not []) yield return OnExposed(exposed);
+
+        // The reminder has no place once the node with the key has left. Only `cluster start` leaves that key on a node, and only it puts
+        // the secret into the data folder.
+        if (state.Reminders.TryGetValue(KeyState.ArchiveKey, out string? place))
+        {
+            if (place.Length > 0) yield return OnArchiveKeyAt(place);
+            else if (isInFolder(KeyState.Secret)) yield return OnLeftArchiveKey();
+        }
+
         if (state.Reminders.ContainsKey(KeyState.Keep))
-            yield return "the authority has changed, and a restored cluster needs its key to serve your clients. "
-                + "`cluster keep` writes it into your folder keep.";
+            yield return new Advice("the authority has changed, and a restored cluster needs its key to serve your clients", "",
+                "`cluster keep` writes it into your folder keep.");
     }
 
     /// <summary>The detail of the reminder <see cref="KeyState.ArchiveKey"/>.</summary>
     public static string PlaceOfArchiveKey(string node, string folder) => $"{node} still has the archive's private key. Move {folder}";
+
+    private static Advice OnUnfinished(string kind, RotationStage stage) => stage == RotationStage.Pause
+        ? new("the nodes still use the old authority", "",
+            "Give all clients the file that `cluster rotate authority` writes, and then run `cluster rotate authority --finish`.")
+        : new($"the rotation of the {kind} is not finished", "", $"`cluster rotate {kind}` says what it waits for.");
+
+    private static Advice OnExposed(string[] kinds) => new(
+        $"the folder of a forgotten node may still have {string.Join(" and ", kinds.Select(NameOf))}", "",
+        $"Run {string.Join(" and ", kinds.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
+        + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', kinds)}` ends this advice.");
+
+    private static Advice OnArchiveKeyAt(string place) => new(
+        "nothing can be restored if one disk is lost", $"{place} off that machine",
+        "If that disk is lost already, and you have no copy, set archive.recipients to a new key. "
+        + $"`cluster dismiss {KeyState.ArchiveKey}` then ends this advice.");
+
+    private static Advice OnLeftArchiveKey() => new(
+        "check that you have the archive's private key, because a node that has left may have had the only copy", "",
+        $"If you do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.");
 
     private static string NameOf(string kind) => kind switch
     {

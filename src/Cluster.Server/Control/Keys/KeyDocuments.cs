@@ -1,3 +1,5 @@
+using Cluster.Server.Control.Health;
+
 namespace Cluster.Server.Control.Keys;
 
 /// <param name="Kind">secret, authority or credentials.</param>

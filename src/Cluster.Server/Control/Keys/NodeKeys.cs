@@ -1,4 +1,5 @@
 using Cluster.Server.Backend;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Settings;
@@ -32,7 +33,7 @@ internal sealed class NodeKeys : IAsyncDisposable
 
     public Rotations Rotations { get; }
 
-    public IEnumerable<string> Advice() =>
+    public IEnumerable<Advice> Advice() =>
         Stored.Current is { } view ? KeyAdvice.Of(view.State, kind => Follower.Files[kind].AreInFolder) : [];
 
     /// <param name="leads">Whether this node leads the meta shard. One node is enough to ask the others.</param>

@@ -49,6 +49,6 @@ internal sealed class NodeRestart(NodeHandle self, NodeHealth health, NodeAlarms
         string unreadFile = ApiJson.NameOf(AlarmKind.File);
         if (Array.Find(alarms.Find().Alarms, alarm => alarm.Kind == unreadFile) is { } file) return file.Text;
         if (health.Settings?.ProblemOfNextStart() is { } problem) return $"its next start would fail: {problem}";
-        return health.Settings?.HarmOfNextStart() ?? verdict.DamageOn(self.NodeId);
+        return health.Settings?.HarmOfNextStart()?.ToString() ?? verdict.DamageOn(self.NodeId);
     }
 }

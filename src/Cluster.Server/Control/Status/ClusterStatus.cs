@@ -9,12 +9,12 @@ namespace Cluster.Server.Control.Status;
 /// <summary>The /api/status document. Fields may be added but never changed.</summary>
 /// <param name="Shards">Those that serve.</param>
 /// <param name="Move">The one under way.</param>
-/// <param name="Advice">What would help, with its commands.</param>
+/// <param name="Advice">The lines of <paramref name="AdviceDetails"/>. Release 0.6.0 sends and reads only these.</param>
 /// <param name="Verdict">An older release sends none.</param>
 /// <param name="Backup">Null without an archive.</param>
 internal sealed record ClusterStatus(
     ClusterStatus.NodeRow[] Nodes, ClusterStatus.ShardRow[] Shards, string[] Alarms, MoveProgress? Move = null, string[]? Advice = null,
-    ClusterStatus.VerdictRow? Verdict = null, BackupStatus? Backup = null)
+    ClusterStatus.VerdictRow? Verdict = null, BackupStatus? Backup = null, Advice[]? AdviceDetails = null)
 {
     /// <param name="NeededBecause">Why it may not stop.</param>
     /// <param name="Role">"reader", or absent for a voter.</param>
@@ -32,7 +32,7 @@ internal sealed record ClusterStatus(
     public sealed record VerdictRow(
         string Health, string Summary, int Spare, Alarm[] Alarms, ShardRow? Meta = null, string[]? NeededRegions = null);
 
-    /// <param name="answers">Of each node that has answered.</param>
+    /// <param name="answers">Of each node that has answered, after <see cref="NodeFindings.From"/>.</param>
     /// <param name="operations">Per second, by shard.</param>
     public static ClusterStatus Of(
         ClusterHealth health, TopologyView topology, IEnumerable<NodeFindings> answers, Func<int, double>? operations = null)
@@ -45,17 +45,25 @@ internal sealed record ClusterStatus(
         var verdict = new VerdictRow(
             ApiJson.NameOf(health.StateWith(alarms is not [])), health.Summary, health.Spare, alarms,
             health.Meta is { } meta ? RowOf(meta) : null, RegionVerdict.Needed(health));
-        string[] advice =
+        Advice[] advice =
         [
-            .. answers.SelectMany(answer => answer.Advice ?? []).Distinct().Order(StringComparer.Ordinal),
-            .. RegionVerdict.Advice(health),
+            .. AdviceOf(answers),
+            .. RegionVerdict.AdviceOn(health),
             .. ReshardAdvice.Of(topology, operations ?? (static _ => 0), answers.SelectMany(answer => answer.CrossShard ?? [])),
         ];
         return new ClusterStatus(
             [.. health.Nodes.Select(node => RowOf(node, topology.Find(node.Id), health, answers))], [.. health.Serving.Select(RowOf)],
             [.. alarms.Select(alarm => alarm.Text)], topology.Move is { Children.IsEmpty: false } move ? move.WithoutKeys() : null,
-            advice is [] ? null : advice, verdict, BackupStatus.Join(answers.Select(answer => answer.Backup)));
+            Health.Advice.LinesOf(advice), verdict, BackupStatus.Join(answers.Select(answer => answer.Backup)),
+            advice is [] ? null : advice);
     }
+
+    /// <summary>Several nodes may give the same line. An older one gives it without a title, so that of a newer one is kept.</summary>
+    private static IEnumerable<Advice> AdviceOf(IEnumerable<NodeFindings> answers) => answers
+        .SelectMany(answer => answer.AdviceDetails ?? [])
+        .GroupBy(advice => advice.ToString())
+        .OrderBy(same => same.Key, StringComparer.Ordinal)
+        .Select(same => same.MaxBy(advice => advice.Title.Length)!);
 
     /// <param name="view">Null if it has joined just now.</param>
     private static NodeRow RowOf(NodeFacts node, NodeView? view, ClusterHealth health, IEnumerable<NodeFindings> answers)

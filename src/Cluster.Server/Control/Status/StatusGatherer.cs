@@ -38,7 +38,7 @@ internal sealed class StatusGatherer(
     public async Task<ClusterStatus> GatherAsync(LocalStatus own, Predicate<SampleKey> maySee)
     {
         var views = (await ViewsOfOthersAsync(self, peers).ConfigureAwait(false)).Append(own).ToList();
-        var answers = views.ToDictionary(view => view.Node, view => view.Findings!.For(maySee));
+        var answers = views.ToDictionary(view => view.Node, view => view.Findings!.From(self.NameOf(view.Node)).For(maySee));
         var gathered = await topology.GatherAsync().ConfigureAwait(false);
         return ClusterStatus.Of(
             health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting, gathered, answers.Values,

@@ -1,3 +1,4 @@
+using Cluster.Server.Control.Health;
 using Cluster.Server.Settings;
 
 namespace Cluster.Server.Control.StoredConfig;
@@ -36,10 +37,10 @@ internal sealed record Protection(string Key, Func<string, bool> IsGivenBy, stri
         values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients", "[]") != "[]";
 
     /// <summary>Null unless the cluster's values give it an archive without encryption.</summary>
-    public static string? AdviceOnEncryption(IReadOnlyDictionary<string, string> values) =>
+    public static Advice? AdviceOnEncryption(IReadOnlyDictionary<string, string> values) =>
         values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients") == "[]"
-            ? "the archive is not encrypted, and holds all data and the users' password hashes. Make a key with `age-keygen`, "
-                + "and give its public half to `cluster config set archive.recipients`."
+            ? new("the archive is not encrypted, and holds all data and the users' password hashes", "",
+                "Make a key with `age-keygen`, and give its public half to `cluster config set archive.recipients`.")
             : null;
 
     /// <summary>The other value would protect nothing on that node, which has no archive or no TLS for clients.</summary>

@@ -9,7 +9,7 @@ internal sealed class SettingFindings(NodeValues own)
 {
     public List<Alarm> Alarms { get; } = [];
 
-    public List<string> Advice { get; } = [];
+    public List<Advice> Advice { get; } = [];
 
     /// <summary>As `cluster config` takes it.</summary>
     public static string Shown(string value) => value.Length == 0 ? "\"\"" : value;
@@ -41,7 +41,8 @@ internal sealed class SettingFindings(NodeValues own)
             else Alarms.Add(Alarm.Of(AlarmKind.Settings, $"it does not have the cluster's {key} yet, so {protection.Harm}", Restart));
         }
 
-        if (pending.Count > 0) Advice.Add($"{own.Name} takes the cluster's {string.Join(", ", pending)} at its next start. {Restart}");
+        if (pending.Count > 0)
+            Advice.Add(new($"{own.Name} takes the cluster's {string.Join(", ", pending)} at its next start", "", Restart));
     }
 
     /// <summary>The node's file or command line has a value that it does not act on.</summary>
@@ -53,7 +54,7 @@ internal sealed class SettingFindings(NodeValues own)
         string remedy = $"Change the cluster with `{command}`, or remove the setting from {own.Name} and restart it.";
         bool isLacked = own.Values.ContainsKey(key) && Protection.LackedBy(own, key, inFile) is not null;
         if (isLacked) Alarms.Add(Alarm.Of(AlarmKind.Settings, text, remedy));
-        else Advice.Add($"{own.Name}: {text}. {remedy}");
+        else Advice.Add(new($"{own.Name} ignores a setting", text, remedy));
     }
 
     private string Restart => $"Run `cluster restart {ShellWord.Of(own.Name)}`.";
@@ -62,11 +63,18 @@ internal sealed class SettingFindings(NodeValues own)
 
     private static string Names(IEnumerable<NodeValues> nodes) => string.Join(", ", nodes.Select(NameOf));
 
-    private static string Differing(string key, ILookup<string, NodeValues> byValue) => NodeValues.IsCredential(key)
-        ? $"{key} differs between {string.Join(" and ", byValue.Select(Names))}. That is expected only during a rotation."
-            + (SettingScopes.ArchiveCredentials.Contains(key) ? " `cluster rotate credentials` gives all nodes the same." : "")
-        : $"{key} differs: it is {string.Join(", and ", byValue.Select(group => $"{Shown(group.Key)} on {Names(group)}"))}. "
-            + "Give all nodes the same, unless that is meant.";
+    private static Advice Differing(string key, ILookup<string, NodeValues> byValue)
+    {
+        if (!NodeValues.IsCredential(key))
+        {
+            string values = string.Join(", and ", byValue.Select(group => $"{Shown(group.Key)} on {Names(group)}"));
+            return new($"{key} differs", $"it is {values}", "Give all nodes the same, unless that is meant.");
+        }
+
+        string remedy = "That is expected only during a rotation.";
+        if (SettingScopes.ArchiveCredentials.Contains(key)) remedy += " `cluster rotate credentials` gives all nodes the same.";
+        return new($"{key} differs between {string.Join(" and ", byValue.Select(Names))}", "", remedy);
+    }
 
     private Alarm Lacking(string key, NodeValues first, NodeValues[] better)
     {

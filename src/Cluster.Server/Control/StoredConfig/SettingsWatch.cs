@@ -72,7 +72,7 @@ internal sealed class SettingsWatch(
         await RefreshAsync().ConfigureAwait(false);
         if (Judge() is not { } findings) return;
         foreach (var alarm in findings.Alarms) log.LogError("{Node}: {Problem}. {Remedy}", self.NodeName, alarm.Text, alarm.Remedy);
-        foreach (string advice in findings.Advice) log.LogWarning("{Advice}", advice);
+        foreach (var advice in findings.Advice) log.LogWarning("{Advice}", advice.ToString());
     }
 
     /// <summary>Each setting of the cluster but its users, as it is now.</summary>
@@ -104,11 +104,11 @@ internal sealed class SettingsWatch(
     }
 
     /// <summary>Null unless the node's next start would stop the writes of its clients. Every node words it alike.</summary>
-    public string? HarmOfNextStart()
+    public Advice? HarmOfNextStart()
     {
         string inForce = Settings.InForce.ValueOf(PolicyKey), stored = Settings.Stored.Values.GetValueOrDefault(PolicyKey, inForce);
         return stored != inForce && WritePolicy.TryParse(stored, out var policy) && Verdict().WhyNeverMet(policy) is { } cause
-            ? $"a restart would stop all writes: {cause}. `cluster config set commit-policy {ShellWord.Of(inForce)}` takes that back."
+            ? new("a restart would stop all writes", cause, $"`cluster config set commit-policy {ShellWord.Of(inForce)}` takes that back.")
             : null;
     }
 
@@ -129,7 +129,7 @@ internal sealed class SettingsWatch(
     private void JudgeAsMember(SettingFindings findings, NodeValues own)
     {
         // No advice may ask for the restart that would stop all writes.
-        string? harm = HarmOfNextStart();
+        var harm = HarmOfNextStart();
         var ofCluster = live.OfCluster();
         findings.CompareWithCluster(ofCluster.Where(setting => harm is null || setting.Key != PolicyKey).ToDictionary());
         foreach (var (key, value) in OfCluster())
@@ -141,8 +141,8 @@ internal sealed class SettingsWatch(
         if (harm is not null) findings.Advice.Add(harm);
         if (!SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host) && own.Values[Protection.ArchiveKey].Length == 0
             && ofCluster[Protection.ArchiveKey].Length == 0)
-            findings.Advice.Add("the cluster has no archive, so nothing that is deleted can be restored. "
-                + "`cluster config set archive.url URL` gives it one.");
+            findings.Advice.Add(new("the cluster has no archive, so nothing that is deleted can be restored", "",
+                "`cluster config set archive.url URL` gives it one."));
         if (Protection.AdviceOnEncryption(ofCluster) is { } advice) findings.Advice.Add(advice);
     }
 
@@ -163,10 +163,11 @@ internal sealed class SettingsWatch(
                 $"its {ClientSettings.PasswordKey} has no effect: the cluster keeps the user default without a password",
                 $"Send `CONFIG SET requirepass PASSWORD` to any node, or remove the password from {own.Name} and restart it."));
         else if (overridden is not [])
-            findings.Advice.Add($"{own.Name}: its password or ACL file has no effect on {string.Join(", ", overridden)}, "
-                + "because the cluster has changed or deleted them since. `ACL SETUSER` changes them.");
+            findings.Advice.Add(new($"{own.Name} ignores some of its users",
+                $"its password or ACL file has no effect on {string.Join(", ", overridden)}, "
+                + "because the cluster has changed or deleted them since", "`ACL SETUSER` changes them."));
         if (access.Default.Rules.IsUnprotected && !SettingsRules.IsLoopback(Settings.InForce.Settings.Resp.Host))
-            findings.Advice.Add("clients on the network need no password. `CONFIG SET requirepass PASSWORD` sets one.");
+            findings.Advice.Add(new("clients on the network need no password", "", "`CONFIG SET requirepass PASSWORD` sets one."));
     }
 
     private async Task<NodeValues[]> AskAsync()

@@ -56,7 +56,8 @@ internal sealed class AuditLog(ILogger log)
         log.LogInformation("user {User} at {Client}: {Action} (HTTP {Status})", Printable(user), $"{client}", Printable(action), status);
 
     /// <summary>It does not block, because a connection's event loop calls it.</summary>
-    public void Refused(CrossShardRefusals refusals) => NodePools.PostForClients(() => log.LogWarning("{Refusals}", $"{refusals}"));
+    public void Refused(CrossShardRefusals refusals) =>
+        NodePools.PostForClients(() => log.LogWarning("{Refusals}", $"{refusals.ToAdvice()}"));
 
     /// <summary>A word that is no known rule, or the value of an unknown setting, may be a password with a typing error.</summary>
     private static bool MayBeSecret(string command, CommandArguments arguments, int index) => command switch

@@ -101,4 +101,23 @@ public sealed class DiagnoseTests
         Assert.DoesNotContain(Private, ApiJson.Indented(kept));
         Assert.Equal(("heartbeat", "archiving is behind"), (kept.Alarms[0].Kind, kept.Alarms[^1].Text));
     }
+
+    [Fact]
+    public void Advice_keeps_only_its_title_and_a_line_of_an_older_node_is_left_out()
+    {
+        var health = ClusterHealthTests.Of("+++ +++", "n");
+        NodeFindings[] answers =
+        [
+            new NodeFindings([], AdviceDetails: [new("a title: with a colon", Private, Private)]).From("n0"),
+            new NodeFindings([], Advice: [$"{Private} without a colon"]).From("n1"),
+        ];
+        var overview = OverviewDocument.Of("n0", health, TopologyView.Empty, answers, new Dictionary<Guid, NodeOverview>());
+        var kept = DiagnoseVerb.WithoutData(overview);
+        Assert.DoesNotContain(Private, ApiJson.Indented(kept));
+        Assert.Contains("a title: with a colon", kept.Advice!);
+
+        var ofOlderNode = DiagnoseVerb.WithoutData(overview with { AdviceDetails = null });
+        Assert.DoesNotContain(Private, ApiJson.Indented(ofOlderNode));
+        Assert.Equal(2, ofOlderNode.Advice!.Length);
+    }
 }

@@ -15,7 +15,7 @@ public sealed class RegionVerdictTests
     [InlineData("+++ +++", "ab.", "quorum", "", null)]
     [InlineData("+++ +++", "aab", "quorum", "a", "region a stops writes (shards meta, 0): of two regions, one is always needed")]
     [InlineData("+++++ +..++", "aaabc", "quorum", "a", "(shard meta): it has half of their voters")]
-    [InlineData("+++ ++b", "abc", "quorum", "a b", "(shard 0): that ends when all replicas are in service")]
+    [InlineData("+++ ++b", "abc", "quorum", "a b", "(shard 0): a replica is out of service. That ends when all replicas are in service")]
     [InlineData("+++ +++", "abc", "regions 3", "a b c", "the commit policy needs it")]
     public void The_advice_names_each_needed_region_and_its_cause(
         string shards, string regions, string policy, string? needed, string? text)
@@ -23,7 +23,7 @@ public sealed class RegionVerdictTests
         Assert.True(WritePolicy.TryParse(policy, out var parsed));
         var health = ClusterHealthTests.Of(shards, regions: regions) with { Policies = [parsed] };
         Assert.Equal(needed, RegionVerdict.Needed(health) is { } some ? string.Join(' ', some) : null);
-        Assert.Contains(text ?? "none", RegionVerdict.Advice(health).FirstOrDefault("none"));
+        Assert.Contains(text ?? "none", RegionVerdict.AdviceOn(health).Select(advice => advice.ToString()).FirstOrDefault("none"));
         Assert.Equal(needed == "", health.Summary.EndsWith("It survives the loss of any one region.", StringComparison.Ordinal));
     }
 

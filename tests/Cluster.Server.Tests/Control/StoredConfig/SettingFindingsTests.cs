@@ -1,3 +1,4 @@
+using Cluster.Server.Control.Health;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Tests.Settings;
 using Xunit;
@@ -59,7 +60,7 @@ public class SettingFindingsTests
         var findings = new SettingFindings(new("a", IsReader: false, new() { [Recipients] = "[]", ["cluster.down-after"] = "5s" }));
         findings.CompareWithCluster(new Dictionary<string, string> { [Recipients] = "[\"age1a\"]", ["cluster.down-after"] = "9s" });
         Assert.Contains(Recipients, Assert.Single(findings.Alarms).Text);
-        Assert.StartsWith("a takes the cluster's cluster.down-after at its next start", Assert.Single(findings.Advice));
+        Assert.StartsWith("a takes the cluster's cluster.down-after at its next start", Assert.Single(findings.Advice).Title);
     }
 
     private static NodeValues Node(string name, string key, string value) => new(name, IsReader: false, new() { [key] = value });
@@ -73,7 +74,7 @@ public class SettingFindingsTests
             var findings = new SettingFindings(node);
             findings.CompareWithNodes([.. nodes.Where(other => other.Name != node.Name)], node.Values.Keys);
             alarms.AddRange(findings.Alarms.Select(alarm => $"{node.Name}: {alarm.Text}"));
-            advice.AddRange(findings.Advice);
+            advice.AddRange(findings.Advice.Select(item => item.ToString()));
         }
 
         return (alarms, [.. advice.Distinct()]);

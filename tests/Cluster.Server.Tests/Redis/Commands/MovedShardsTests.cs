@@ -44,18 +44,18 @@ public sealed class MovedShardsTests
 
     [Theory]
     [InlineData(3, 3, 300, 1000, null)]
-    [InlineData(5, 3, 100, 1000, "2 of 5 nodes lead nothing: `cluster reshard 5` gives each a shard")]
-    [InlineData(3, 1, 100, 1000, "2 of 3 nodes lead nothing: `cluster reshard 3` gives each a shard, but a command")]
-    [InlineData(3, 3, 600, 1000, "shard 1 is much larger than the others: `cluster reshard --split 1`")]
+    [InlineData(5, 3, 100, 1000, "2 of 5 nodes lead nothing. `cluster reshard 5` gives each a shard")]
+    [InlineData(3, 1, 100, 1000, "2 of 3 nodes lead nothing. `cluster reshard 3` gives each a shard, but a command")]
+    [InlineData(3, 3, 600, 1000, "shard 1 is much larger than the others. `cluster reshard --split 1`")]
     [InlineData(3, 3, 100, 4000, null)]
-    [InlineData(3, 3, 100, 5000, "shard 1 is much busier than the others: `cluster reshard --split 1`")]
+    [InlineData(3, 3, 100, 5000, "shard 1 is much busier than the others. `cluster reshard --split 1`")]
     public void Advice_names_the_finding_and_the_command(int nodes, int shards, long mebibytes, int operations, string? expected)
     {
         var view = ViewOf(ShardMap.Initial(shards), nodes);
         view = view with { Shards = [.. view.Shards.Select(shard => shard with { Bytes = (shard.Shard == 1 ? mebibytes : 200) << 20 })] };
-        string[] advice = ReshardAdvice.Of(view, shard => shard == 1 ? operations : 1000, []);
+        var advice = ReshardAdvice.Of(view, shard => shard == 1 ? operations : 1000, []);
         if (expected is null) Assert.Empty(advice);
-        else Assert.StartsWith(expected, Assert.Single(advice));
+        else Assert.StartsWith(expected, Assert.Single(advice).ToString());
     }
 
     [Theory]
@@ -66,16 +66,16 @@ public sealed class MovedShardsTests
         var view = ViewOf(Moving(ShardMap.Initial(1), MoveGoal.Count, 2).Finished, nodes: 1);
         Assert.Empty(ReshardAdvice.Of(view, static _ => 0, []));
         view = view with { Shards = view.Shards.SetItem(0, view.Shards[0] with { IsOverdue = true, Leader = isLed ? Ids[0] : null }) };
-        string advice = Assert.Single(ReshardAdvice.Of(view, static _ => 0, []));
-        Assert.StartsWith($"1 retired shard still takes disk and memory: {cause}", advice);
+        var advice = Assert.Single(ReshardAdvice.Of(view, static _ => 0, []));
+        Assert.Equal(("1 retired shard still takes disk and memory", cause), (advice.Title, advice.Text));
     }
 
     [Fact]
     public void No_advice_asks_for_more_shards_beside_one_that_asks_for_one_shard()
     {
         var view = ViewOf(ShardMap.Initial(3), nodes: 5);
-        string[] advice = ReshardAdvice.Of(view, static shard => shard * shard * 5000, [new("MSET", 2, "a client", [])]);
-        Assert.Contains("`cluster reshard --standalone`", Assert.Single(advice));
+        var advice = ReshardAdvice.Of(view, static shard => shard * shard * 5000, [new("MSET", 2, "a client", [])]);
+        Assert.Contains("`cluster reshard --standalone`", Assert.Single(advice).Remedy);
     }
 
     [Fact]

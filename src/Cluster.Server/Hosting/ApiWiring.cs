@@ -16,7 +16,6 @@ using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
-using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.Topology;
@@ -31,9 +30,13 @@ internal static class ApiWiring
         SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null, NodeKeys? keys = null)
     {
         var self = resp.Node;
-        var alarms = new NodeAlarms(self, health, resp.Failures, resp.CrossShard.Recent);
-        var metrics = new NodeMetrics(self, resp.Version, health, alarms, new ClientMetrics(resp));
-        var recorder = new NodeRecorder(self, resp.Metrics, resp.Clients) { Version = resp.Version, StartedAt = resp.StartedAt };
+        var alarms = new NodeAlarms(self, health, resp.Failures, resp.Statistics.CrossShard.Recent);
+        var metrics = new NodeMetrics(self, resp.Options.Version, health, alarms, new ClientMetrics(resp));
+        var recorder = new NodeRecorder(self, resp.Metrics, resp.Clients)
+        {
+            Version = resp.Options.Version,
+            StartedAt = resp.Statistics.StartedAt,
+        };
         var topology = new TopologyGatherer(self.NodeId, self.Topology, peers);
         var status = new StatusGatherer(self, health, alarms, topology, peers, recorder.Operations);
         health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
@@ -42,20 +45,19 @@ internal static class ApiWiring
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
             {
                 Recorder = recorder,
-                Load = new LoadGatherer(self, resp.Clients, resp.SlowLog, peers),
+                Load = new LoadGatherer(self, resp.Clients, resp.Statistics.SlowLog, peers),
             },
             Metrics = metrics,
             Status = new StatusEndpoint(self.Topology, status, topology),
             SharedConfig = new SharedConfigEndpoint(self, () => sharedConfig?.Refresh()),
             Config = new ConfigEndpoint(self, resp.Access, health.Settings),
-            Join = new JoinEndpoint(self, resp.Settings, resp.Audit),
+            Join = new JoinEndpoint(self, resp.Config.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
             Keys = new KeysEndpoint(self, keys),
             Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), context),
-            NewGuard = settings => new HttpGuard(
-                settings, resp.Access, resp.Audit, remote => ClientList.Line(resp.ApplyDefaults(new ClientSession(0, remote, null)))),
-            Ports = resp.Ports,
-            ReadsAnyAge = resp.MaxStaleness <= TimeSpan.Zero,
+            NewGuard = settings => new HttpGuard(settings, resp.Access, resp.Audit, resp.Sessions.BlankLine),
+            Ports = resp.Options.Ports,
+            ReadsAnyAge = resp.Options.MaxStaleness <= TimeSpan.Zero,
         };
     }
 }

@@ -32,7 +32,7 @@ internal sealed class ConnectionWriter(
 
     public ReplySink Sink { get; } = new(transport, services.Metrics);
 
-    public PipelineWindow Window { get; } = new(services.WriteTimeout);
+    public PipelineWindow Window { get; } = new(services.Options.WriteTimeout);
 
     /// <summary>Why a reply could not be written.</summary>
     public Exception? Failure { get; private set; }

@@ -6,12 +6,12 @@ namespace Cluster.Server.Redis;
 /// <summary>The client port for callers in this process, such as the console. Its connections have pipes in place of a socket.</summary>
 internal sealed class LocalPort(RespServices services)
 {
-    public TimeSpan WriteTimeout => services.WriteTimeout;
+    public TimeSpan WriteTimeout => services.Options.WriteTimeout;
 
     /// <summary>A connection is listed here while it runs.</summary>
     public ClientRegistry Clients => services.Clients;
 
-    public ClientSession NewSession(EndPoint? remote) => services.NewSession(remote, local: null);
+    public ClientSession NewSession(EndPoint? remote) => services.Sessions.Create(remote, local: null);
 
     public RespConnection Connect(ClientSession session, IDuplexPipe transport) => new(services, session, transport);
 }

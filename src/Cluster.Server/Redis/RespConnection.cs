@@ -174,7 +174,7 @@ internal sealed class RespConnection
     {
         using var drain = stopping.UnsafeRegister(static state => ((RespConnection)state!).BeginStopping(), this);
         _services.Guard.Add(this);
-        var lease = _services.SpareSessions.Take();
+        var lease = _services.Sessions.Spare.Take();
         (Session.Repeatable, Session.Connection) = (lease.Session, this);
         var writing = Writer.RunAsync();
         try
@@ -195,7 +195,7 @@ internal sealed class RespConnection
         }
 
         if (Writer.Failure is not null) throw new InvalidOperationException("a reply could not be written", Writer.Failure);
-        if (!Writer.HasLooseEnds && Session.HasNeverTracked) _services.SpareSessions.Return(lease);
+        if (!Writer.HasLooseEnds && Session.HasNeverTracked) _services.Sessions.Spare.Return(lease);
     }
 
     public void CancelRead()
@@ -308,7 +308,7 @@ internal sealed class RespConnection
         if (replies == ReplyMode.SkipNext) Session.Replies = ReplyMode.On;
         round.IsMuted = replies != ReplyMode.On;
         bool isPaused = false;
-        int most = replies == ReplyMode.SkipNext || _services.SlowLog.ThresholdMicros == 0 ? 1 : CommandsAtMost();
+        int most = replies == ReplyMode.SkipNext || _services.Statistics.SlowLog.ThresholdMicros == 0 ? 1 : CommandsAtMost();
         long costMax = Writer.Window.Bytes;
         while (round.Commands < most && round.FilledBytes < RoundBytesMax && round.Cost < costMax && !round.Sealed && !Session.Closing
             && TryParse())

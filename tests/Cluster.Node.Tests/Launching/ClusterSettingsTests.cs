@@ -31,7 +31,7 @@ public sealed class ClusterSettingsTests
         await odd.StartAsync();
 
         string said = await UntilAsync(first, status => status is { Shards: [{ InService: 2 }], Advice: not null });
-        Assert.All(others.Keys, key => Assert.Contains($"odd: its configuration has {key} = ", said));
+        Assert.All(others.Keys, key => Assert.Matches($"odd( ignores a setting)?: its configuration has {key} = ", said));
         Assert.All(others.Keys, key => Assert.Contains($"its configuration has {key} = ", odd.Log));
         Assert.All((await ConfigAsync(odd)).Settings, row => Assert.Empty(row.Differing));
         Assert.Equal("OK", await first.CallAsync("CLUSTER", "TRANSFER", "0", "odd"));

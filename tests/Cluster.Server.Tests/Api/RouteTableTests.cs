@@ -23,7 +23,7 @@ public sealed class RouteTableTests
     public RouteTableTests()
     {
         var settings = SettingsLoader.Load([], ["cluster.http.host=0.0.0.0", $"cluster.secret={Secret}"], null).Settings;
-        var resp = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
+        var resp = new RespServices(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions { Version = "1.2.3" });
         var api = ApiWiring.Create(resp, new NodeHealth(), new PeerClient());
         (_routes, _serve) = (api.Routes(), api.Build(settings));
     }

@@ -21,7 +21,7 @@ public class AllocationTests
     public void Parsing_routing_and_answering_a_command_allocates_nothing()
     {
         var shards = new FakeShards(4);
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics())
+        var services = new RespServices(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions())
         {
             Backend = new RespBackend(shards.Router, shards.Directory),
         };

@@ -165,7 +165,7 @@ public class ClientLimitTests
         TimeSpan.FromSeconds(30)));
 
     private RespServices Services(ClientLimits limits, MemoryBudget? budget = null) =>
-        new(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics())
+        new(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions())
         {
             Backend = new RespBackend(_shards.Router, _shards.Directory),
             Guard = new ClientGuard(limits, budget),

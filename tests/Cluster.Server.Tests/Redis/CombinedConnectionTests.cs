@@ -18,7 +18,7 @@ public sealed class CombinedConnectionTests : IDisposable
     public CombinedConnectionTests()
     {
         var topology = new FixedTopology();
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, topology, new RespMetrics())
+        var services = new RespServices(Guid.NewGuid(), "node-1", topology, new RespOptions { Version = "1.2.3" })
         {
             Backend = new RespBackend(_shards.Router, _shards.Directory),
         };
@@ -108,7 +108,7 @@ public sealed class CombinedConnectionTests : IDisposable
         private readonly Task _running;
 
         public Client(RespServices services, WorkLoop loop) =>
-            _running = new RespConnection(services, services.NewSession(null, null), this, loop).RunAsync(CancellationToken.None);
+            _running = new RespConnection(services, services.Sessions.Create(null, null), this, loop).RunAsync(CancellationToken.None);
 
         PipeReader IDuplexPipe.Input => _toServer.Reader;
 

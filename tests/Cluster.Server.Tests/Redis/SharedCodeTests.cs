@@ -97,6 +97,6 @@ public sealed class SharedCodeTests : IAsyncLifetime
     private RespClient Connect()
     {
         var topology = new FixedTopology();
-        return new(new RespServices(Guid.NewGuid(), "node", "1", Routing.Forward, topology, new RespMetrics()) { Backend = _live.Backend });
+        return new(new RespServices(Guid.NewGuid(), "node", topology, new RespOptions()) { Backend = _live.Backend });
     }
 }

@@ -38,22 +38,22 @@ public sealed class SlowCommandOnLoopTests : NodeClients
     private async Task<bool?> RunsOnLoopAsync(params string[] packets)
     {
         bool? wasOnLoop = null;
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, Main.Services.Topology, new RespMetrics())
+        var options = new RespOptions
         {
-            Backend = Main.Services.Backend,
             Listener = () =>
             {
                 wasOnLoop = WorkLoop.Current is not null;
                 return ("", 0);
             },
         };
+        var services = new RespServices(Guid.NewGuid(), "node-1", Main.Services.Topology, options) { Backend = Main.Services.Backend };
         using var loop = new EventLoop();
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await client.ConnectAsync(listener.LocalEndpoint);
         using var server = new LoopConnection(await listener.AcceptSocketAsync(), loop);
-        var serving = new RespConnection(services, services.NewSession(null, null), server, loop).RunAsync(default);
+        var serving = new RespConnection(services, services.Sessions.Create(null, null), server, loop).RunAsync(default);
         foreach (string packet in packets)
         {
             await client.SendAsync(Encoding.ASCII.GetBytes(packet + "\r\n"));

@@ -60,7 +60,7 @@ public sealed class WriteTraceTests : IDisposable
     [Fact]
     public void A_write_that_is_not_sampled_allocates_nothing_while_a_listener_waits()
     {
-        var services = new RespServices(Guid.Empty, "a", "1", Routing.Forward, new FixedTopology(), new()) { TraceOneIn = int.MaxValue };
+        var services = new RespServices(Guid.Empty, "a", new FixedTopology(), new RespOptions { TraceOneIn = int.MaxValue });
         var round = new ReplyRound(lane: null!);
         round.Batch(round.NewBatch(0, readOnly: false, default)).Add(CommandKind.Set, "key"u8, "value"u8);
         round.Statistics.SampleWrites(services);

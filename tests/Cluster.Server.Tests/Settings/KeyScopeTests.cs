@@ -15,7 +15,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
 
     private readonly LiveShards _live = new(Shards);
     private readonly RespServices[] _nodes = [.. Enumerable.Range(0, 3).Select(i =>
-        new RespServices(Guid.NewGuid(), $"node-{i}", "1", Routing.Forward, new FixedTopology(), new RespMetrics()))];
+        new RespServices(Guid.NewGuid(), $"node-{i}", new FixedTopology(), new RespOptions()))];
 
     public async Task InitializeAsync()
     {
@@ -42,7 +42,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         var seen = new List<string>();
         foreach (var node in _nodes)
         {
-            node.KeyScope = setting;
+            node.Options.KeyScope = setting;
             await using var client = new RespClient(node);
             foreach (string command in greeting.Split(',')) Assert.NotEqual('-', (await client.CallAsync(command.Split(' ')))[0]);
             size += int.Parse((await client.CallAsync("DBSIZE"))[1..]);
@@ -59,7 +59,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         {
             Lead(shard: 2, leader: 0);
             Restart(2, _nodes[0].Backend!.Directory);
-            _nodes[2].RestartedAt = Environment.TickCount64;
+            _nodes[2].Options.RestartedAt = Environment.TickCount64;
         });
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class KeyScopeTests : IAsyncLifetime
         var seen = new List<string>();
         foreach (var node in _nodes)
         {
-            node.KeyScope = KeyScope.Node;
+            node.Options.KeyScope = KeyScope.Node;
             await using var client = new RespClient(node);
             await ScanAsync(client, seen, () =>
             {

@@ -23,11 +23,14 @@ internal sealed class LoneCluster
     {
         (_node, _copy) = (services.NodeId, CopyFor(services));
         _content = TopologyContent.Initial(Guid.NewGuid(), 1, 1, [new(_node, "a", "", "", "", "")], Features.HighestLevel);
-        services.Share = change => Task.FromResult(Commit(change));
+        services.Config.Share = change => Task.FromResult(Commit(change));
     }
 
-    public static SharedCopy CopyFor(RespServices services) =>
-        new(services.Access, services.Settings, services.Failures, new ConfigFollower(services, NullLogger.Instance), NullLogger.Instance);
+    public static SharedCopy CopyFor(RespServices services)
+    {
+        var port = new ConfigFollower(services, NullLogger.Instance);
+        return new SharedCopy(services.Access, services.Config.Settings, services.Failures, port, NullLogger.Instance);
+    }
 
     /// <summary>It can be repeated.</summary>
     public static void Serve(RespServices services)

@@ -12,10 +12,9 @@ internal sealed class OneNode : IAsyncDisposable
     public OneNode(Identity identity = Identity.Cluster)
     {
         var topology = new FixedTopology();
-        Services = new RespServices(_live.NodeId, "node-1", "1", Routing.Forward, topology, new RespMetrics())
+        Services = new RespServices(_live.NodeId, "node-1", topology, new RespOptions { Identity = identity })
         {
             Backend = _live.Backend,
-            Identity = identity,
         };
         Admin = Connect();
     }

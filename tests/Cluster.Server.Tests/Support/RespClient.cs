@@ -49,10 +49,11 @@ internal sealed class RespClient : IAsyncDisposable
     }
 
     private RespClient(RespBackend backend, ITopologyView topology, Guid nodeId, Routing routing, WritePolicy? defaultPolicy = null)
-        : this(new RespServices(nodeId, "node-1", "1.2.3", routing, topology, new RespMetrics())
+        : this(new RespServices(
+            nodeId, "node-1", topology,
+            new RespOptions { Version = "1.2.3", Routing = routing, DefaultPolicy = defaultPolicy ?? WritePolicy.Quorum })
         {
             Backend = backend,
-            DefaultPolicy = defaultPolicy ?? WritePolicy.Quorum,
         })
     {
     }
@@ -61,7 +62,7 @@ internal sealed class RespClient : IAsyncDisposable
     {
         Services = services;
         LoneCluster.Serve(services);
-        var session = Services.NewSession(null, null);
+        var session = Services.Sessions.Create(null, null);
         Services.Clients.Add(session);
         var connection = new RespConnection(Services, session, new Duplex(_toServer.Reader, _toClient.Writer), loop);
         _server = Task.Run(async () =>

@@ -62,7 +62,7 @@ public class AccessControlTests
     public async Task A_transaction_that_changes_what_the_cluster_keeps_does_nothing(string change)
     {
         await using var node = new OneNode();
-        node.Services.Share = _ => throw new InvalidOperationException("the change was sent");
+        node.Services.Config.Share = _ => throw new InvalidOperationException("the change was sent");
         foreach (string command in new[] { "MULTI", change, "INCR a" }) await node.CallAsync(command);
         Assert.EndsWith("send that command before MULTI", await node.CallAsync("EXEC"));
         Assert.Equal(":0", await node.CallAsync("EXISTS a"));

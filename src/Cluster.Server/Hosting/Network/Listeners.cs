@@ -120,7 +120,7 @@ internal sealed class Listeners : IAsyncDisposable
     {
         using var abort = new CancellationTokenSource();
         var stopped = Task.WhenAll([.. _clients.Select(port => port.StopAsync(abort.Token)), _server.StopAsync(abort.Token)]);
-        var limit = CloseTime + (_resp.WriteTimeout < ReplyWaitMax ? _resp.WriteTimeout : ReplyWaitMax);
+        var limit = CloseTime + (_resp.Options.WriteTimeout < ReplyWaitMax ? _resp.Options.WriteTimeout : ReplyWaitMax);
         for (var waited = TimeSpan.Zero; waited <= limit && !stopped.IsCompleted; waited += CloseTime)
         {
             // A reply that has just come needs time to leave, and a command that was being parsed is seen only afterwards.
@@ -145,8 +145,8 @@ internal sealed class Listeners : IAsyncDisposable
 
     private static void Tick(RespServices resp, RespServices? sentinel, NodeMemory? memory)
     {
-        memory?.Tick(resp.DataLimit.Policy.Evicts);
-        resp.Data.Tick();
+        memory?.Tick(resp.Config.DataLimit.Policy.Evicts);
+        resp.Statistics.Data.Tick();
         resp.Guard.Tick();
         resp.Withdrawal?.Tick();
         resp.Roles?.Tick();

@@ -74,7 +74,7 @@ internal static class AclCommand
         {
             if (changed.Load() is { } reason) return ($"ERR the users are unchanged: {reason}", 0);
             ClientKill.CloseRevoked(services, caller: null);
-            return (await services.ShareChangedLines().ConfigureAwait(false), 0);
+            return (await services.Config.ShareChangedLines().ConfigureAwait(false), 0);
         }
     }
 

@@ -9,12 +9,13 @@ namespace Cluster.Server.Redis.Commands;
 internal static class BusyScripts
 {
     public static readonly ConfigSetting Threshold = ConfigSetting.Integer("busy-reply-threshold", 0, long.MaxValue,
-        services => services.BusyReplyMillis, (services, value) => services.BusyReplyMillis = value) with { Alias = "lua-time-limit" };
+        services => services.Config.BusyReplyMillis,
+        (services, value) => services.Config.BusyReplyMillis = value) with { Alias = "lua-time-limit" };
 
     /// <summary>Returns the BUSY error, unless no script has passed the threshold or the command is needed to deal with it.</summary>
     public static string? RefusalOf(CommandRouter router, CommandSpec spec, CommandArguments arguments)
     {
-        long threshold = router.Services.BusyReplyMillis;
+        long threshold = router.Services.Config.BusyReplyMillis;
         if (threshold == 0 || router.Backend?.Directory.Scripts.Oldest() is not { } script) return null;
         bool isAllowed = ((spec.Traits & (CommandTraits.NoAuth | CommandTraits.EndsQueueing)) != 0 && spec.Name != "exec")
             || ScriptCommands.KindToKill(arguments) == script.Kind || (spec.Name == "function" && arguments.Is(1, "STATS"u8));

@@ -34,7 +34,7 @@ internal static class ClusterAdministration
         {
             int from = router.Round.Plan.LocalLength;
             var output = router.Round.Plan.BeginLocal();
-            output.Bulk(session.Policy.Or(router.Services.DefaultPolicy).ToString());
+            output.Bulk(session.Policy.Or(router.Services.Options.DefaultPolicy).ToString());
             output.Flush();
             router.Round.Plan.EndLocal(from);
             return;

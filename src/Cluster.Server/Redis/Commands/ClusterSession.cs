@@ -14,7 +14,7 @@ internal static class ClusterSession
     {
         if (arguments.Count == 3 && arguments.Is(2, "NEW"u8)) New(router);
         else if (arguments.Count != 4) router.Fail("ERR CLUSTER SESSION takes NEW, or a session id and a sequence"u8);
-        else if (!router.Services.Sessions.TryReadId(arguments[2], out var id))
+        else if (!router.Services.Sessions.Issuer.TryReadId(arguments[2], out var id))
             router.Fail("ERR a session id is 32 hexadecimal digits, as returned by CLUSTER SESSION NEW"u8);
         else if (!Utf8Parser.TryParse(arguments[3], out long sequence, out int read) || read != arguments[3].Length || sequence <= 0)
             router.Fail("ERR a sequence must be a positive integer"u8);
@@ -30,7 +30,7 @@ internal static class ClusterSession
     {
         int from = router.Round.Plan.LocalLength;
         var output = router.Round.Plan.BeginLocal();
-        output.Bulk(router.Services.Sessions.NewId());
+        output.Bulk(router.Services.Sessions.Issuer.NewId());
         output.Flush();
         router.Round.Plan.EndLocal(from);
     }

@@ -133,7 +133,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
     /// <summary>Tells an HTTP client where the HTTP port is, and closes the connection before its headers.</summary>
     public bool TryAnswerHttp(CommandArguments line)
     {
-        if (!line.Is(0, "GET"u8) || !line[2].SequenceEqual("HTTP/1.1"u8) || Services.Ports() is not { } ports) return false;
+        if (!line.Is(0, "GET"u8) || !line[2].SequenceEqual("HTTP/1.1"u8) || Services.Options.Ports() is not { } ports) return false;
         router.Local(ports.Misdirected());
         Session.Closing = true;
         return true;

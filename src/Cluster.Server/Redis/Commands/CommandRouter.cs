@@ -101,7 +101,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
     /// <summary>A client that lists keys node by node needs a current slot map, and most refresh theirs only after MOVED.</summary>
     /// <remarks>The slot map describes only database 0.</remarks>
     private bool Redirects =>
-        Database == 0 && !session.IsNeverRedirected && (services.Routing == Routing.Redirect || session.IsNamedPerNode)
+        Database == 0 && !session.IsNeverRedirected && (services.Options.Routing == Routing.Redirect || session.IsNamedPerNode)
         && services.Identity == Identity.Cluster;
 
     public void Begin(ReplyRound round)
@@ -398,7 +398,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         // A replica could return a value whose invalidation has already been sent, or one from before a WATCH.
         bool readOnly = read && session.ReadOnly && session.Tracker is null && Transaction is not { Watches.Count: > 0 }
             && ShowsBookmark(shard)
-            && (session.MaxStaleness > TimeSpan.Zero || services.BeginsReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
+            && (session.MaxStaleness > TimeSpan.Zero || services.Sessions.BeginReadOnly || !ClientLibraries.SendsReadOnlyUnasked(session));
         ref int batch = ref _batchOf[Entry(shard, readOnly)];
         if (batch != None && _round.Batch(batch).Count < BatchCommandsMax) return batch;
         batch = _round.NewBatch(shard, readOnly, session.Policy);

@@ -148,7 +148,7 @@ internal static class InfoCommand
     private static void Memory(RespServices services, Action<string, object> line)
     {
         var budget = MemoryBudget.OfProcess;
-        long live = services.Data.LiveBytes, peak = services.Data.PeakBytes;
+        long live = services.Statistics.Data.LiveBytes, peak = services.Statistics.Data.PeakBytes;
         line("used_memory", live);
         line("used_memory_human", Megabytes(live));
         line("used_memory_rss", Environment.WorkingSet);
@@ -162,12 +162,12 @@ internal static class InfoCommand
         line("memory_limit", budget.Plan.Bytes);
         line("memory_limit_keys", budget.Plan.KeyBytesMax);
         line("memory_limit_cache", budget.Plan.CacheBytesMax);
-        line("maxmemory", services.DataLimit.Bytes);
-        line("maxmemory_human", Megabytes(services.DataLimit.Bytes));
-        line("maxmemory_policy", services.DataLimit.Policy);
+        line("maxmemory", services.Config.DataLimit.Bytes);
+        line("maxmemory_human", Megabytes(services.Config.DataLimit.Bytes));
+        line("maxmemory_policy", services.Config.DataLimit.Policy);
         line("mem_clients_normal", services.Guard.Bytes);
         line("mem_allocator", "dotnet");
-        line("lazyfree_pending_objects", services.Data.Sum(cell => cell.HasLocalReplica ? cell.Markers : 0));
+        line("lazyfree_pending_objects", services.Statistics.Data.Sum(cell => cell.HasLocalReplica ? cell.Markers : 0));
     }
 
     /// <summary>The largest resident size of the process. The runtime keeps no peak of its heap.</summary>
@@ -232,15 +232,15 @@ internal static class InfoCommand
                 // Only Valkey has databases in a cluster, so StackExchange.Redis allows them only after this line.
                 Line("valkey_version", "9.0.0");
                 Line("redis_mode", services.Mode);
-                Line("cluster_version", services.Version);
-                Line("node_name", services.NodeName);
+                Line("cluster_version", services.Options.Version);
+                Line("node_name", services.Node.NodeName);
                 Line("os", Environment.OSVersion);
                 Line("process_id", Environment.ProcessId);
                 Line("run_id", ClusterCommands.NodeIdText(services.NodeId));
                 Line("arch_bits", IntPtr.Size * 8);
                 Line("tcp_port", ClusterCommands.Split(router.Session.Local).Port);
                 Line("server_time_usec", (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
-                var uptime = TimeProvider.System.GetUtcNow() - services.StartedAt;
+                var uptime = TimeProvider.System.GetUtcNow() - services.Statistics.StartedAt;
                 Line("uptime_in_seconds", (long)uptime.TotalSeconds);
                 Line("uptime_in_days", uptime.Days);
                 break;
@@ -266,10 +266,10 @@ internal static class InfoCommand
                 break;
             case "stats":
                 foreach (var (name, value) in services.Metrics.Statistics()) Line(name, value);
-                services.Data.Write(Line);
+                services.Statistics.Data.Write(Line);
                 Line("total_forks", 0);
                 Pushes(services, Line);
-                Line("total_error_replies", services.Errors.Total);
+                Line("total_error_replies", services.Statistics.Errors.Total);
                 Line("acl_access_denied_auth", services.Access.Log.Total("auth"));
                 Line("acl_access_denied_cmd", services.Access.Log.Total("command"));
                 Line("acl_access_denied_key", services.Access.Log.Total("key"));
@@ -288,7 +288,7 @@ internal static class InfoCommand
                 CommandStats(services.Clients.CountCommands(), Line);
                 break;
             case "errorstats":
-                foreach (var (code, count) in services.Errors.ByCode()) Line("errorstat_" + code, $"count={count}");
+                foreach (var (code, count) in services.Statistics.Errors.ByCode()) Line("errorstat_" + code, $"count={count}");
                 break;
             case "keyspace":
                 Keyspace(router, Line);

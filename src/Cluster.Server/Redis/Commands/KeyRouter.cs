@@ -228,7 +228,7 @@ internal sealed class KeyRouter(CommandRouter router)
         router.FailWhole(CommandRouter.CrossShard);
         if (router.IsCollecting || CommandTable.Find(arguments[0]) is not { Group: not (CommandGroup.Journal or CommandGroup.Import) } spec)
             return;
-        if (router.Services.CrossShard.Count(spec.Name, router.Map) is not { } wanted) return;
+        if (router.Services.Statistics.CrossShard.Count(spec.Name, router.Map) is not { } wanted) return;
         List<SampleKey> all = [];
         foreach (int key in keys) all.Add(new SampleKey(router.Database, arguments[key].ToArray()));
         wanted(router.Session, SampleKey.Choose(all, router.Map));

@@ -26,7 +26,7 @@ internal static class PostponedCommands
 
         bool missesKeys = arguments.Count > 2 && (arguments.Is(1, "TRACKING"u8) || arguments.Is(1, "CACHING"u8))
             && transaction.LastOnKeys > index;
-        long logged = services.SlowLog.NextId;
+        long logged = services.Statistics.SlowLog.NextId;
         router.Late((in call, ref output) =>
         {
             new CommandRouter(services, call.Session) { SlowLogEnd = logged }.RunPostponed(call.Arguments, ref output);

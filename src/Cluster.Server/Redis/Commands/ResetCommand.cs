@@ -15,7 +15,7 @@ internal static class ResetCommand
         (session.Replies, session.NoEvict, session.NoTouch, session.LacksDatabase) = (ReplyMode.On, false, false, false);
         session.Database = 0;
         router.Round.UnmutingReply = "+RESET\r\n";
-        router.Services.ApplyDefaults(session);
+        router.Services.Sessions.ApplyDefaults(session);
         router.Round.Seal(); // the replies of a round have one version
         if (router.Backend is null) router.Local("+RESET\r\n"u8);
         else router.Late(Answer, arguments);

@@ -18,7 +18,7 @@ internal static class RoleReplies
     public static string? RefusalOfWrite(CommandRouter router, CommandSpec spec)
     {
         var session = router.Session;
-        if (session.IsReadOnlyUnasked && !router.Services.BeginsReadOnly) session.ReadOnly = session.IsReadOnlyUnasked = false;
+        if (session.IsReadOnlyUnasked && !router.Services.Sessions.BeginReadOnly) session.ReadOnly = session.IsReadOnlyUnasked = false;
         bool isJournal = spec.Group == CommandGroup.Journal;
         if (!session.ReadOnly || !(isJournal || spec.HasAny(CommandTraits.Write))) return null;
         if (!isJournal && OwnReader(router.Services) is not null)
@@ -34,7 +34,7 @@ internal static class RoleReplies
     public static void Role(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
         var view = router.Services.Topology.Current;
-        long offset = router.Services.Data.Sum(static cell => cell.CommitLsn);
+        long offset = router.Services.Statistics.Data.Sum(static cell => cell.CommitLsn);
         if (AsReplica(router) is { } own)
         {
             var (host, port) = PrimaryOf(view);
@@ -86,7 +86,7 @@ internal static class RoleReplies
         line("master_sync_in_progress", view.Primary is not null && !IsInService(view, own) ? 1 : 0);
         line("slave_repl_offset", OffsetOf(view, own));
         line("slave_priority", 0);
-        line("slave_read_only", services.BeginsReadOnly ? 1 : 0);
+        line("slave_read_only", services.Sessions.BeginReadOnly ? 1 : 0);
     }
 
     /// <summary>A replica always names a primary. Any voter will do while there is no leader.</summary>

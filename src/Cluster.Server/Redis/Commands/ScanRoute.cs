@@ -63,7 +63,7 @@ internal readonly struct ScanRoute(CommandRouter router, bool isClusterWide = fa
     private ScanCursor First()
     {
         if (isClusterWide || !router.Session.HasNodeScope) return default;
-        if (router.Services.RestartedAt >= router.Session.MapSeenAt - MapAgeMillisMax) return default;
+        if (router.Services.Options.RestartedAt >= router.Session.MapSeenAt - MapAgeMillisMax) return default;
         foreach (int shard in router.Map.Serving)
             if (router.Leads(shard) && HasDatabase(shard)) return StartOf(router.Map, 0, TermChecksum());
         return default; // I2

@@ -139,7 +139,7 @@ internal static class TransactionCommands
             commands.ReturnNested();
             router.Fail(refusal);
             if (refusal == CommandRouter.CrossShard)
-                router.Services.CrossShard.Count("multi", router.Map)?.Invoke(router.Session, SampleOf(router, transaction));
+                router.Services.Statistics.CrossShard.Count("multi", router.Map)?.Invoke(router.Session, SampleOf(router, transaction));
             return;
         }
 

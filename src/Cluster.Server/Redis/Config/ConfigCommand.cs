@@ -25,7 +25,7 @@ internal static class ConfigCommand
         if (arguments.Is(1, "GET"u8) && arguments.Count >= 3) Get(ref output, router.Services, arguments);
         else if (arguments.Is(1, "RESETSTAT"u8) && arguments.Count == 2)
         {
-            router.Services.ResetStatistics();
+            router.Services.Statistics.Reset();
             output.Ok();
         }
         else if (arguments.Is(1, "REWRITE"u8) && arguments.Count == 2) output.Ok(); // Every change is stored already.

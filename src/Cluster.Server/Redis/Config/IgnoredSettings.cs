@@ -47,12 +47,12 @@ internal static class IgnoredSettings
         ConfigSetting.Size(name, 0, long.MaxValue, Recall(name, initial), Remember(name));
 
     private static ConfigSetting Choice(string name, string initial, string[]? choices = null) => ConfigSetting.Choice(
-        name, choices ?? ["yes", "no"], services => services.IgnoredSettings.GetValueOrDefault(name, initial),
-        (services, value) => services.IgnoredSettings[name] = value);
+        name, choices ?? ["yes", "no"], services => services.Config.Ignored.GetValueOrDefault(name, initial),
+        (services, value) => services.Config.Ignored[name] = value);
 
     private static Func<RespServices, long> Recall(string name, long initial) => services =>
-        services.IgnoredSettings.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : initial;
+        services.Config.Ignored.TryGetValue(name, out string? text) ? long.Parse(text, CultureInfo.InvariantCulture) : initial;
 
     private static Action<RespServices, long> Remember(string name) =>
-        (services, value) => services.IgnoredSettings[name] = value.ToString(CultureInfo.InvariantCulture);
+        (services, value) => services.Config.Ignored[name] = value.ToString(CultureInfo.InvariantCulture);
 }

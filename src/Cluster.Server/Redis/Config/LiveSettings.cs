@@ -8,7 +8,7 @@ internal sealed class LiveSettings(RespServices services, NodeSettings settings)
 {
     public NodeSettings Loaded => settings;
 
-    public bool IsFirstStart => services.RestartedAt is null;
+    public bool IsFirstStart => services.Options.RestartedAt is null;
 
     public Dictionary<string, string> InForce() => SettingValues.InForce(services, settings);
 

@@ -41,8 +41,8 @@ internal static class SettingValues
     private static Dictionary<string, string> WithChanges(RespServices services, Dictionary<string, string> values)
     {
         values["cluster.identity"] = services.Identity == Identity.Standalone ? "standalone" : "cluster";
-        values[MaxMemory] = Quantities.TextOf(services.DataLimit.Bytes);
-        values["cluster.maxmemory-policy"] = services.DataLimit.Policy.Name;
+        values[MaxMemory] = Quantities.TextOf(services.Config.DataLimit.Bytes);
+        values["cluster.maxmemory-policy"] = services.Config.DataLimit.Policy.Name;
         if (services.Backend is { } backend) values[ClientSettings.NotificationsKey] = backend.Router.Broker.Notifications.ToString();
         return values;
     }

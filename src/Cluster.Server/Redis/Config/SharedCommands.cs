@@ -37,7 +37,7 @@ internal static class SharedCommands
     }
 
     public static void Commit(CommandRouter router, SharedChange change) =>
-        Commit(router, () => router.Services.Share(change), repliesWithCount: change.Deleted.Length > 0);
+        Commit(router, () => router.Services.Config.Share(change), repliesWithCount: change.Deleted.Length > 0);
 
     public static void Commit(CommandRouter router, Func<Task<(string? Error, int Deleted)>> commit, bool repliesWithCount)
     {

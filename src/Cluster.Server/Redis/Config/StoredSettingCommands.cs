@@ -17,7 +17,7 @@ internal static class StoredSettingCommands
     public static IEnumerable<KeyValuePair<string, string>> Matching(RespServices services, List<byte[]> patterns)
     {
         var own = patterns.FindAll(pattern => pattern.AsSpan().StartsWith(Prefix));
-        if (own.Count == 0 || services.Settings is not { } settings) return [];
+        if (own.Count == 0 || services.Config.Settings is not { } settings) return [];
         return SettingValues.OfCluster(services, settings)
             .Where(setting => own.Exists(pattern => GlobPattern.Matches(pattern, Encoding.ASCII.GetBytes(setting.Key))));
     }
@@ -26,7 +26,7 @@ internal static class StoredSettingCommands
     public static string? Set(CommandRouter router, CommandArguments arguments)
     {
         var services = router.Services;
-        if (services.Settings is not { } settings) return "ERR this port has no settings of a cluster";
+        if (services.Config.Settings is not { } settings) return "ERR this port has no settings of a cluster";
         var typed = new Dictionary<string, string>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
@@ -79,6 +79,6 @@ internal static class StoredSettingCommands
         }
 
         var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
-        return services.Share(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
+        return services.Config.Share(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ClientMetrics(RespServices resp) : IMonitored
         foreach (var (code, count) in metrics.FailedWrites.Refused) refused.Sample("code", code, count);
         to.Counter("cluster_resp_unknown_writes_total", "Writes that were answered with UNKNOWN.").Sample(metrics.FailedWrites.Unknown);
         to.Counter("cluster_resp_cross_shard_total", "Commands that were refused because they needed several shards.")
-            .Sample(resp.CrossShard.Total);
+            .Sample(resp.Statistics.CrossShard.Total);
         to.Counter("cluster_resp_rounds_total", "Reads of connections that held at least one command.").Sample(metrics.Rounds);
         to.Counter("cluster_resp_protocol_errors_total",
             "Connections closed because of a RESP protocol error.").Sample(metrics.ProtocolErrors);
@@ -31,13 +31,13 @@ internal sealed class ClientMetrics(RespServices resp) : IMonitored
         to.Counter("cluster_clients_evicted_total",
             "Clients disconnected for stalling or for using too much memory.").Sample(metrics.EvictedClients);
         to.Gauge("cluster_resp_memory_bytes", "Commands and replies that are held for clients.").Sample(resp.Guard.Bytes);
-        var data = resp.Data;
+        var data = resp.Statistics.Data;
         to.Counter("cluster_keyspace_hits_total", "Reads that found their key.").Sample(data.Sum(cell => cell.Traffic.Hits));
         to.Counter("cluster_keyspace_misses_total", "Reads that found no key.").Sample(data.Sum(cell => cell.Traffic.Misses));
         to.Counter("cluster_keys_expired_total", "Keys deleted for their expiry time.").Sample(data.Sum(cell => cell.Traffic.Expired));
         to.Counter("cluster_keys_evicted_total", "Keys deleted by the eviction policy.").Sample(data.Sum(cell => cell.Traffic.Evicted));
         to.Gauge("cluster_dataset_bytes", "Live Redis data of the whole cluster.").Sample(data.LiveBytes);
-        to.Gauge("cluster_maxmemory_bytes", "The bound on the live data, or 0.").Sample(resp.DataLimit.Bytes);
+        to.Gauge("cluster_maxmemory_bytes", "The bound on the live data, or 0.").Sample(resp.Config.DataLimit.Bytes);
         var combiners = resp.Backend?.Router.Combiners.Counters;
         to.Counter("cluster_resp_combined_writes_total", "Writes that shared a batch with other clients.").Sample(combiners?.Combined ?? 0);
         to.Counter("cluster_resp_refused_batches_total", "Batches rejected because the shard's queue was full or it was not running.")

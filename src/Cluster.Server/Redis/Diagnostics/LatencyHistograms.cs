@@ -11,7 +11,8 @@ internal static class LatencyHistograms
     public const int Buckets = 26;
 
     public static readonly ConfigSetting Tracking = ConfigSetting.Choice("latency-tracking", ["yes", "no"],
-        services => services.Latency.HasHistograms ? "yes" : "no", (services, value) => services.Latency.HasHistograms = value == "yes");
+        services => services.Statistics.Latency.HasHistograms ? "yes" : "no",
+        (services, value) => services.Statistics.Latency.HasHistograms = value == "yes");
 
     public static int BucketOf(long micros) => micros <= 1 ? 0 : Math.Min(BitOperations.Log2((ulong)micros - 1) + 1, Buckets - 1);
 

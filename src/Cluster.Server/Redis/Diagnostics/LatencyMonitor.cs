@@ -23,7 +23,7 @@ internal sealed class LatencyMonitor
 
     public static void Answer(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
-        var monitor = router.Services.Latency;
+        var monitor = router.Services.Statistics.Latency;
         if (arguments.Is(1, "HISTOGRAM"u8)) LatencyHistograms.Answer(ref output, router.Services.Clients.CountCommands(), arguments);
         else
         {

@@ -25,7 +25,7 @@ internal sealed class SlowLog
 
     public static void Answer(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
-        var log = router.Services.SlowLog;
+        var log = router.Services.Statistics.SlowLog;
         if (arguments.Is(1, "GET"u8) && arguments.Count <= 3) log.Get(ref output, arguments);
         else if (arguments.Is(1, "LEN"u8)) output.Integer(log._entries.Count);
         else if (arguments.Is(1, "RESET"u8))

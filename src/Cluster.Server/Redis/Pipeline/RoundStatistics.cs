@@ -53,11 +53,11 @@ internal sealed class RoundStatistics(ReplyRound round)
     /// <summary>Before the submission. A write that may wait for a key is not traced: that is not slowness.</summary>
     public void SampleWrites(RespServices services)
     {
-        if (services.TraceOneIn == 0 || !WriteTrace.IsWanted) return;
+        if (services.Options.TraceOneIn == 0 || !WriteTrace.IsWanted) return;
         for (int i = 0; i < round.Batches; i++)
         {
             if (round.Batch(i) is not { HasWrite: true, IsAdministrative: false, Blocked: null } batch) continue;
-            if (Random.Shared.Next(services.TraceOneIn) != 0) continue;
+            if (Random.Shared.Next(services.Options.TraceOneIn) != 0) continue;
             string operation = OnlyCommand?.Name.ToUpperInvariant() ?? "PIPELINE";
             batch.Trace = WriteTrace.Begin(operation, round.ShardOf(i), batch.Count, services.NodeId);
         }
@@ -68,7 +68,7 @@ internal sealed class RoundStatistics(ReplyRound round)
     {
         long micros = _mayBlock ? 0 : Duration.Ticks / TimeSpan.TicksPerMicrosecond;
         long share = micros / Plan.Count;
-        int bucket = services.Latency.HasHistograms ? LatencyHistograms.BucketOf(micros) : -1;
+        int bucket = services.Statistics.Latency.HasHistograms ? LatencyHistograms.BucketOf(micros) : -1;
         var executed = CollectionsMarshal.AsSpan(_executed);
         for (int i = 0, next = 0; i < Plan.Count; i++)
         {
@@ -81,19 +81,19 @@ internal sealed class RoundStatistics(ReplyRound round)
             if (!error.IsEmpty) count.Failed++;
         }
 
-        services.SlowLog.Record(micros, _mayBlock ? null : _clockStart, _sample, session);
-        services.Latency.Record(micros / 1000);
+        services.Statistics.SlowLog.Record(micros, _mayBlock ? null : _clockStart, _sample, session);
+        services.Statistics.Latency.Record(micros / 1000);
     }
 
     /// <summary>The router counts the commands that it refuses itself as needing several shards.</summary>
     private void CountError(ReadOnlySpan<byte> error, PlannedReply planned, RespServices services, ClientSession session)
     {
-        services.Errors.Count(error);
+        services.Statistics.Errors.Count(error);
         if (Plan.OnlyPartOf(planned) is not var (at, index) || !CrossShardReport.IsRefusal(error)) return;
         var (batch, map) = (round.Batch(at), round.Router?.Map!);
         if (!batch.IsRefused(index) || batch[index].Kind is not (CommandKind.Call or CommandKind.Transaction)) return;
         if (CommandHome.NameOf(batch, index) is { } name)
-            services.CrossShard.Count(name, map)?.Invoke(session, CommandHome.SampleOf(batch, index, map));
+            services.Statistics.CrossShard.Count(name, map)?.Invoke(session, CommandHome.SampleOf(batch, index, map));
     }
 
     /// <summary>The reply without its '-' if it is the error of the node or of one shard. Otherwise it is empty.</summary>

@@ -26,7 +26,7 @@ internal sealed class Sentinel(string masterName, ITopologyView topology)
 
     /// <summary>What the connections of the Sentinel port share. It has no shards, so no command there can reach data.</summary>
     public static RespServices ServicesBeside(RespServices node, string masterName) =>
-        new(node.NodeId, node.NodeName, node.Version, node.Routing, node.Topology, new RespMetrics())
+        new(node.NodeId, node.Node.NodeName, node.Topology, new() { Version = node.Options.Version, Routing = node.Options.Routing })
         {
             Sentinel = new Sentinel(masterName, node.Topology),
             Guard = new ClientGuard(node.Guard.Limits with { MemoryBytesMax = ClientBytesMax }),

@@ -78,7 +78,7 @@ public class BrowserGuardTests
         string[] definitions =
             ["cluster.resp.port=0", "cluster.http.port=0", $"cluster.secret={Secret}", "cluster.http.allowed-hosts=[\"listed.example\"]"];
         var settings = SettingsLoader.Load([], definitions, null).Settings;
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
+        var services = new RespServices(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions { Version = "1.2.3" });
         var peers = new PeerClient();
         var api = ApiWiring.Create(services, new NodeHealth(), peers);
         return Listeners.StartAsync(settings, services, api, peers, NullLoggerFactory.Instance);

@@ -33,7 +33,7 @@ public sealed class RouteRightsTests
         ("sqlite-read:mine", [ReadDatabase]), ("sqlite:mine", [ReadDatabase, WriteDatabase]), ("~* +@all", All),
     ];
 
-    private readonly RespServices _resp = new(Guid.NewGuid(), "node-1", "1", Routing.Forward, new FixedTopology(), new RespMetrics());
+    private readonly RespServices _resp = new(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions());
     private readonly NodeApi _api;
     private readonly List<HttpRoute> _routes;
 

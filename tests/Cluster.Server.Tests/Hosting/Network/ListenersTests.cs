@@ -32,7 +32,7 @@ public class ListenersTests
     private readonly NodeHealth _health = new();
     private readonly PeerClient _peers = new();
     private readonly RespServices _services =
-        new(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(), new RespMetrics());
+        new(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions { Version = "1.2.3" });
 
     [Fact]
     public async Task Both_ports_answer_and_readiness_says_why_it_is_missing()
@@ -112,8 +112,10 @@ public class ListenersTests
     [Fact]
     public async Task Commands_are_rejected_until_the_client_authenticates()
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
-            new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["next", "former"]).Hashes) };
+        var services = new RespServices(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions { Version = "1.2.3" })
+        {
+            Access = new AccessControl(SharedSecrets.OfPasswords(["next", "former"]).Hashes),
+        };
         await using var listeners = await StartAsync(services, SettingsLoader.Load([], FreePorts, null).Settings);
         (string Command, string Reply)[] talk =
         [
@@ -137,8 +139,10 @@ public class ListenersTests
     [InlineData("GET ", "and a line without an end ")]
     public async Task An_oversized_command_before_authentication_closes_the_connection(string begin, string more = "")
     {
-        var services = new RespServices(Guid.NewGuid(), "node-1", "1.2.3", Routing.Forward, new FixedTopology(),
-            new RespMetrics()) { Access = new AccessControl(SharedSecrets.OfPasswords(["secret"]).Hashes) };
+        var services = new RespServices(Guid.NewGuid(), "node-1", new FixedTopology(), new RespOptions { Version = "1.2.3" })
+        {
+            Access = new AccessControl(SharedSecrets.OfPasswords(["secret"]).Hashes),
+        };
         await using var listeners = await StartAsync(services, SettingsLoader.Load([], FreePorts, null).Settings);
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, listeners.RespPort);

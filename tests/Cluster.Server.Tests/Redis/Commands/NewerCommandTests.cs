@@ -64,7 +64,8 @@ public sealed class NewerCommandTests : NodeClients
             var (sample, command) = (new CommandSample(), new ArgumentList());
             command.Add(System.Text.Encoding.ASCII.GetBytes(name));
             sample.Offer(CommandTable.FindByFullName(name)!, command.Arguments);
-            Main.Services.SlowLog.Record(micros: 10_000, name == "exec" ? began : null, sample, new ClientSession(1, null, null));
+            Main.Services.Statistics.SlowLog.Record(
+                micros: 10_000, name == "exec" ? began : null, sample, new ClientSession(1, null, null));
         }
 
         Assert.Matches("^:1 .* blpop .* :0 .* exec ", (await RunAsync(Main, "SLOWLOG GET"))[0]);

@@ -113,7 +113,7 @@ public class ServerControlTests
     {
         await using var node = new OneNode();
         await node.CallAsync("CONFIG SET latency-monitor-threshold 100000");
-        foreach (long millis in (long[])[99_999, 300_000, 100_000]) node.Services.Latency.Record(millis);
+        foreach (long millis in (long[])[99_999, 300_000, 100_000]) node.Services.Statistics.Latency.Record(millis);
         Assert.EndsWith("|:300000", await node.CallAsync("LATENCY LATEST"));
         Assert.DoesNotContain(":99999", await node.CallAsync("LATENCY HISTORY command"));
         Assert.Equal(":1", await node.CallAsync("LATENCY RESET"));

@@ -124,7 +124,7 @@ internal sealed class ClientPort
         {
             await new ClientPoolSwitch(isNeeded: true);
             if (_certificate is not null) await connection.EncryptAsync(_certificate(), _stopping.Token).ConfigureAwait(false);
-            await RunSessionAsync(connection, _services.NewSession(remote, local)).ConfigureAwait(false);
+            await RunSessionAsync(connection, _services.Sessions.Create(remote, local)).ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -20,14 +20,14 @@ internal static partial class PeerItem
             case ForwardRequest { WithoutArguments: false } request:
                 WriteFields(request, to);
                 tail = request.Batch.ArgumentBytes;
-                int commands = request.Batch.EncodedCommandsBytes - tail;
+                int commands = request.Batch.Codec.CommandsBytes - tail;
                 request.Batch.Codec.WriteCommandsHead(to.GetSpan(commands)[..commands]);
                 to.Advance(commands);
                 return KindOf(request);
             case ForwardReply { Batch: { } batch } reply:
                 WriteFields(reply, to);
                 int replies = BatchCodec.RepliesHeadBytes(batch.Count);
-                tail = batch.EncodedRepliesBytes - replies;
+                tail = batch.Codec.RepliesBytes - replies;
                 batch.Codec.WriteRepliesHead(to.GetSpan(replies)[..replies]);
                 to.Advance(replies);
                 return PeerItemKind.ForwardReply;
@@ -61,7 +61,7 @@ internal static partial class PeerItem
     private static int BytesOf(RecordBytes? bytes) => bytes is RecordByReference reference ? reference.Head.Length : bytes?.Length ?? 0;
 
     private static int BytesOf(ForwardRequest request) =>
-        request.Batch.EncodedCommandsBytes - (request.WithoutArguments ? request.Batch.ArgumentBytes : 0);
+        request.Batch.Codec.CommandsBytes - (request.WithoutArguments ? request.Batch.ArgumentBytes : 0);
 
     private static void Write(RecordByReference record, WireWriter to)
     {

@@ -80,7 +80,7 @@ internal static partial class PeerItem
             BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,
         ForwardRequest request => BytesOf(request),
         ArgumentsAhead ahead => ahead.Batch?.ArgumentBytes ?? ahead.Bytes.Length,
-        ForwardReply reply => reply.Batch?.EncodedRepliesBytes ?? 0,
+        ForwardReply reply => reply.Batch?.Codec.RepliesBytes ?? 0,
         SnapshotAnswer answer => answer.Chunk?.Length ?? 0,
         RepairReply repair => repair.Answer.Copies.Length,
         RollCallMessage roll => (roll.Electorate.Length + roll.Nodes.Length) * 24,
@@ -417,7 +417,7 @@ internal static partial class PeerItem
         WriteFields(request, to);
         int bytes = BytesOf(request);
         if (request.WithoutArguments) request.Batch.Codec.WriteCommandsHead(to.GetSpan(bytes)[..bytes]);
-        else request.Batch.WriteCommands(to.GetSpan(bytes)[..bytes]);
+        else request.Batch.Codec.WriteCommands(to.GetSpan(bytes)[..bytes]);
         to.Advance(bytes);
     }
 
@@ -457,8 +457,8 @@ internal static partial class PeerItem
     {
         WriteFields(reply, to);
         if (reply.Batch is not { } batch) return;
-        int bytes = batch.EncodedRepliesBytes;
-        batch.WriteReplies(to.GetSpan(bytes)[..bytes]);
+        int bytes = batch.Codec.RepliesBytes;
+        batch.Codec.WriteReplies(to.GetSpan(bytes)[..bytes]);
         to.Advance(bytes);
     }
 

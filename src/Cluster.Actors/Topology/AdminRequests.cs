@@ -122,9 +122,9 @@ internal sealed class AdminRequests(
 
     private static void Answer(CommandBatch batch, string error, string text = "")
     {
-        if (error.Length > 0) batch.SetError(0, Encoding.UTF8.GetBytes(error));
-        else if (text.Length > 0) batch.SetBulk(0, Encoding.UTF8.GetBytes(text));
-        else batch.SetOk(0);
+        if (error.Length > 0) batch.Replies.SetError(0, Encoding.UTF8.GetBytes(error));
+        else if (text.Length > 0) batch.Replies.SetBulk(0, Encoding.UTF8.GetBytes(text));
+        else batch.Replies.SetOk(0);
         batch.Complete();
     }
 

@@ -29,7 +29,7 @@ internal sealed class NodeScript(ReadOnlySpan<byte> source) : CachedScript(sourc
         load.Add(Source);
         var batch = CommandBatch.Rent();
         (batch.Owner, batch.Policy) = (new StoreRequest(stored, shard), policy);
-        batch.AddCall(load.Arguments, writes: true, protocol: 2);
+        batch.Arguments.AddCall(load.Arguments, writes: true, protocol: 2);
         if (router.QueueOf(shard).Submit(batch)) return false;
         stored.TryRemove(shard, out _);
         batch.Release();

@@ -48,7 +48,7 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
         list.Add("LIST"u8);
         var batch = CommandBatch.Rent();
         batch.Owner = this;
-        batch.AddCall(list.Arguments, writes: false, protocol: 2);
+        batch.Arguments.AddCall(list.Arguments, writes: false, protocol: 2);
         if (router.QueueOf(router.Map.First).Submit(batch)) return;
         batch.Release();
         _hasFailed = true;

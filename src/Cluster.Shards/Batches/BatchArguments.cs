@@ -64,6 +64,7 @@ internal sealed class BatchArguments
         return Count - 1;
     }
 
+    /// <summary>Appends a command whose value begins with a number.</summary>
     public int AddWithNumber(
         CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
     {
@@ -76,6 +77,7 @@ internal sealed class BatchArguments
         return Count - 1;
     }
 
+    /// <summary>Appends a scan of about <paramref name="count"/> keys. An empty pattern matches all.</summary>
     public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern, KeyType? type = null)
     {
         ref var command = ref NewCommand(CommandKind.Scan, (CommandFlags)(1 + (int?)type ?? 0));
@@ -87,6 +89,9 @@ internal sealed class BatchArguments
         Bytes.Append(pattern);
         return Count - 1;
     }
+
+    /// <summary>Begins a <see cref="CommandKind.SetMany"/>; <see cref="AddPair"/> appends to it until the next command begins.</summary>
+    public int AddSetMany() => Add(CommandKind.SetMany);
 
     public void AddPair(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
@@ -100,6 +105,7 @@ internal sealed class BatchArguments
         command.ValueLength += PairReader.HeaderBytes + key.Length + value.Length;
     }
 
+    /// <summary>Appends a <see cref="CommandKind.Call"/> of a data command.</summary>
     public int AddCall(
         CommandArguments arguments, bool writes, int protocol, CommandFlags flags = CommandFlags.None, Permissions? caller = null)
     {
@@ -115,6 +121,10 @@ internal sealed class BatchArguments
         return Count - 1;
     }
 
+    /// <summary>
+    /// Begins a <see cref="CommandKind.Transaction"/>. Then follow that many <see cref="AddWatch"/> and one <see cref="EndTransaction"/>,
+    /// before the next command begins.
+    /// </summary>
     public int BeginTransaction(int watches, bool writes)
     {
         ref var command = ref NewCommand(CommandKind.Transaction, writes ? CommandFlags.None : CommandFlags.ReadsOnly);
@@ -133,12 +143,13 @@ internal sealed class BatchArguments
         _commands[Count - 1].ValueLength = Bytes.Length - _commands[Count - 1].KeyOffset;
     }
 
+    /// <param name="commands">The transaction's commands, or null. The caller keeps ownership.</param>
     public void EndTransaction(CommandBatch? commands)
     {
         var none = commands is null ? CommandBatch.Rent() : null;
         var nested = commands ?? none!;
-        int length = nested.EncodedCommandsBytes;
-        nested.WriteCommands(Bytes.Reserve(length));
+        int length = nested.Codec.CommandsBytes;
+        nested.Codec.WriteCommands(Bytes.Reserve(length));
         _commands[Count - 1].ValueLength += length;
         none?.Release();
     }
@@ -155,11 +166,16 @@ internal sealed class BatchArguments
         return Bytes.Slice(command.ValueOffset, command.ValueLength);
     }
 
+    public PairReader Pairs(int index) => new(Value(index));
+
     public CommandArguments CallArguments(int index)
     {
         var ranges = RangesOf(Value(index), out var bytes);
         return new CommandArguments(bytes, ranges);
     }
+
+    /// <summary>The command's key, or the first argument of a call that has one.</summary>
+    public ReadOnlySpan<byte> FirstName(int index) => this[index].Kind == CommandKind.Call ? CallArguments(index)[1] : Key(index);
 
     public void AddCopy(CommandBatch from, int index)
     {
@@ -213,8 +229,8 @@ internal sealed class BatchArguments
         {
         }
 
-        commands.ReadCommands(reader.Commands);
-        if (commands.HasStamp) throw new CommandFormatException("the commands of a transaction have a stamp of their own");
+        commands.Codec.ReadCommands(reader.Commands);
+        if (commands.Stamp.IsPresent) throw new CommandFormatException("the commands of a transaction have a stamp of their own");
     }
 
     /// <summary>For commands from another node. Evaluation trusts their shape, so it is checked once, here.</summary>

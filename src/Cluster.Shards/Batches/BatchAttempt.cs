@@ -22,7 +22,10 @@ internal sealed class BatchAttempt(CommandBatch batch)
 
     public SessionStamp Stamp { get; set; }
 
-    /// <inheritdoc cref="CommandBatch.IsExplicit"/>
+    /// <summary>
+    /// The client chose the session and sequence (CLUSTER SESSION). Every such sequence leaves a record, and may be retried at any time,
+    /// even after its reply.
+    /// </summary>
     public bool IsExplicit { get; set; }
 
     /// <summary>
@@ -66,6 +69,17 @@ internal sealed class BatchAttempt(CommandBatch batch)
     /// <summary>On the client's node: it would pass a deferred command of its connection, and no leader can have appended it.</summary>
     public bool FollowsDeferred => !batch.ReadOnly && !MayBeAppended && Session?.HasDeferred(batch.Shard, batch.Allowance.Chain) == true;
 
+    /// <summary>
+    /// Stamps the batch with the client's session and sequence. The client may have sent it before, so even a shard that never accepts it
+    /// cannot give a definite error.
+    /// </summary>
+    public void NameWrite(NamedWrite name)
+    {
+        if (!name.IsPresent || name.Sequence <= 0) throw new ArgumentOutOfRangeException(nameof(name));
+        Stamp = new SessionStamp(name.Session, name.Sequence);
+        IsExplicit = MayBeAppended = true;
+    }
+
     /// <summary>The shard's actor calls this first, when it dequeues the batch.</summary>
     public void TakeSequence(HybridClock clock)
     {
@@ -77,7 +91,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
     }
 
     /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
-    public bool HasAnswerToKeep(int index) => batch[index].IsWrite && batch.IsAnswered(index) && !batch.IsRefused(index);
+    public bool HasAnswerToKeep(int index) => batch[index].IsWrite && batch.Replies.IsAnswered(index) && !batch.IsRefused(index);
 
     /// <summary>Undoes the evaluation in that term, so that this or another leader can evaluate the batch again.</summary>
     public void Rewind(long term)
@@ -96,7 +110,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
         MayBeAppended |= HasRecord;
         (RecordedThrough, RecordedBytes) = (-1, 0);
         NewestRecord = Lsn.None;
-        batch.ClearReplies();
+        batch.Replies.Clear();
     }
 
     /// <summary>The client's node sends the batch to a leader, or starts to evaluate it.</summary>
@@ -124,7 +138,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
         for (int i = 0; i < batch.Count; i++)
         {
             if ((onlyReads || !batch.Arguments[i].IsWrite) && batch.ReplyTo(i).Kind is not (ReplyKind.Error or ReplyKind.Deferred))
-                batch.SetError(i, ShardErrors.LeaderChanged);
+                batch.Replies.SetError(i, ShardErrors.LeaderChanged);
         }
     }
 

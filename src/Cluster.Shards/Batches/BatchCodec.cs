@@ -37,7 +37,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
     private BatchArguments Arguments => batch.Arguments;
 
     public int CommandsBytes =>
-        CommandsHeaderBytes + TraceBytes + batch.Client.Bytes + (batch.HasStamp ? StampBytes : 0) + batch.Count * CommandBytes
+        CommandsHeaderBytes + TraceBytes + batch.Client.Bytes + (batch.Stamp.IsPresent ? StampBytes : 0) + batch.Count * CommandBytes
             + Arguments.Bytes.Length;
 
     public int RepliesBytes
@@ -56,6 +56,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
 
     public static int RepliesHeadBytes(int count) => RepliesHeaderBytes + count * ReplyHeaderBytes;
 
+    /// <summary>Writes exactly <see cref="CommandsBytes"/>. Safe while the batch is at a shard (B1).</summary>
     public void WriteCommands(Span<byte> to)
     {
         WriteCommandsHead(to);
@@ -69,8 +70,8 @@ internal readonly struct BatchCodec(CommandBatch batch)
     public void WriteCommandsHead(Span<byte> to)
     {
         to[..CommandsHeaderBytes].Clear();
-        to[0] = (byte)((batch.ReadOnly ? ReadOnlyFlag : 0) | (batch.HasStamp ? StampFlag : 0)
-            | (batch.Attempt.MayBeAppended ? MayBeAppendedFlag : 0) | (batch.IsExplicit ? ExplicitFlag : 0)
+        to[0] = (byte)((batch.ReadOnly ? ReadOnlyFlag : 0) | (batch.Stamp.IsPresent ? StampFlag : 0)
+            | (batch.Attempt.MayBeAppended ? MayBeAppendedFlag : 0) | (batch.Attempt.IsExplicit ? ExplicitFlag : 0)
             | (Arguments.HasDatabases ? DatabasesFlag : 0) | (batch.NoTouch ? NoTouchFlag : 0));
         to[1] = (byte)batch.Policy.Kind;
         BinaryPrimitives.WriteUInt16LittleEndian(to[2..], (ushort)batch.Policy.Count);
@@ -78,7 +79,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
         if (TraceBytes > 0) to[0] |= TraceFlag;
         if (batch.Client.Bytes > 0) to[0] |= ClientFlag;
         to = to[CommandsHeaderBytes..];
-        if (batch.HasStamp)
+        if (batch.Stamp.IsPresent)
         {
             batch.Stamp.Id.TryWriteBytes(to, bigEndian: true, out _);
             BinaryPrimitives.WriteInt64LittleEndian(to[16..], batch.Stamp.Sequence);
@@ -102,6 +103,10 @@ internal readonly struct BatchCodec(CommandBatch batch)
         }
     }
 
+    /// <summary>
+    /// Fills an empty batch with what <see cref="WriteCommands"/> wrote. Throws <see cref="CommandFormatException"/>; release the batch
+    /// then.
+    /// </summary>
     public void ReadCommands(ReadOnlySpan<byte> from)
     {
         int arguments = ReadHead(from);
@@ -123,7 +128,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
     public void TakeHead(ReadOnlySpan<byte> from)
     {
         Arguments.MissingBytes = ReadHead(from, isWhole: false);
-        if (!batch.HasStamp || Arguments.MissingBytes == 0)
+        if (!batch.Stamp.IsPresent || Arguments.MissingBytes == 0)
             throw new CommandFormatException("a batch whose arguments were sent ahead needs a stamp and an argument length");
     }
 
@@ -137,6 +142,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
         Arguments.CheckValues();
     }
 
+    /// <summary>Writes exactly <see cref="RepliesBytes"/>.</summary>
     public void WriteReplies(Span<byte> to)
     {
         WriteRepliesHead(to);
@@ -184,6 +190,9 @@ internal readonly struct BatchCodec(CommandBatch batch)
         }
     }
 
+    /// <summary>
+    /// Takes the replies of the same batch from another node. Throws <see cref="CommandFormatException"/> and leaves no reply then.
+    /// </summary>
     public void ReadReplies(ReadOnlySpan<byte> from)
     {
         int bytes = ReadReplyHeads(from);
@@ -215,7 +224,8 @@ internal readonly struct BatchCodec(CommandBatch batch)
         flags &= ~(TraceFlag | ClientFlag);
         batch.Attempt.MayBeAppended = (flags & MayBeAppendedFlag) != 0;
         batch.Attempt.IsExplicit = (flags & ExplicitFlag) != 0;
-        if (flags > 15 || (!batch.HasStamp && flags > ReadOnlyFlag)) throw new CommandFormatException($"a batch has unknown flags {flags}");
+        if (flags > 15 || (!batch.Stamp.IsPresent && flags > ReadOnlyFlag))
+            throw new CommandFormatException($"a batch has unknown flags {flags}");
         if (count < 0 || (long)count * CommandBytes > from.Length)
             throw new CommandFormatException($"a batch of {count} commands does not fit into {from.Length} bytes");
         var arguments = from[(count * CommandBytes)..];
@@ -255,7 +265,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
     {
         if (from.Length < StampBytes) throw new CommandFormatException("a batch is shorter than its stamp");
         batch.Stamp = new SessionStamp(new Guid(from[..16], bigEndian: true), BinaryPrimitives.ReadInt64LittleEndian(from[16..]));
-        if (!batch.HasStamp || batch.Stamp.Sequence <= 0) throw new CommandFormatException($"a batch has the stamp {batch.Stamp}");
+        if (!batch.Stamp.IsPresent || batch.Stamp.Sequence <= 0) throw new CommandFormatException($"a batch has the stamp {batch.Stamp}");
         from = from[StampBytes..];
     }
 
@@ -281,7 +291,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
                 throw new CommandFormatException("a reply does not have the documented shape");
         }
         if (total != bytes.Length) throw new CommandFormatException("replies have bytes after the last one");
-        batch.ClearReplies();
+        batch.Replies.Clear();
         int offset = 0;
         for (int i = 0; i < count; i++)
         {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Text;
 using System.Text.Unicode;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
@@ -41,7 +42,16 @@ internal sealed class BatchReplies(BatchArguments commands)
     /// <summary>During the evaluation: the size that the replies so far will have.</summary>
     public long ExpectedBytes => Bytes.Length + ColdBytes;
 
+    /// <summary>Bytes of all replies so far.</summary>
+    public int Length => Bytes.Length;
+
+    public bool HasDeferred => IsDeferred(Count - 1);
+
     public bool IsMoved => this[commands.Count - 1] is { Kind: ReplyKind.Deferred, Integer: MovedMark };
+
+    public bool IsAnswered(int index) => this[index].Kind != ReplyKind.None;
+
+    public bool IsDeferred(int index) => this[index].Kind == ReplyKind.Deferred;
 
     public ReadOnlySpan<byte> BytesOf(int index)
     {
@@ -51,11 +61,25 @@ internal sealed class BatchReplies(BatchArguments commands)
             : default;
     }
 
+    /// <summary>The bytes of a bulk, valid until the replies change.</summary>
+    public ReadOnlyMemory<byte> BulkMemory(int index) => Bytes.Memory.Slice(this[index].Offset, this[index].Length);
+
+    public void SetOk(int index) => this[index] = new Reply { Kind = ReplyKind.Ok };
+
+    public void SetNil(int index) => this[index] = new Reply { Kind = ReplyKind.Nil };
+
+    public void SetInteger(int index, long value) => this[index] = new Reply { Kind = ReplyKind.Integer, Integer = value };
+
+    /// <summary>A bulk of that length; the caller fills the span before it writes another reply.</summary>
     public Span<byte> SetBulk(int index, int length)
     {
         this[index] = new Reply { Kind = ReplyKind.Bulk, Offset = Bytes.Length, Length = length };
         return Bytes.Reserve(length);
     }
+
+    public void SetBulk(int index, ReadOnlySpan<byte> value) => value.CopyTo(SetBulk(index, value.Length));
+
+    public void SetError(int index, string text) => SetError(index, Encoding.UTF8.GetBytes(text));
 
     public void SetError(int index, ReadOnlySpan<byte> text)
     {
@@ -63,6 +87,7 @@ internal sealed class BatchReplies(BatchArguments commands)
         Bytes.Append(text);
     }
 
+    /// <summary>`UNKNOWN outcome unknown, shard=… term=… lsn=…`; a term or LSN of 0 is written as `?`.</summary>
     public void SetUnknown(int index, int shard, long term, long lsn)
     {
         Span<byte> text = stackalloc byte[128];
@@ -75,6 +100,7 @@ internal sealed class BatchReplies(BatchArguments commands)
         SetError(index, text[..length]);
     }
 
+    /// <summary>The command's integer, or the sum of those in a transaction's reply.</summary>
     public long SumOf(int index)
     {
         if (this[index].Kind != ReplyKind.Array) return this[index].Integer;
@@ -171,7 +197,7 @@ internal sealed class BatchReplies(BatchArguments commands)
 
     /// <summary>
     /// A reply made of the replies of a transaction's commands; the caller fills the span with what their
-    /// <see cref="CommandBatch.WriteReplies"/> gives.
+    /// <see cref="BatchCodec.WriteReplies"/> gives.
     /// </summary>
     public Span<byte> SetArray(int index, int length)
     {
@@ -218,6 +244,30 @@ internal sealed class BatchReplies(BatchArguments commands)
         Clear();
         (Bytes, rest.Bytes) = (rest.Bytes, Bytes);
         for (int i = 0; i < rest.Count; i++) this[Count - rest.Count + i] = rest[i];
+    }
+
+    /// <summary>
+    /// Moves the replies of that batch to a stand-in with the same commands. Disk readers write into that, so the batch can time out and
+    /// be reused while they run. Only unanswered commands have their arguments there.
+    /// </summary>
+    public static CommandBatch Lend(CommandBatch batch)
+    {
+        var standIn = CommandBatch.Rent();
+        for (int i = 0; i < batch.Count; i++)
+        {
+            if (batch.Replies.IsAnswered(i)) standIn.Add(batch[i].Kind);
+            else standIn.Arguments.AddCopy(batch, i);
+        }
+
+        batch.Replies.Swap(standIn.Replies);
+        return standIn;
+    }
+
+    /// <summary>Ends <see cref="Lend"/> and releases the stand-in.</summary>
+    public void Reclaim(CommandBatch standIn)
+    {
+        Swap(standIn.Replies);
+        standIn.Release();
     }
 
     /// <summary>With a batch of the same commands. No reply is copied.</summary>

@@ -1,20 +1,16 @@
-using System.Buffers;
-using System.Text;
-using Cluster.Commands.Access;
-using Cluster.Commands.Execution;
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Batches.Waiting;
-using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Batches;
 
 /// <summary>
 /// One shard's commands from one socket read, and their replies. Pooled and mutable. It moves from the connection to the shard and back,
 /// and only its current holder accesses it, so it needs no lock.
+/// <see cref="Arguments"/> has the commands, <see cref="Replies"/> their replies, and <see cref="Attempt"/> what a retry must know.
 /// Invariants:
 /// B1 It is filled before submission. The arguments never change afterwards, so a peer link may read them concurrently.
 /// B2 <see cref="IBatchOwner.Completed"/> is called exactly once per submission, because the connection counts completions.
@@ -33,6 +29,8 @@ internal sealed class CommandBatch
     internal BatchAttempt Attempt { get; }
 
     internal BatchCodec Codec => new(this);
+
+    internal BatchDeferral Deferral => new(this);
 
     /// <summary>The number of commands.</summary>
     public int Count => Arguments.Count;
@@ -88,12 +86,7 @@ internal sealed class CommandBatch
 
     public ref readonly Command this[int index] => ref Arguments[index];
 
-    /// <summary>Bytes of all replies so far.</summary>
-    public int ReplyLength => Replies.Bytes.Length;
-
     public ReplyAllowance Allowance { get; set; }
-
-    public bool HasDeferred => IsDeferred(Count - 1);
 
     /// <summary>Its commands are of different connections (C29), of this node or of the one that has forwarded it.</summary>
     internal bool IsCombined => Owner is CombinedBatch || Progress.ForwardedLane < 0;
@@ -101,26 +94,11 @@ internal sealed class CommandBatch
     /// <summary>Of the queue that it was submitted to.</summary>
     internal ShardRouter? Router { get; set; }
 
-    /// <summary>Whether the shard defers all later batches of the same chain. Valid once the batch is complete.</summary>
-    public bool EndsChain => Allowance.IsPresent && (HasDeferred || ReplyLength >= Allowance.Bytes);
-
     /// <summary>The session of the connection that it comes from; without one its writes cannot be repeated.</summary>
     public ConnectionSession? Session { get => Attempt.Session; set => Attempt.Session = value; }
 
     /// <summary>The batch's session and sequence; absent without writes or a session.</summary>
     public SessionStamp Stamp { get => Attempt.Stamp; internal set => Attempt.Stamp = value; }
-
-    public bool HasStamp => Stamp.IsPresent;
-
-    /// <summary>
-    /// The client chose the session and sequence (CLUSTER SESSION). Every such sequence leaves a record, and may be retried at any time,
-    /// even after its reply.
-    /// </summary>
-    public bool IsExplicit => Attempt.IsExplicit;
-
-    public int EncodedCommandsBytes => Codec.CommandsBytes;
-
-    public int EncodedRepliesBytes => Codec.RepliesBytes;
 
     public static CommandBatch Rent()
     {
@@ -149,49 +127,9 @@ internal sealed class CommandBatch
         CommandKind kind, ReadOnlySpan<byte> key = default, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None) =>
         Arguments.Add(kind, key, value, flags);
 
-    /// <summary>Appends a command whose value begins with a number.</summary>
-    public int AddWithNumber(
-        CommandKind kind, ReadOnlySpan<byte> key, long number, ReadOnlySpan<byte> value = default, CommandFlags flags = CommandFlags.None)
-        => Arguments.AddWithNumber(kind, key, number, value, flags);
-
-    /// <summary>Appends a scan of about <paramref name="count"/> keys. An empty pattern matches all.</summary>
-    public int AddScan(ScanCursor from, int count, ReadOnlySpan<byte> pattern, KeyType? type = null) =>
-        Arguments.AddScan(from, count, pattern, type);
-
-    /// <summary>Begins a <see cref="CommandKind.SetMany"/>; <see cref="AddPair"/> appends to it until the next command begins.</summary>
-    public int AddSetMany() => Add(CommandKind.SetMany);
-
-    public void AddPair(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Arguments.AddPair(key, value);
-
     public ReadOnlySpan<byte> Key(int index) => Arguments.Key(index);
 
     public ReadOnlySpan<byte> Value(int index) => Arguments.Value(index);
-
-    public PairReader Pairs(int index) => new(Value(index));
-
-    /// <summary>Appends a <see cref="CommandKind.Call"/> of a data command.</summary>
-    public int AddCall(
-        CommandArguments arguments, bool writes, int protocol, CommandFlags flags = CommandFlags.None, Permissions? caller = null) =>
-        Arguments.AddCall(arguments, writes, protocol, flags, caller);
-
-    public CommandArguments CallArguments(int index) => Arguments.CallArguments(index);
-
-    /// <summary>The command's key, or the first argument of a call that has one.</summary>
-    internal ReadOnlySpan<byte> FirstName(int index) => this[index].Kind == CommandKind.Call ? CallArguments(index)[1] : Key(index);
-
-    /// <summary>
-    /// Begins a <see cref="CommandKind.Transaction"/>. Then follow that many <see cref="AddWatch"/> and one <see cref="EndTransaction"/>,
-    /// before the next command begins.
-    /// </summary>
-    public int BeginTransaction(int watches, bool writes) => Arguments.BeginTransaction(watches, writes);
-
-    public void AddWatch(ReadOnlySpan<byte> key, WatchToken token) => Arguments.AddWatch(key, token);
-
-    /// <param name="commands">The transaction's commands, or null. The caller keeps ownership.</param>
-    public void EndTransaction(CommandBatch? commands) => Arguments.EndTransaction(commands);
-
-    /// <summary>The command's integer, or the sum of those in a transaction's reply.</summary>
-    public long SumOf(int index) => Replies.SumOf(index);
 
     public ref readonly Reply ReplyTo(int index) => ref Replies[index];
 
@@ -205,40 +143,14 @@ internal sealed class CommandBatch
             throw new InvalidOperationException($"shard {Shard} completed a batch without answering command {index}");
     }
 
-    /// <summary>The bytes of a bulk, valid until the replies change.</summary>
-    public ReadOnlyMemory<byte> BulkMemory(int index) => Replies.Bytes.Memory.Slice(Replies[index].Offset, Replies[index].Length);
-
-    public bool IsAnswered(int index) => Replies[index].Kind != ReplyKind.None;
-
-    public void SetOk(int index) => Replies[index] = new Reply { Kind = ReplyKind.Ok };
-
-    public void SetNil(int index) => Replies[index] = new Reply { Kind = ReplyKind.Nil };
-
-    public void SetInteger(int index, long value) => Replies[index] = new Reply { Kind = ReplyKind.Integer, Integer = value };
-
-    /// <summary>A bulk of that length; the caller fills the span before it writes another reply.</summary>
-    public Span<byte> SetBulk(int index, int length) => Replies.SetBulk(index, length);
-
-    public void SetBulk(int index, ReadOnlySpan<byte> value) => value.CopyTo(SetBulk(index, value.Length));
-
-    public void SetError(int index, ReadOnlySpan<byte> text) => Replies.SetError(index, text);
-
-    internal void SetError(int index, string text) => SetError(index, Encoding.UTF8.GetBytes(text));
-
     /// <summary>Whether the command has an error that holds regardless of the batch's outcome.</summary>
     public bool IsRefused(int index) => Replies[index] is { Kind: ReplyKind.Error, Integer: 0 };
-
-    /// <summary>`UNKNOWN outcome unknown, shard=… term=… lsn=…`; a term or LSN of 0 is written as `?`.</summary>
-    public void SetUnknown(int index, int shard, long term, long lsn) => Replies.SetUnknown(index, shard, term, lsn);
 
     /// <summary>
     /// Fails every command without a reply. This attempt must not have appended them. Those that an earlier attempt may have appended get
     /// UNKNOWN.
     /// </summary>
-    public void RefuseUnanswered(ReadOnlySpan<byte> text)
-    {
-        RefuseUnanswered(0, text);
-    }
+    public void RefuseUnanswered(ReadOnlySpan<byte> text) => RefuseUnanswered(0, text);
 
     /// <summary>
     /// Like <see cref="RefuseUnanswered(ReadOnlySpan{byte})"/>, from that index. Earlier commands may still be waiting for disk reads.
@@ -247,9 +159,10 @@ internal sealed class CommandBatch
     {
         for (int i = from; i < Count; i++)
         {
-            if (IsAnswered(i)) continue;
-            if (Attempt.MayBeAppended && Arguments[i].IsWrite) SetUnknown(i, Shard, Attempt.EarlierTerm, Arguments[i].EarlierLsn);
-            else SetError(i, text);
+            if (Replies.IsAnswered(i)) continue;
+            if (Attempt.MayBeAppended && Arguments[i].IsWrite)
+                Replies.SetUnknown(i, Shard, Attempt.EarlierTerm, Arguments[i].EarlierLsn);
+            else Replies.SetError(i, text);
         }
     }
 
@@ -257,126 +170,11 @@ internal sealed class CommandBatch
     public void Complete()
     {
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
-        if (HasStamp) Session?.NoteAnswered(Shard, Stamp.Sequence);
-        if (Allowance.IsPresent && !ReadOnly && HasDeferred) Session?.NoteDeferred(Shard, Allowance.Chain);
+        if (Stamp.IsPresent) Session?.NoteAnswered(Shard, Stamp.Sequence);
+        if (Allowance.IsPresent && !ReadOnly && Replies.HasDeferred) Session?.NoteDeferred(Shard, Allowance.Chain);
         // Replies for another node count until the link has sent them.
         if (owner is not ForwardOrigin) Replies.EndCharge();
-        if (!Replies.IsMoved || owner is ForwardOrigin or BlockedCall || !TryReroute()) owner.Completed(this);
-    }
-
-    /// <summary>Clears all replies, after they are written or before a new evaluation.</summary>
-    public void ClearReplies() => Replies.Clear();
-
-    public bool IsDeferred(int index) => Replies[index].Kind == ReplyKind.Deferred;
-
-    public void DeferFrom(int index)
-    {
-        for (int i = index; i < Count; i++) Replies[i] = new Reply { Kind = ReplyKind.Deferred, Integer = ResumeMark.In(this, i) };
-    }
-
-    public void RefuseDeferred(ReadOnlySpan<byte> error)
-    {
-        for (int i = 0; i < Count; i++)
-            if (IsDeferred(i)) SetError(i, error);
-    }
-
-    /// <summary>A new batch of the deferred commands, in a chain of its own. The caller releases it.</summary>
-    public CommandBatch CopyDeferred()
-    {
-        var rest = Rent();
-        rest.ReadOnly = ReadOnly;
-        rest.NoTouch = NoTouch;
-        rest.Client = Client;
-        rest.MaxStalenessMicros = MaxStalenessMicros;
-        rest.Policy = Policy;
-        rest.Session = Session;
-        rest.Allowance = ReplyAllowance.Of(ReplyAllowance.NewChain(), ReplyAllowance.BytesMax);
-        for (int i = 0; i < Count; i++)
-        {
-            if (!IsDeferred(i)) continue;
-            rest.Database = Arguments[i].Database;
-            if (Replies[i].Integer == 0) rest.Add(Arguments[i].Kind, Key(i), Value(i), Arguments[i].Flags);
-            else rest.AddWithNumber(Arguments[i].Kind, Key(i), Replies[i].Integer, flags: Arguments[i].Flags);
-        }
-
-        return rest;
-    }
-
-    /// <summary>Takes the replies of a batch from <see cref="CopyDeferred"/>. The replies before them are dropped.</summary>
-    public void AdoptReplies(CommandBatch rest) => Replies.Adopt(rest.Replies);
-
-    /// <summary>
-    /// Moves the replies to a stand-in with the same commands. Disk readers write into that, so this batch can time out and be reused
-    /// while they run. Only unanswered commands have their arguments there.
-    /// </summary>
-    internal CommandBatch LendReplies()
-    {
-        var standIn = Rent();
-        for (int i = 0; i < Count; i++)
-        {
-            if (IsAnswered(i)) standIn.Add(Arguments[i].Kind);
-            else standIn.Arguments.AddCopy(this, i);
-        }
-
-        Replies.Swap(standIn.Replies);
-        return standIn;
-    }
-
-    /// <summary>Ends <see cref="LendReplies"/> and releases the stand-in.</summary>
-    internal void ReclaimReplies(CommandBatch standIn)
-    {
-        Replies.Swap(standIn.Replies);
-        standIn.Release();
-    }
-
-    /// <summary>
-    /// Stamps the batch with the client's session and sequence. The client may have sent it before, so even a shard that never accepts it
-    /// cannot give a definite error.
-    /// </summary>
-    public void NameWrite(NamedWrite name)
-    {
-        if (!name.IsPresent || name.Sequence <= 0) throw new ArgumentOutOfRangeException(nameof(name));
-        Stamp = new SessionStamp(name.Session, name.Sequence);
-        Attempt.IsExplicit = Attempt.MayBeAppended = true;
-    }
-
-    /// <inheritdoc cref="BatchAttempt.RejectReorderedReads"/>
-    public void RejectReorderedReads() => Attempt.RejectReorderedReads();
-
-    /// <summary>Writes exactly <see cref="EncodedCommandsBytes"/>. Safe while the batch is at a shard (B1).</summary>
-    public void WriteCommands(Span<byte> to) => Codec.WriteCommands(to);
-
-    /// <summary>
-    /// Fills an empty batch with what <see cref="WriteCommands"/> wrote. Throws <see cref="CommandFormatException"/>; release the batch
-    /// then.
-    /// </summary>
-    public void ReadCommands(ReadOnlySpan<byte> from) => Codec.ReadCommands(from);
-
-    /// <summary>Writes exactly <see cref="EncodedRepliesBytes"/>.</summary>
-    public void WriteReplies(Span<byte> to) => Codec.WriteReplies(to);
-
-    /// <summary>
-    /// Takes the replies of the same batch from another node. Throws <see cref="CommandFormatException"/> and leaves no reply then.
-    /// </summary>
-    public void ReadReplies(ReadOnlySpan<byte> from) => Codec.ReadReplies(from);
-
-    /// <summary>
-    /// On the client's node. A connection keeps the order of its batches, and resubmits moved commands like other deferred ones. For any
-    /// other owner they are rerouted here, and then it returns true.
-    /// </summary>
-    private bool TryReroute()
-    {
-        int first = 0;
-        while (!IsDeferred(first)) first++;
-        Router!.NoteSealed(Shard);
-        if (Allowance.IsPresent || Owner is CombinedBatch)
-        {
-            DeferFrom(first);
-            return false;
-        }
-
-        new Rerouting(Router, this).Begin(first);
-        return true;
+        if (!Replies.IsMoved || owner is ForwardOrigin or BlockedCall || !Deferral.TryReroute()) owner.Completed(this);
     }
 
     private void Reset()

@@ -77,7 +77,7 @@ internal enum CommandKind : byte
     /// <summary>Key → bulk: a <see cref="WatchToken"/>.</summary>
     Watch = 19,
 
-    /// <summary>No key → bulk: committed keys from a cursor on, see <see cref="CommandBatch.AddScan"/> and ScanReader.</summary>
+    /// <summary>No key → bulk: committed keys from a cursor on, see <see cref="BatchArguments.AddScan"/> and ScanReader.</summary>
     Scan = 20,
 
     /// <summary>The arguments of a <see cref="DataCommand"/> → its RESP bytes, or an error. At most one record.</summary>

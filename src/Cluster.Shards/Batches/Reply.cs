@@ -16,7 +16,7 @@ internal enum ReplyKind : byte
     Error = 5,
 
     /// <summary>
-    /// Replies to the commands of a transaction: bytes for <see cref="CommandBatch.ReadReplies"/>, from
+    /// Replies to the commands of a transaction: bytes for <see cref="BatchCodec.ReadReplies"/>, from
     /// <see cref="CommandBatch.ReplyBytes"/>.
     /// </summary>
     Array = 6,

@@ -3,7 +3,7 @@ using Cluster.Storage.Log.Writing;
 namespace Cluster.Shards.Batches;
 
 /// <summary>
-/// Definite rejections (C1): the command was not appended. For an unknown outcome see <see cref="CommandBatch.SetUnknown"/>.
+/// Definite rejections (C1): the command was not appended. For an unknown outcome see <see cref="BatchReplies.SetUnknown"/>.
 /// </summary>
 internal static class ShardErrors
 {

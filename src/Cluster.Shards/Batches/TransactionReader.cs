@@ -29,7 +29,7 @@ internal readonly record struct WatchToken(long Term, long Lsn)
 
 /// <summary>
 /// The value of a <see cref="CommandKind.Transaction"/>, little-endian: `i32 watches`, per watch `i32 key length, i64 term, i64 LSN, key`,
-/// then the commands as <see cref="CommandBatch.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
+/// then the commands as <see cref="BatchCodec.WriteCommands"/> writes them. Lengths are checked, because it may come from another node.
 /// A watch in a database other than 0 follows an i32 with the negated database.
 /// </summary>
 internal ref struct TransactionReader

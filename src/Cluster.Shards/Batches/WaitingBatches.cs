@@ -115,7 +115,7 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, Unrecord
     /// <summary>Returns a forwarded batch with a failed or unknown outcome to its sender, which retries at the next leader.</summary>
     public static bool TryGiveBack(CommandBatch batch)
     {
-        if (batch.Owner is not ForwardOrigin origin || (batch.HasWrite && !batch.HasStamp)) return false;
+        if (batch.Owner is not ForwardOrigin origin || (batch.HasWrite && !batch.Stamp.IsPresent)) return false;
         origin.GiveBack(batch);
         return true;
     }
@@ -128,8 +128,8 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, Unrecord
         for (int i = 0; i < batch.Count; i++)
         {
             long lsn = batch[i].AppendedLsn;
-            if (lsn > 0 || (batch.Attempt.MayBeAppended && batch[i].IsWrite)) batch.SetUnknown(i, shard, term.Value, lsn);
-            else if (!batch.IsRefused(i)) batch.SetError(i, definite);
+            if (lsn > 0 || (batch.Attempt.MayBeAppended && batch[i].IsWrite)) batch.Replies.SetUnknown(i, shard, term.Value, lsn);
+            else if (!batch.IsRefused(i)) batch.Replies.SetError(i, definite);
         }
 
         batch.Complete();

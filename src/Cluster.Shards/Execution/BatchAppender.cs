@@ -142,7 +142,7 @@ internal sealed class BatchAppender
 
         int from = began;
         if (from == 0 && Move?.TryAnswerNamed(batch) == true) return new(batch.Count, dependency, cold);
-        if (from == 0 && batch.HasStamp && !TryResume(batch, ref from, ref dependency, out var replies))
+        if (from == 0 && batch.Stamp.IsPresent && !TryResume(batch, ref from, ref dependency, out var replies))
             return new(0, dependency, cold, replies is null ? Need.Log : Need.Values, replies);
         if (Move is { IsSealed: true })
         {
@@ -153,7 +153,7 @@ internal sealed class BatchAppender
 
         if (from == 0) Limiter.Begin(batch);
         for (int i = from; impossible is not null && i < batch.Count; i++)
-            if (batch[i].IsWrite && !batch.IsAnswered(i)) batch.SetError(i, impossible);
+            if (batch[i].IsWrite && !batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, impossible);
 
         long pauseAbove = _store.PendingBytes + batch.ArgumentBytes + BurstBytes;
         // A run that has used up the last turn would use up this one too.
@@ -165,7 +165,7 @@ internal sealed class BatchAppender
                 i = Math.Max(i, _runs.Evaluate(batch, kind, i, triedUntil, ref dependency) - 1);
 
             // Commands that the caller rejected beforehand already have a reply, as do those of a run.
-            if (batch.IsAnswered(i) || !Limiter.Admits(batch, i, _fetched)) continue;
+            if (batch.Replies.IsAnswered(i) || !Limiter.Admits(batch, i, _fetched)) continue;
             try
             {
                 dependency = dependency.And(EvaluateOne(batch, i, finished, ref cold));
@@ -180,7 +180,7 @@ internal sealed class BatchAppender
         }
 
         Limiter.End(batch);
-        if (batch.IsExplicit) dependency = dependency.And(_sessions.RecordAnswers(batch));
+        if (batch.Attempt.IsExplicit) dependency = dependency.And(_sessions.RecordAnswers(batch));
         return new(batch.Count, Settle(batch, began, dependency), cold);
     }
 
@@ -247,7 +247,7 @@ internal sealed class BatchAppender
     public ReplyDependency AppendStaged(CommandBatch batch, int index, CommandStager from, ReplyDependency dependency, bool isRun = false)
     {
         var writes = from.Staged.Writes;
-        if (writes.Operations.IsEmpty && !(from.Staged.Events.HasMessage && batch.HasStamp && batch[index].IsWrite))
+        if (writes.Operations.IsEmpty && !(from.Staged.Events.HasMessage && batch.Stamp.IsPresent && batch[index].IsWrite))
         {
             from.Staged.Accesses.Apply(hasRecord: false);
             KeepWithoutRecord(batch, from.Staged.Events);
@@ -258,11 +258,11 @@ internal sealed class BatchAppender
         bool isSystem = writes.Operations is [var first, ..] && SystemKeys.Contains(writes.KeyOf(first));
         // A read has only deleted expired keys. That is no client's write, so it has no stamp, no policy and no unknown outcome.
         bool isWrite = batch[index].IsWrite;
-        var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.CallArguments(index)[0]) : null;
+        var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.Arguments.CallArguments(index)[0]) : null;
         var traits = alone is null ? default : from.Staged.Keyspace.MayUseReserve ? CommandTraits.Moves : alone.Traits;
         if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error)
         {
-            batch.SetError(index, error);
+            batch.Replies.SetError(index, error);
             return ReplyDependency.None;
         }
 
@@ -276,7 +276,7 @@ internal sealed class BatchAppender
             : _store.Appender.AppendKeys(
                 _term, _store.Stamp(_clock), session, writes.Bytes, writes.Operations, writes.Hashes, tail: default, frees);
         if (result.Refusal == AppendRefusal.TooLarge && writes.Operations.Length > FewOperations)
-            batch.SetError(index, StagedWrites.TooLarge().Message);
+            batch.Replies.SetError(index, StagedWrites.TooLarge().Message);
         else if (isWrite || !result.Appended) Appended(batch, index, result);
         if (!result.Appended) return ReplyDependency.None;
         from.Staged.Accesses.Apply(hasRecord: true);
@@ -293,11 +293,11 @@ internal sealed class BatchAppender
     }
 
     private static bool MustWaitForTurn(CommandBatch batch, int index) =>
-        batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.IsAnswered(index);
+        batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.Replies.IsAnswered(index);
 
     /// <summary>The keys of one DEL are separate commands, and must stay together.</summary>
     private bool MustWaitForRoom(CommandBatch batch, int index) =>
-        batch[index] is { IsWrite: true, Kind: not CommandKind.Delete } && !batch.IsAnswered(index) && !MayWrite();
+        batch[index] is { IsWrite: true, Kind: not CommandKind.Delete } && !batch.Replies.IsAnswered(index) && !MayWrite();
 
     /// <summary>
     /// The final dependency of an evaluated batch. A record appended in this actor turn cannot be acknowledged before the turn ends. Its
@@ -379,12 +379,12 @@ internal sealed class BatchAppender
                 ScanReader.Begin(_store, batch, index, cold ??= [], withPending: true, CommandTime);
                 return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.Count:
-                batch.SetInteger(index, _store.CountWithPending(_store.Databases.SpaceOf(batch[index].Database)));
+                batch.Replies.SetInteger(index, _store.CountWithPending(_store.Databases.SpaceOf(batch[index].Database)));
                 return ReplyDependency.Look(_store.LastPendingLsn);
             case CommandKind.FlushAll:
                 return Flush(batch, index);
             default:
-                batch.SetError(index, "ERR unknown command kind"u8);
+                batch.Replies.SetError(index, "ERR unknown command kind"u8);
                 return ReplyDependency.None;
         }
     }
@@ -397,7 +397,7 @@ internal sealed class BatchAppender
         isAlone &= !_store.Find(ImportCommands.Token.Span).Found; // An import into any database has a position in every shard.
         bool isWhole = (batch[index].Flags & CommandFlags.OneDatabase) == 0 || (database == 0 && isAlone);
         if (!isWhole && space is null) throw new CommandInterruptedException();
-        batch.SetOk(index);
+        batch.Replies.SetOk(index);
         var session = _sessions.Write(batch, index);
         var result = isWhole
             ? _store.AppendFlushKeys(_term, _store.Stamp(_clock), session)
@@ -447,7 +447,7 @@ internal sealed class BatchAppender
         long expiresAt = _staged.ExpiryOf(set.Number);
         if (_gate.RefusalOfPut(key, set.Value.Length, expiresAt) is { } error)
         {
-            batch.SetError(index, error);
+            batch.Replies.SetError(index, error);
             return ReplyDependency.None;
         }
 
@@ -456,7 +456,7 @@ internal sealed class BatchAppender
         if (getsPages && _store.Find(key) is { Tag: StringHead.Tag } paged && !Paged.TryReadHead(key, paged, out head)
             && !_store.Repair.IsLost(paged.Location))
             throw MissingHead(batch, index, paged);
-        batch.SetOk(index); // The record carries the reply (R11).
+        batch.Replies.SetOk(index); // The record carries the reply (R11).
         var session = _sessions.Write(batch, index);
         var result = getsPages
             ? Paged.AppendSet(_term, _store.Stamp(_clock), session, key, set.Value, expiresAt, Keyspace.StringPageBits, head)
@@ -484,7 +484,7 @@ internal sealed class BatchAppender
     {
         if (!result.Appended)
         {
-            batch.SetError(index, ShardErrors.Of(result.Refusal));
+            batch.Replies.SetError(index, ShardErrors.Of(result.Refusal));
             return false;
         }
 
@@ -498,7 +498,7 @@ internal sealed class BatchAppender
     {
         if ((batch[0].Flags & CommandFlags.Withdrawn) != 0)
         {
-            batch.SetError(0, ShardErrors.Withdrawn);
+            batch.Replies.SetError(0, ShardErrors.Withdrawn);
             return ReplyDependency.None;
         }
 
@@ -517,7 +517,7 @@ internal sealed class BatchAppender
         {
             finished.PassLogLines(Keyspace.Scripts);
             var looked = watches.And(ReplyDependency.Look(Lsn.None));
-            if (!Limiter.HasRoom(batch, index, finished.StandIn.ReplyLength)) return ReplyDependency.None;
+            if (!Limiter.HasRoom(batch, index, finished.StandIn.Replies.Length)) return ReplyDependency.None;
             batch.Replies.CopyReply(index, finished.StandIn, 0);
             finished.Stager.Staged.Nested.ReportDenials(batch);
             return batch.IsRefused(index) ? ReplyDependency.None : AppendStaged(batch, index, finished.Stager, looked);
@@ -527,7 +527,7 @@ internal sealed class BatchAppender
         try
         {
             bool hasRun = Stager.TryRun(batch, index, out var own);
-            if (!batch.IsDeferred(index)) _staged.Nested.ReportDenials(batch);
+            if (!batch.Replies.IsDeferred(index)) _staged.Nested.ReportDenials(batch);
             return hasRun ? AppendStaged(batch, index, Stager, watches.And(own)) : ReplyDependency.None;
         }
         finally

@@ -174,7 +174,7 @@ internal sealed class BatchScheduler(
     {
         if (_evaluating is not { } batch) return null;
         _evaluating = null;
-        if (batch.HasStamp) batch.Attempt.MayBeAppended = true;
+        if (batch.Stamp.IsPresent) batch.Attempt.MayBeAppended = true;
         return _held.IsFirst(batch) ? null : batch;
     }
 
@@ -271,7 +271,7 @@ internal sealed class BatchScheduler(
         {
             // C29: its other clients must not wait for this command, or fail with it.
             wanted?.Release();
-            held.Batch.DeferFrom(held.Next);
+            held.Batch.Deferral.Begin(held.Next);
             FinishHeld(held);
             return;
         }
@@ -310,7 +310,7 @@ internal sealed class BatchScheduler(
         if (held.IsSuspended) return;
         if (damage.Range is not null) RejectRest(held, ShardErrors.ReadersBusy);
         else if (held.Batch.Attempt.MayBeAppended) RejectRest(held, ShardErrors.Damaged);
-        else held.Batch.SetError(held.Next, ShardErrors.Damaged);
+        else held.Batch.Replies.SetError(held.Next, ShardErrors.Damaged);
     }
 
     private void ResumeLanes()
@@ -373,7 +373,7 @@ internal sealed class BatchScheduler(
     private void FinishHeld(HeldBatch held)
     {
         Long.End(held);
-        _held.RemoveFirst(held, isServed: held.Batch.HasDeferred);
+        _held.RemoveFirst(held, isServed: held.Batch.Replies.HasDeferred);
         Finish(held.Batch, held.Cold, held.Dependency);
     }
 }

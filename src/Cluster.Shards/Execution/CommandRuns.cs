@@ -48,9 +48,9 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
     private RunKind RunKindOf(CommandBatch batch, int index, out int count)
     {
         count = 0;
-        if (batch[index] is not { Kind: CommandKind.Call, ValueLength: <= RunCommandBytesMax } || batch.IsAnswered(index))
+        if (batch[index] is not { Kind: CommandKind.Call, ValueLength: <= RunCommandBytesMax } || batch.Replies.IsAnswered(index))
             return RunKind.None;
-        var arguments = batch.CallArguments(index);
+        var arguments = batch.Arguments.CallArguments(index);
         count = arguments.Count;
         return DataCommands.Find(arguments[0]) switch
         {
@@ -70,7 +70,7 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
     /// </summary>
     public int Evaluate(CommandBatch batch, RunKind kind, int from, int end, ref ReplyDependency dependency)
     {
-        int replyLength = batch.ReplyLength;
+        int replyLength = batch.Replies.Length;
         appender.Stager.Open(KeyView.Newest, batch, clock.Now);
         try
         {
@@ -107,12 +107,12 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
     private bool TryRunCommands(CommandBatch batch, int from, int end, out ReplyDependency own)
     {
         own = ReplyDependency.None;
-        var key = batch.CallArguments(from)[1];
+        var key = batch.Arguments.CallArguments(from)[1];
         for (int i = from; i < end; i++)
         {
             bool wasOpen = staged.Keyspace.KeepsOpen;
             staged.HasReadWrites |= wasOpen;
-            var nextKey = i + 1 < end ? batch.CallArguments(i + 1)[1] : default;
+            var nextKey = i + 1 < end ? batch.Arguments.CallArguments(i + 1)[1] : default;
             staged.Keyspace.KeepsOpen = i + 1 < end && key.SequenceEqual(nextKey);
             if (!TryRunPart(batch, i, out own)) return false;
             if (wasOpen) staged.Accesses.NoteReuse(batch[i].Database, key);
@@ -144,7 +144,7 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
     {
         own = ReplyDependency.None;
         return appender.Limiter.Admits(batch, index) && appender.Stager.TryRun(batch, index, out own) && !batch.IsRefused(index)
-            && (batch.ReplyLength <= ReplyAllowance.BytesMax || !batch[index].IsWrite);
+            && (batch.Replies.Length <= ReplyAllowance.BytesMax || !batch[index].IsWrite);
     }
 
     public enum RunKind

@@ -81,7 +81,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
             if (batch[index].Kind == CommandKind.Transaction) return TryRunTransaction(batch, index, ref dependency);
             if (_isFull && DataGate.AddsData(batch, index))
             {
-                batch.SetError(index, MemoryRules.Full);
+                batch.Replies.SetError(index, MemoryRules.Full);
                 return false;
             }
 
@@ -89,15 +89,15 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
             // As for a plain SET, the connection has counted the copy of these arguments in the record.
             if (batch[index].Kind != CommandKind.Call) staged.UseMemory(-batch[index].ValueLength);
             dependency = RunOne(batch, index);
-            return !batch.IsDeferred(index);
+            return !batch.Replies.IsDeferred(index);
         }
         catch (CommandLimitException limit)
         {
-            batch.SetError(index, limit.Message);
+            batch.Replies.SetError(index, limit.Message);
         }
         catch (CommandFormatException)
         {
-            batch.SetError(index, "ERR the transaction is malformed"u8);
+            batch.Replies.SetError(index, "ERR the transaction is malformed"u8);
         }
         catch (OutOfMemoryException)
         {
@@ -107,7 +107,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         {
             // Nothing outside the staged writes has changed, so the shard goes on. Its other keys do not depend on a damaged one.
             faulted(fault);
-            batch.SetError(index, "ERR the command has failed and changed nothing; the log of the shard's leader has the cause"u8);
+            batch.Replies.SetError(index, "ERR the command has failed and changed nothing; the log of the shard's leader has the cause"u8);
         }
         finally
         {
@@ -128,14 +128,14 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
             long replyBytesMax = _replyBytesMax - BatchCodec.RepliesHeadBytes(commands.Count);
             for (int i = 0; i < commands.Count; i++)
             {
-                int before = commands.ReplyLength;
+                int before = commands.Replies.Length;
                 dependency = dependency.And(RunOne(commands, i));
-                staged.UseMemory(2L * (commands.ReplyLength - before));
-                if (!limiter.HasRoom(batch, index, commands.ReplyLength)) return false;
-                if (commands.ReplyLength > replyBytesMax) throw new CommandLimitException(LargeReplies);
+                staged.UseMemory(2L * (commands.Replies.Length - before));
+                if (!limiter.HasRoom(batch, index, commands.Replies.Length)) return false;
+                if (commands.Replies.Length > replyBytesMax) throw new CommandLimitException(LargeReplies);
             }
 
-            commands.WriteReplies(batch.Replies.SetArray(index, commands.EncodedRepliesBytes));
+            commands.Codec.WriteReplies(batch.Replies.SetArray(index, commands.Codec.RepliesBytes));
             return true;
         }
         finally
@@ -157,14 +157,14 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
             return batch[index].IsPlainSet ? ReplyDependency.None : ReplyDependency.Look(staged.Seen);
         }
 
-        if (kind != CommandKind.SetMany) batch.SetError(index, "ERR Command not allowed inside a transaction"u8);
-        else if (batch[index].ValueLength == 0) batch.SetError(index, "ERR wrong number of arguments"u8);
+        if (kind != CommandKind.SetMany) batch.Replies.SetError(index, "ERR Command not allowed inside a transaction"u8);
+        else if (batch[index].ValueLength == 0) batch.Replies.SetError(index, "ERR wrong number of arguments"u8);
         else
         {
             staged.Accesses.BeginCommand(KeyAccess.Touches);
-            for (var pairs = batch.Pairs(index); pairs.Next();)
+            for (var pairs = batch.Arguments.Pairs(index); pairs.Next();)
                 KeyRequests.Run(staged.Keyspace, new KeyRequest(KeyAction.Set, pairs.Key) { Value = pairs.Value });
-            batch.SetOk(index);
+            batch.Replies.SetOk(index);
         }
 
         return ReplyDependency.None;
@@ -173,10 +173,10 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
     private ReplyDependency Call(CommandBatch batch, int index)
     {
         HasCalled = true;
-        var arguments = batch.CallArguments(index);
+        var arguments = batch.Arguments.CallArguments(index);
         if (DataCommands.Find(arguments[0]) is not { } command || !command.Accepts(arguments.Count))
         {
-            batch.SetError(index, "ERR the shard's leader does not know this command: it runs another build"u8);
+            batch.Replies.SetError(index, "ERR the shard's leader does not know this command: it runs another build"u8);
             return ReplyDependency.None;
         }
 
@@ -204,7 +204,7 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
     private bool TrySetWaitReply(CommandBatch batch, int index)
     {
         if (staged.Keyspace.Wait is not { Terms: { } terms } wait) return false;
-        var reply = batch.SetBulk(index, WaitReply.Bytes + wait.Replacements.Length);
+        var reply = batch.Replies.SetBulk(index, WaitReply.Bytes + wait.Replacements.Length);
         new WaitReply(0, 0, IsInconclusive: false, terms.Kind, terms.Type, terms.FirstKey, terms.Keys, terms.Group).WriteTo(reply);
         wait.Replacements.Span.CopyTo(reply[WaitReply.Bytes..]);
         return true;

@@ -60,7 +60,7 @@ internal sealed class HeldBatch(CommandBatch batch)
         batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.Attempt.MayBeAppended));
 
     /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
-    public bool IsRetryOfPipeline => batch is { Attempt.MayBeAppended: true, IsExplicit: false, Allowance.IsPresent: true };
+    public bool IsRetryOfPipeline => batch is { Attempt.MayBeAppended: true, Attempt.IsExplicit: false, Allowance.IsPresent: true };
 
     public void Advance(in Evaluation evaluation)
     {

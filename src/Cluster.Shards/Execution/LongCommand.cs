@@ -73,7 +73,8 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     public static bool MustWrite(CommandBatch batch, int index) => batch[index].IsWrite && batch[index].Kind switch
     {
         CommandKind.Transaction => false,
-        CommandKind.Call => DataCommands.Find(batch.CallArguments(index)[0]) is not { Group: CommandGroup.Scripting, Keys.CountAt: > 0 },
+        CommandKind.Call => DataCommands.Find(batch.Arguments.CallArguments(index)[0])
+            is not { Group: CommandGroup.Scripting, Keys.CountAt: > 0 },
         _ => true,
     };
 
@@ -89,7 +90,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
         var running = Stager.Staged.Keyspace.RunningScript;
         for (int i = 0; running != ScriptKind.None && i < batch.Count; i++)
         {
-            if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.CallArguments(i)) != running) continue;
+            if (batch[i].Kind != CommandKind.Call || ScriptCommands.KindToKill(batch.Arguments.CallArguments(i)) != running) continue;
             Stop("ERR Script killed by user with SCRIPT KILL...");
             // It ends at its next checkpoint. A client that has the reply to the request must not get BUSY meanwhile.
             Scripts?.Remove(Stager.Staged.Keyspace);
@@ -113,7 +114,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
             // Anything can be thrown when its keys change under it, or the store closes.
             // One that lacks a script starts again on the actor.
             if (!AwaitsCode) Failure = e;
-            StandIn.SetError(0, ShardErrors.Failed);
+            StandIn.Replies.SetError(0, ShardErrors.Failed);
         }
 
         Scripts?.Remove(Stager.Staged.Keyspace);
@@ -128,7 +129,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     public void ApplyStop()
     {
         if (Beside is null || Stager.Staged.StopReason is not { } error) return;
-        StandIn.SetError(0, error);
+        StandIn.Replies.SetError(0, error);
         Stager.Staged.Nested.AwaitsCode = false;
         (Failure, _isStopped) = (null, true);
     }

@@ -139,7 +139,7 @@ internal sealed class LongCommands(ReplicaContext context, BatchAppender appende
     private static string NameOf(CommandBatch batch, int index)
     {
         if (batch[index].Kind != CommandKind.Call) return batch[index].Kind == CommandKind.Transaction ? "EXEC" : "command on a string";
-        var arguments = batch.CallArguments(index);
+        var arguments = batch.Arguments.CallArguments(index);
         string name = arguments.Text(0).ToUpperInvariant();
         return name is "EVALSHA" or "EVALSHA_RO" or "FCALL" or "FCALL_RO" ? $"{name} {arguments.Text(1)}" : name;
     }

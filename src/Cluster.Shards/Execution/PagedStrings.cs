@@ -47,7 +47,7 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
     {
         for (int i = from; i < batch.Count && store.MayHavePages; i++)
         {
-            if (batch.IsAnswered(i) || !CommandKinds.IsRequest(batch[i].Kind)) continue;
+            if (batch.Replies.IsAnswered(i) || !CommandKinds.IsRequest(batch[i].Kind)) continue;
             var key = isNewest
                 ? store.Databases.KeyOf(batch[i].Database, batch.Key(i))
                 : store.Databases.CommittedKeyOf(batch[i].Database, batch.Key(i));
@@ -61,8 +61,8 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
     {
         if (!TryReadHead(key, lookup, out var head))
         {
-            if (store.Repair.IsLost(lookup.Location)) batch.SetError(index, ShardErrors.Damaged);
-            return batch.IsAnswered(index);
+            if (store.Repair.IsLost(lookup.Location)) batch.Replies.SetError(index, ShardErrors.Damaged);
+            return batch.Replies.IsAnswered(index);
         }
 
         if (!CommittedReader.TryReserve(batch, index, head.Length, out var to, out int offset)) return true;

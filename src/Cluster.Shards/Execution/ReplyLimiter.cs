@@ -42,7 +42,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     public void Begin(CommandBatch batch)
     {
         if (batch.Attempt.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch))))
-            batch.DeferFrom(0);
+            batch.Deferral.Begin(0);
     }
 
     /// <summary>False if the command must not be evaluated. It is deferred or refused then.</summary>
@@ -54,7 +54,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         if (!batch.Allowance.IsPresent)
         {
             if (expected <= JoinedBytesMax || expected + SizeOf(batch, index, fetched) <= BatchBytesMax) return true;
-            batch.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
+            batch.Replies.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
             return false;
         }
 
@@ -105,7 +105,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>The connection submits these commands again, and then the later batches of the chain.</summary>
     public void Defer(CommandBatch batch, int from)
     {
-        batch.DeferFrom(from);
+        batch.Deferral.Begin(from);
         EndChain(batch);
     }
 

@@ -23,7 +23,7 @@ internal sealed class TransactionWatches(BatchAppender appender, ShardStore stor
         // A record of this term that includes the key's last change. It is committed if possible, so that the next leader has it too.
         var position = Lsn.Max(Lsn.Max(store.CommitLsn, store.Terms.Last.First), lookup.PendingLsn);
         appender.Watched.Watch(store.Databases.IdOf(batch[index].Database, batch.Key(index)), position, lookup.Found);
-        new WatchToken(term.Value ^ WatchTag, position.Value).Write(batch.SetBulk(index, WatchToken.Bytes));
+        new WatchToken(term.Value ^ WatchTag, position.Value).Write(batch.Replies.SetBulk(index, WatchToken.Bytes));
         // The token reveals no data. That of a deposed leader is older than it could be, which can only abort the transaction.
         return ReplyDependency.None;
     }
@@ -57,7 +57,7 @@ internal sealed class TransactionWatches(BatchAppender appender, ShardStore stor
         }
         catch (CommandFormatException)
         {
-            batch.SetError(index, "ERR the transaction is malformed"u8);
+            batch.Replies.SetError(index, "ERR the transaction is malformed"u8);
             dependency = ReplyDependency.None;
             return false;
         }
@@ -68,7 +68,7 @@ internal sealed class TransactionWatches(BatchAppender appender, ShardStore stor
             staged.TurnSteps += steps;
         }
 
-        if (!isUnchanged) batch.SetNil(index);
+        if (!isUnchanged) batch.Replies.SetNil(index);
         return isUnchanged;
     }
 

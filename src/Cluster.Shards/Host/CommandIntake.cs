@@ -178,7 +178,7 @@ internal sealed class CommandIntake(
             if (batch.Attempt.MayBeAppended || batch.Attempt.HasRecord || WaitingBatches.HasAppended(batch)) written.Add(lane);
             // Only a session knows whether a later write was answered while this batch waited for the disk.
             bool isOvertaken = batch.Session is null ? batch.Progress.IsLate : batch.Attempt.IsOvertaken;
-            if (batch.HasStamp || !(isOvertaken || written.Contains(lane) || batch.Owner is ForwardOrigin))
+            if (batch.Stamp.IsPresent || !(isOvertaken || written.Contains(lane) || batch.Owner is ForwardOrigin))
             {
                 batch.Attempt.Rewind(_leadership.Term.Value);
                 _forwards.EnqueueFirst(batch);

@@ -37,9 +37,9 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         var commands = CommandBatch.Rent();
         foreach (var (key, value) in changes)
             commands.Add(value is null ? CommandKind.Delete : CommandKind.Set, key, value.GetValueOrDefault().Span);
-        batch.BeginTransaction(watches: 1, writes: true);
-        batch.AddWatch(guard, token);
-        batch.EndTransaction(commands);
+        batch.Arguments.BeginTransaction(watches: 1, writes: true);
+        batch.Arguments.AddWatch(guard, token);
+        batch.Arguments.EndTransaction(commands);
         commands.Release();
     }
 

@@ -114,7 +114,7 @@ internal sealed class LocalReads(
         Span<byte> text = stackalloc byte[256];
         Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"shard={context.Shard} behind-ms={Staleness(now) / 1000 ?? -1} "
             + $"applied={context.Store.CommitLsn.Value} leader={Leader} copy-needed={(context.Cell.IsStale ? 1 : 0)}", out int length);
-        batch.SetBulk(0, text[..length]);
+        batch.Replies.SetBulk(0, text[..length]);
         batch.Complete();
     }
 }

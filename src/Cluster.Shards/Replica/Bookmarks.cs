@@ -30,7 +30,7 @@ internal sealed class Bookmarks(int shard, ShardStore store)
         var lsn = store.LastLsn;
         Span<byte> text = stackalloc byte[64];
         Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"{shard}:{lsn.Value}:{store.Terms.TermAt(lsn).Value}", out int length);
-        batch.SetBulk(0, text[..length]);
+        batch.Replies.SetBulk(0, text[..length]);
         return lsn;
     }
 
@@ -84,8 +84,8 @@ internal sealed class Bookmarks(int shard, ShardStore store)
         bool reached = waiter.Lsn <= store.CommitLsn;
         var term = store.Terms.TermAt(reached ? waiter.Lsn : store.CommitLsn);
         bool lost = reached ? !term.IsNone && term != waiter.Term : term > waiter.Term;
-        if (lost) waiter.Batch.SetError(0, ShardErrors.BookmarkLost);
-        else if (reached) waiter.Batch.SetOk(0);
+        if (lost) waiter.Batch.Replies.SetError(0, ShardErrors.BookmarkLost);
+        else if (reached) waiter.Batch.Replies.SetOk(0);
         else return false;
         waiter.Batch.Complete();
         return true;

@@ -151,7 +151,7 @@ internal sealed class MoveKeeper(ReplicaContext context, ShardExecution executio
     {
         if (read.Failure is { } failure)
         {
-            batch.SetError(0, (_failures < FailuresMax ? "TRYAGAIN " : "ERR ") + failure.Message);
+            batch.Replies.SetError(0, (_failures < FailuresMax ? "TRYAGAIN " : "ERR ") + failure.Message);
         }
         else
         {
@@ -239,7 +239,7 @@ internal sealed class MoveKeeper(ReplicaContext context, ShardExecution executio
         byte[] source = SourceOf(body.Span, mark);
         if (!body.IsEmpty && _memory.RefusalOf(source, CollectionsMarshal.AsSpan(_operations), source.Length) is { } full)
         {
-            batch.SetError(0, full);
+            batch.Replies.SetError(0, full);
             return false;
         }
 
@@ -247,7 +247,7 @@ internal sealed class MoveKeeper(ReplicaContext context, ShardExecution executio
             result = _store.AppendKeys(term, context.Stamp(), default, source, CollectionsMarshal.AsSpan(_operations));
         if (!result.Appended)
         {
-            batch.SetError(0, ShardErrors.Of(result.Refusal));
+            batch.Replies.SetError(0, ShardErrors.Of(result.Refusal));
             return false;
         }
 

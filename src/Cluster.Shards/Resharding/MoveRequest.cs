@@ -92,6 +92,6 @@ internal sealed record MoveReply(
         Cursor.Write(to);
         to.Text(Objection);
         to.Bytes(Body.Span);
-        batch.SetBulk(0, to.Written);
+        batch.Replies.SetBulk(0, to.Written);
     }
 }

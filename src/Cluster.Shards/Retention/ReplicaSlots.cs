@@ -105,8 +105,8 @@ internal sealed class ReplicaSlots(
         }
 
         var answer = command.Kind switch { SlotCommandKind.Origin => slot!.Created, SlotCommandKind.Mark => lsn, _ => slot?.Restart };
-        if (answer is null) batch.SetOk(0);
-        else batch.SetBulk(0, Encoding.ASCII.GetBytes(answer.Value.Value.ToString(CultureInfo.InvariantCulture)));
+        if (answer is null) batch.Replies.SetOk(0);
+        else batch.Replies.SetBulk(0, Encoding.ASCII.GetBytes(answer.Value.Value.ToString(CultureInfo.InvariantCulture)));
         bool hasAppended = lsn > _store.CommitLsn;
         if (hasAppended) batch.Arguments[0].AppendedLsn = lsn.Value;
         waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));

@@ -99,8 +99,8 @@ public sealed class ChangeFeedTests : TestKit
         for (queue.BeginDrain(); queue.TryTake(out var batch); batch.Complete())
         {
             Interlocked.Increment(ref _slotCommands);
-            if (_isCutOff) batch.SetError(0, "CLUSTERDOWN no leader"u8);
-            else batch.SetBulk(0, "1"u8);
+            if (_isCutOff) batch.Replies.SetError(0, "CLUSTERDOWN no leader"u8);
+            else batch.Replies.SetBulk(0, "1"u8);
         }
     }
 }

@@ -55,7 +55,7 @@ public class AllocationTests
             for (int i = 0; i < round.Batches; i++)
             {
                 var batch = round.Batch(i);
-                for (int command = 0; command < batch.Count; command++) batch.SetOk(command);
+                for (int command = 0; command < batch.Count; command++) batch.Replies.SetOk(command);
             }
 
             round.Writer.Write(output);

@@ -33,20 +33,20 @@ public sealed class WriteTraceTests : IDisposable
     {
         _batch.Trace = Begin();
         var copy = CommandBatch.Rent();
-        copy.ReadCommands(Encode());
+        copy.Codec.ReadCommands(Encode());
         byte[] sent = new byte[WriteTrace.ContextBytes], received = new byte[WriteTrace.ContextBytes];
         _batch.Trace.WriteContext(sent);
         copy.Trace!.WriteContext(received);
         Assert.Equal(sent, received);
         Assert.Equal("value"u8, copy.Value(0));
-        Assert.Throws<CommandFormatException>(() => CommandBatch.Rent().ReadCommands(Encode().AsSpan(0, 20)));
+        Assert.Throws<CommandFormatException>(() => CommandBatch.Rent().Codec.ReadCommands(Encode().AsSpan(0, 20)));
     }
 
     [Fact]
     public async Task A_failure_shows_only_its_code_and_the_callers_activity_is_left_alone()
     {
         using var ambient = new Activity("application").Start();
-        _batch.SetError(0, "TRYAGAIN some text"u8);
+        _batch.Replies.SetError(0, "TRYAGAIN some text"u8);
         Begin().End(_batch);
         Assert.Same(ambient, Activity.Current);
 
@@ -75,8 +75,8 @@ public sealed class WriteTraceTests : IDisposable
 
     private byte[] Encode()
     {
-        byte[] bytes = new byte[_batch.EncodedCommandsBytes];
-        _batch.WriteCommands(bytes);
+        byte[] bytes = new byte[_batch.Codec.CommandsBytes];
+        _batch.Codec.WriteCommands(bytes);
         return bytes;
     }
 }

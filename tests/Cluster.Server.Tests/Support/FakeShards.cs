@@ -74,7 +74,7 @@ internal sealed class FakeShards
     public void DeferOldest(int shard)
     {
         if (!_held[shard].TryDequeue(out var batch)) throw new InvalidOperationException("nothing is held");
-        batch.DeferFrom(0);
+        batch.Deferral.Begin(0);
         batch.Complete();
     }
 
@@ -131,46 +131,46 @@ internal sealed class FakeShards
         switch (batch[index].Kind)
         {
             case var _ when error is not null:
-                batch.SetError(index, error);
+                batch.Replies.SetError(index, error);
                 break;
             case CommandKind.Get when data.TryGetValue(key, out byte[]? value):
-                batch.SetBulk(index, value);
+                batch.Replies.SetBulk(index, value);
                 break;
             case CommandKind.Get:
-                batch.SetNil(index);
+                batch.Replies.SetNil(index);
                 break;
             case CommandKind.Set when batch[index].Flags == CommandFlags.IfAbsent && data.ContainsKey(key):
             case CommandKind.Set when batch[index].Flags == CommandFlags.IfPresent && !data.ContainsKey(key):
-                batch.SetNil(index);
+                batch.Replies.SetNil(index);
                 break;
             case CommandKind.Set:
                 data[key] = batch.Value(index).ToArray();
-                batch.SetOk(index);
+                batch.Replies.SetOk(index);
                 break;
             case CommandKind.Delete:
-                batch.SetInteger(index, data.Remove(key) ? 1 : 0);
+                batch.Replies.SetInteger(index, data.Remove(key) ? 1 : 0);
                 break;
             case CommandKind.Exists:
-                batch.SetInteger(index, data.ContainsKey(key) ? 1 : 0);
+                batch.Replies.SetInteger(index, data.ContainsKey(key) ? 1 : 0);
                 break;
             case CommandKind.SetMany:
-                var pairs = batch.Pairs(index);
+                var pairs = batch.Arguments.Pairs(index);
                 while (pairs.Next()) data[Encoding.Latin1.GetString(pairs.Key)] = pairs.Value.ToArray();
-                batch.SetOk(index);
+                batch.Replies.SetOk(index);
                 break;
             case CommandKind.Count:
-                batch.SetInteger(index, data.Count);
+                batch.Replies.SetInteger(index, data.Count);
                 break;
             case CommandKind.Scan:
                 var names = data.Keys.SelectMany(name => BitConverter.GetBytes(name.Length).Concat(Encoding.Latin1.GetBytes(name)));
-                batch.SetBulk(index, [.. new byte[sizeof(long)], .. names]);
+                batch.Replies.SetBulk(index, [.. new byte[sizeof(long)], .. names]);
                 break;
             case CommandKind.FlushAll:
                 data.Clear();
-                batch.SetOk(index);
+                batch.Replies.SetOk(index);
                 break;
             default:
-                batch.SetError(index, "ERR the fake does not know this command"u8);
+                batch.Replies.SetError(index, "ERR the fake does not know this command"u8);
                 break;
         }
     }

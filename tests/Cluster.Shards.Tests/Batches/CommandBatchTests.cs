@@ -16,9 +16,9 @@ public sealed class CommandBatchTests
         batch.Policy = WritePolicy.AckN(2);
         batch.Add(CommandKind.Get, "a"u8);
         batch.Add(CommandKind.Set, "key"u8, "value"u8, CommandFlags.IfAbsent);
-        batch.AddSetMany();
-        batch.AddPair("x"u8, "1"u8);
-        batch.AddPair("yy"u8, ""u8);
+        batch.Arguments.AddSetMany();
+        batch.Arguments.AddPair("x"u8, "1"u8);
+        batch.Arguments.AddPair("yy"u8, ""u8);
         batch.Add(CommandKind.Count);
 
         var copy = Copy(batch);
@@ -30,7 +30,7 @@ public sealed class CommandBatchTests
         Assert.Equal("a", Text(copy.Key(0)));
         Assert.Equal(("key", "value"), (Text(copy.Key(1)), Text(copy.Value(1))));
         Assert.Equal(CommandFlags.IfAbsent, copy[1].Flags);
-        var pairs = copy.Pairs(2);
+        var pairs = copy.Arguments.Pairs(2);
         Assert.True(pairs.Next());
         Assert.Equal(("x", "1"), (Text(pairs.Key), Text(pairs.Value)));
         Assert.True(pairs.Next());
@@ -44,35 +44,35 @@ public sealed class CommandBatchTests
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "key"u8, "value"u8);
-        Assert.False(Copy(batch).HasStamp);
+        Assert.False(Copy(batch).Stamp.IsPresent);
         var session = Cluster.Storage.Sessions.SessionId.Create(birth: 1_000, random: 7);
         batch.Stamp = new SessionStamp(session, 3);
         var copy = Copy(batch);
-        Assert.Equal((batch.Stamp, false, false, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.IsExplicit, copy.ReadOnly));
+        Assert.Equal((batch.Stamp, false, false, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.Attempt.IsExplicit, copy.ReadOnly));
         batch.Attempt.MayBeAppended = true;
         copy = Copy(batch);
-        Assert.Equal((batch.Stamp, true, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.IsExplicit));
-        batch.NameWrite(new NamedWrite(session, long.MaxValue));
+        Assert.Equal((batch.Stamp, true, false), (copy.Stamp, copy.Attempt.MayBeAppended, copy.Attempt.IsExplicit));
+        batch.Attempt.NameWrite(new NamedWrite(session, long.MaxValue));
         copy = Copy(batch);
-        Assert.Equal((session, long.MaxValue, true), (copy.Stamp.Id, copy.Stamp.Sequence, copy.IsExplicit));
+        Assert.Equal((session, long.MaxValue, true), (copy.Stamp.Id, copy.Stamp.Sequence, copy.Attempt.IsExplicit));
         Assert.Equal(("key", "value"), (Text(copy.Key(0)), Text(copy.Value(0))));
         copy.Release();
-        Assert.False(CommandBatch.Rent().HasStamp);
+        Assert.False(CommandBatch.Rent().Stamp.IsPresent);
 
         // Flags without a stamp, an unknown flag, an empty session id, sequence 0, and a truncated stamp.
-        var good = new byte[batch.EncodedCommandsBytes];
-        batch.WriteCommands(good);
+        var good = new byte[batch.Codec.CommandsBytes];
+        batch.Codec.WriteCommands(good);
         Assert.Throws<CommandFormatException>(() => Read(good, b => b[0] = 4));
         Assert.Throws<CommandFormatException>(() => Read(good, b => b[0] |= 16));
         Assert.Throws<CommandFormatException>(() => Read(good, b => b.AsSpan(8, 16).Clear()));
         Assert.Throws<CommandFormatException>(() => Read(good, b => b.AsSpan(24, 8).Clear()));
-        Assert.Throws<CommandFormatException>(() => CommandBatch.Rent().ReadCommands(good.AsSpan(0, 31)));
+        Assert.Throws<CommandFormatException>(() => CommandBatch.Rent().Codec.ReadCommands(good.AsSpan(0, 31)));
 
         static void Read(byte[] bytes, Action<byte[]> change)
         {
             byte[] changed = [.. bytes];
             change(changed);
-            CommandBatch.Rent().ReadCommands(changed);
+            CommandBatch.Rent().Codec.ReadCommands(changed);
         }
     }
 
@@ -82,16 +82,16 @@ public sealed class CommandBatchTests
         var batch = CommandBatch.Rent();
         for (int i = 0; i < 6; i++) batch.Add(CommandKind.Get, "k"u8);
         var there = Copy(batch);
-        there.SetError(5, "TRYAGAIN later"u8);
-        there.SetBulk(0, "value"u8);
-        there.SetNil(1);
-        there.SetInteger(2, -7);
-        there.SetOk(3);
-        there.SetBulk(4, ""u8);
-        var bytes = new byte[there.EncodedRepliesBytes];
-        there.WriteReplies(bytes);
+        there.Replies.SetError(5, "TRYAGAIN later"u8);
+        there.Replies.SetBulk(0, "value"u8);
+        there.Replies.SetNil(1);
+        there.Replies.SetInteger(2, -7);
+        there.Replies.SetOk(3);
+        there.Replies.SetBulk(4, ""u8);
+        var bytes = new byte[there.Codec.RepliesBytes];
+        there.Codec.WriteReplies(bytes);
 
-        batch.ReadReplies(bytes);
+        batch.Codec.ReadReplies(bytes);
 
         Assert.Equal("value", Text(batch.ReplyBytes(0)));
         Assert.Equal(ReplyKind.Nil, batch.ReplyTo(1).Kind);
@@ -106,10 +106,10 @@ public sealed class CommandBatchTests
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "key"u8, "value"u8);
-        batch.AddSetMany();
-        batch.AddPair("x"u8, "1"u8);
-        var good = new byte[batch.EncodedCommandsBytes];
-        batch.WriteCommands(good);
+        batch.Arguments.AddSetMany();
+        batch.Arguments.AddPair("x"u8, "1"u8);
+        var good = new byte[batch.Codec.CommandsBytes];
+        batch.Codec.WriteCommands(good);
         var random = new Random(1);
         for (int round = 0; round < Loops.Of(5_000); round++)
         {
@@ -118,7 +118,7 @@ public sealed class CommandBatchTests
             var reader = CommandBatch.Rent();
             try
             {
-                reader.ReadCommands(bad.AsSpan(0, random.Next(bad.Length + 1)));
+                reader.Codec.ReadCommands(bad.AsSpan(0, random.Next(bad.Length + 1)));
             }
             catch (CommandFormatException)
             {
@@ -144,10 +144,10 @@ public sealed class CommandBatchTests
 
     private static CommandBatch Copy(CommandBatch batch)
     {
-        var bytes = new byte[batch.EncodedCommandsBytes];
-        batch.WriteCommands(bytes);
+        var bytes = new byte[batch.Codec.CommandsBytes];
+        batch.Codec.WriteCommands(bytes);
         var copy = CommandBatch.Rent();
-        copy.ReadCommands(bytes);
+        copy.Codec.ReadCommands(bytes);
         return copy;
     }
 
@@ -159,7 +159,7 @@ public sealed class CommandBatchTests
     {
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.Set, "k"u8, "v"u8);
-        batch.NameWrite(new NamedWrite(Guid.NewGuid(), 1));
+        batch.Attempt.NameWrite(new NamedWrite(Guid.NewGuid(), 1));
         batch.RefuseUnanswered("TRYAGAIN the queue is full"u8);
         Assert.StartsWith("UNKNOWN ", System.Text.Encoding.ASCII.GetString(batch.ReplyBytes(0)), StringComparison.Ordinal);
         batch.Release();

@@ -20,11 +20,11 @@ public sealed class CollectionTests : ShardTestKit
         {
             b.Add(CommandKind.Get, "list"u8);
             b.Add(CommandKind.Append, "list"u8, "x"u8);
-            b.AddWithNumber(CommandKind.Increment, "list"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "list"u8, 1);
             b.Add(CommandKind.Set, "list"u8, "x"u8, CommandFlags.ReturnOld);
             b.Add(CommandKind.GetDelete, "list"u8);
             b.Add(CommandKind.Get, "list"u8, flags: CommandFlags.AnyType);
-            b.AddWithNumber(CommandKind.Expire, "list"u8, -3_600_000_000);
+            b.Arguments.AddWithNumber(CommandKind.Expire, "list"u8, -3_600_000_000);
             b.Add(CommandKind.Persist, "list"u8);
             b.Add(CommandKind.Count);
             AddCall(b, "llen", "list");
@@ -53,14 +53,14 @@ public sealed class CollectionTests : ShardTestKit
         {
             if (removal == "del") b.Add(CommandKind.Delete, "list"u8);
             else if (removal == "set") b.Add(CommandKind.Set, "list"u8, "v"u8);
-            else if (removal == "expire now") b.AddWithNumber(CommandKind.Expire, "list"u8, 1);
-            else if (removal == "expire later") b.AddWithNumber(CommandKind.Expire, "list"u8, -50_000);
+            else if (removal == "expire now") b.Arguments.AddWithNumber(CommandKind.Expire, "list"u8, 1);
+            else if (removal == "expire later") b.Arguments.AddWithNumber(CommandKind.Expire, "list"u8, -50_000);
             else if (removal == "transaction") AddTransaction(b, c => c.Add(CommandKind.Delete, "list"u8));
             else if (removal == "flushall") b.Add(CommandKind.FlushAll);
             else
             {
-                b.AddSetMany();
-                b.AddPair("list"u8, "v"u8);
+                b.Arguments.AddSetMany();
+                b.Arguments.AddPair("list"u8, "v"u8);
             }
         });
         await Until(() => shards.Nodes.All(node => node.Store is { PageCount: 0, MarkerCount: 0 }));
@@ -142,7 +142,7 @@ public sealed class CollectionTests : ShardTestKit
         Task<string> Pop(TestShardNode node) => node.Client().One(0, b =>
         {
             AddCall(b, "lpop", "list");
-            b.NameWrite(new NamedWrite(session, 1));
+            b.Attempt.NameWrite(new NamedWrite(session, 1));
         });
 
         string first = await Pop(leader);

@@ -156,7 +156,8 @@ public sealed class DeepCollectionTests : PartTestKit
         {
             foreach (string[] command in commands)
             {
-                if (command is ["expire", var key, _]) nested.AddWithNumber(CommandKind.Expire, TestClient.Bytes(key), -1_000_000_000);
+                if (command is ["expire", var key, _])
+                    nested.Arguments.AddWithNumber(CommandKind.Expire, TestClient.Bytes(key), -1_000_000_000);
                 else TestClient.AddCall(nested, command);
             }
         });

@@ -14,7 +14,7 @@ public sealed class ExpiredCollectionTests : PartTestKit
         TestClient.AddCall(batch, "hsetex", "last", "PX", "1", "FIELDS", "1", "f", "v");
         TestClient.AddCall(batch, "hsetex", "mixed", "EX", "1", "FIELDS", "1", "f", "v");
         TestClient.AddCall(batch, "hset", "mixed", "stays", "v");
-        batch.AddWithNumber(CommandKind.Expire, "h"u8, -1000);
+        batch.Arguments.AddWithNumber(CommandKind.Expire, "h"u8, -1000);
         Scheduler.Execute(batch);
         Commit();
         Node.Advance(seconds: 0.01);

@@ -66,7 +66,7 @@ public sealed class KeyRequestTests : PartTestKit
         var (batch, list) = (CommandBatch.Rent(), new ArgumentList());
         foreach (string word in command.Split(' ')) list.Add(TestClient.Bytes(word));
         if (DataCommands.Find(list.Arguments[0])!.Parser is { } parse) batch.Arguments.AddRequest(parse(list.Arguments));
-        else batch.AddCall(list.Arguments, writes: true, protocol: 2);
+        else batch.Arguments.AddCall(list.Arguments, writes: true, protocol: 2);
         return batch;
     }
 }

@@ -49,12 +49,13 @@ public sealed class PipelineOrderTests : ShardTestKit
         shards.Network.Passes = (_, _, message) => message is not (Pull or Ack);
         var replies = Task.WhenAll(shards.Nodes.Where(node => node != leader).Select(node => node.Client().Submit(0, batch =>
         {
-            batch.AddScan(default, 1000, default);
+            batch.Arguments.AddScan(default, 1000, default);
             batch.Add(CommandKind.Count);
         })));
         TestShardNode? heir = null;
         await Until(() => (heir = shards.Nodes.FirstOrDefault(n => n != leader && n.Cell.State == ShardState.Leading)) is not null);
-        string committed = await new TestClient(heir!.Router) { ReadOnly = true }.One(0, batch => batch.AddScan(default, 1000, default));
+        string committed = await new TestClient(heir!.Router) { ReadOnly = true }
+            .One(0, batch => batch.Arguments.AddScan(default, 1000, default));
         Assert.DoesNotContain("<key2>", PipelineModel.KeysOf(committed));
         shards.Network.Passes = null;
 

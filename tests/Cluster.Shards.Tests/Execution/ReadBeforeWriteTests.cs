@@ -20,14 +20,14 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         {
             b.Add(CommandKind.Set, "hot"u8, "1"u8);
             b.Add(CommandKind.Get, "n0"u8);
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
             b.Add(CommandKind.Append, "n1"u8, "x"u8);
             b.Add(CommandKind.Get, "n1"u8);
-            b.AddWithNumber(CommandKind.Increment, "hot"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "hot"u8, 1);
         });
         var second = client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 10);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 10);
             b.Add(CommandKind.Get, "hot"u8);
             b.Add(CommandKind.GetDelete, "n2"u8);
             b.Add(CommandKind.Exists, "n2"u8);
@@ -52,7 +52,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         string[] replies = await shards.Nodes[0].Client().Submit(0, b =>
         {
             b.Add(CommandKind.Get, "n0"u8);
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
             b.Add(CommandKind.Append, "n1"u8, "x"u8);
         });
         Assert.Equal(["100", "101", "4"], replies);
@@ -71,7 +71,7 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
             {
                 string[] replies = await client.Submit(0, b =>
                 {
-                    b.AddWithNumber(CommandKind.Increment, TestClient.Bytes($"n{(c + i) % 10}"), 1);
+                    b.Arguments.AddWithNumber(CommandKind.Increment, TestClient.Bytes($"n{(c + i) % 10}"), 1);
                     b.Add(CommandKind.Set, TestClient.Bytes($"f{c}-{i}"), filler);
                 });
                 if (long.TryParse(replies[0], out _)) Interlocked.Increment(ref acknowledged);
@@ -93,9 +93,9 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         var partly = client.Submit(0, b =>
         {
             b.Add(CommandKind.Set, "a"u8, "1"u8);
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
         });
-        var behind = client.Submit(0, b => b.AddWithNumber(CommandKind.Increment, "n1"u8, 1));
+        var behind = client.Submit(0, b => b.Arguments.AddWithNumber(CommandKind.Increment, "n1"u8, 1));
         Assert.Equal("OK", await shards.Nodes[0].Client().Set(0, "b", "1"));
         await shards.Nodes[0].StopActor();
 
@@ -114,8 +114,8 @@ public sealed class ReadBeforeWriteTests : ShardTestKit
         using var gate = new Gate(shards.Nodes[0].Workers);
         string[] replies = await client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Increment, "new"u8, 1);
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "new"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
         });
         Assert.Equal("1", replies[0]);
         Assert.StartsWith("TRYAGAIN", replies[1], StringComparison.Ordinal);

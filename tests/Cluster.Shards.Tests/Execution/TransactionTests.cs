@@ -21,7 +21,7 @@ public sealed class TransactionTests : ShardTestKit
             b.Add(CommandKind.GetDelete, "n0"u8);
             b.Add(CommandKind.Set, "new"u8, "1"u8);
             b.Add(CommandKind.Get, "n0"u8);
-            b.AddWithNumber(CommandKind.Increment, "n6"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n6"u8, 1);
             b.Add(CommandKind.Set, "n6"u8, "7"u8, CommandFlags.ReturnOld);
             b.Add(CommandKind.Exists, "new"u8);
             b.Add(CommandKind.Set, "n2"u8, "8"u8);
@@ -54,7 +54,7 @@ public sealed class TransactionTests : ShardTestKit
         {
             b.Add(CommandKind.Set, "a"u8, "1"u8);
             b.Add(CommandKind.Set, "b"u8, "2"u8);
-            b.AddWithNumber(CommandKind.Increment, "c"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "c"u8, 1);
         }
     }
 

@@ -49,7 +49,7 @@ public sealed class WatchFailoverTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "expiring", "1");
-        await client.Submit(0, b => b.AddWithNumber(CommandKind.Expire, "expiring"u8, -1_000_000));
+        await client.Submit(0, b => b.Arguments.AddWithNumber(CommandKind.Expire, "expiring"u8, -1_000_000));
         var (expiring, written) = (await client.Watch(0, "expiring"), await client.Watch(0, "written"));
         var leader = await LeaderOf(shards);
         await MoveLeader(shards.Nodes.First(node => node != leader));
@@ -106,5 +106,5 @@ public sealed class WatchFailoverTests : ShardTestKit
     private static Task<string> Run(TestClient client, params (string Key, WatchToken Token)[] watches) =>
         client.Execute(0, Count, watches);
 
-    private static void Count(CommandBatch batch) => batch.AddWithNumber(CommandKind.Increment, "runs"u8, 1);
+    private static void Count(CommandBatch batch) => batch.Arguments.AddWithNumber(CommandKind.Increment, "runs"u8, 1);
 }

@@ -44,10 +44,10 @@ public sealed class OneReplicaTests : ShardTestKit
 
         static void SetXyz(CommandBatch b)
         {
-            b.AddSetMany();
-            b.AddPair("x"u8, "1"u8);
-            b.AddPair("y"u8, "2"u8);
-            b.AddPair("z"u8, "3"u8);
+            b.Arguments.AddSetMany();
+            b.Arguments.AddPair("x"u8, "1"u8);
+            b.Arguments.AddPair("y"u8, "2"u8);
+            b.Arguments.AddPair("z"u8, "3"u8);
         }
     }
 
@@ -131,7 +131,7 @@ public sealed class OneReplicaTests : ShardTestKit
         client.Session = new ConnectionSession();
         var fatal = client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n0"u8, 1);
             b.Add(CommandKind.Set, "n0"u8, flags: CommandFlags.Expires); // without its time: no client can send this
         });
         var behind = client.Set(0, "b", "1");

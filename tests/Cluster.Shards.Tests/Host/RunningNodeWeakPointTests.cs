@@ -43,7 +43,7 @@ public sealed class RunningNodeWeakPointTests : ShardTestKit
         Task<string> SetNamed(TestClient client) => client.One(0, b =>
         {
             b.Add(CommandKind.Set, "alone"u8, client.Policy == WritePolicy.Local ? "lost at the failover"u8 : "sent again"u8);
-            b.NameWrite(new NamedWrite(session, 1));
+            b.Attempt.NameWrite(new NamedWrite(session, 1));
         });
     }
 

@@ -42,7 +42,7 @@ public sealed class DirectReadTests : ShardTestKit
     {
         using var shards = await Start(nodes: 1);
         var client = Direct(shards.Nodes[0]);
-        await client.One(0, batch => batch.AddWithNumber(CommandKind.Set, "old"u8, 1, "1"u8, CommandFlags.Expires));
+        await client.One(0, batch => batch.Arguments.AddWithNumber(CommandKind.Set, "old"u8, 1, "1"u8, CommandFlags.Expires));
         await client.Call(0, "hset", "hash", "field", "1");
         Assert.Equal(["nil"], await Get(client, "old"));
         Assert.Equal("1", await client.Count(0));
@@ -237,10 +237,10 @@ public sealed class DirectReadTests : ShardTestKit
                 byte[] value = TestClient.Bytes(ValueOf(pair, number));
                 string reply = await (await LeaderAtOnce(shards)).Client().One(0, batch =>
                 {
-                    batch.AddSetMany();
-                    batch.AddPair(TestClient.Bytes($"first{pair}"), value);
-                    batch.AddPair(TestClient.Bytes($"garbage{pair}"), new byte[10_000]);
-                    batch.AddPair(TestClient.Bytes($"second{pair}"), value);
+                    batch.Arguments.AddSetMany();
+                    batch.Arguments.AddPair(TestClient.Bytes($"first{pair}"), value);
+                    batch.Arguments.AddPair(TestClient.Bytes($"garbage{pair}"), new byte[10_000]);
+                    batch.Arguments.AddPair(TestClient.Bytes($"second{pair}"), value);
                 });
                 if (reply == "OK") Volatile.Write(ref acknowledged[pair], number);
                 // A write of unknown outcome could still pass the next one.

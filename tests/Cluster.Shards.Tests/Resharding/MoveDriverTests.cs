@@ -44,7 +44,7 @@ public sealed class MoveDriverTests
             while (queue.TryTake(out var batch))
             {
                 var mark = new MoveMark(MovePhase.Moving, Move: 1, Attempt: ++requests > 2 && isReplaced ? 9 : 5);
-                if (requests == 2) batch.SetError(0, "ERR the value is gone");
+                if (requests == 2) batch.Replies.SetError(0, "ERR the value is gone");
                 else new MoveReply(mark, 0, 0).SetIn(batch);
                 batch.Complete();
             }
@@ -92,7 +92,7 @@ public sealed class MoveDriverTests
             if (request.Step == MoveStep.Scan && batch.Shard == 0)
             {
                 from = request.Lsn;
-                batch.SetError(0, "ERR enough");
+                batch.Replies.SetError(0, "ERR enough");
                 return;
             }
 

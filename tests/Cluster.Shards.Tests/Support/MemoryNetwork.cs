@@ -115,17 +115,17 @@ internal sealed class MemoryNetwork(int seed)
 
             case ForwardRequest request:
             {
-                var bytes = new byte[request.Batch.EncodedCommandsBytes];
-                request.Batch.WriteCommands(bytes);
+                var bytes = new byte[request.Batch.Codec.CommandsBytes];
+                request.Batch.Codec.WriteCommands(bytes);
                 var batch = CommandBatch.Rent();
-                batch.ReadCommands(bytes);
+                batch.Codec.ReadCommands(bytes);
                 return new ForwardRequest(request.Stream, request.Number, request.Term, batch) { Lane = request.Lane };
             }
 
             case ForwardReply { Batch: { } answered } reply:
             {
-                var bytes = new byte[answered.EncodedRepliesBytes];
-                answered.WriteReplies(bytes);
+                var bytes = new byte[answered.Codec.RepliesBytes];
+                answered.Codec.WriteReplies(bytes);
                 return new ForwardReply(reply.Stream, reply.Number, reply.Outcome, reply.Term, reply.Leader, null, bytes);
             }
 

@@ -48,7 +48,7 @@ internal sealed partial class PipelineModel(TestClient client, int seed, bool ma
     {
         foreach (var step in steps)
         {
-            if (step.Kind == CommandKind.Scan) batch.AddScan(default, 1000, default);
+            if (step.Kind == CommandKind.Scan) batch.Arguments.AddScan(default, 1000, default);
             else batch.Add(step.Kind, TestClient.Bytes(step.Key), TestClient.Bytes(step.Value), step.Flags);
         }
     }

@@ -85,7 +85,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
     {
         var list = new ArgumentList();
         foreach (string argument in command) list.Add(Bytes(argument));
-        batch.AddCall(list.Arguments, DataCommands.All.Single(known => known.Name == command[0]).IsWrite, protocol: 2);
+        batch.Arguments.AddCall(list.Arguments, DataCommands.All.Single(known => known.Name == command[0]).IsWrite, protocol: 2);
     }
 
     public Task<string> Count(int shard) => One(shard, b => b.Add(CommandKind.Count));
@@ -157,7 +157,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
         var batch = CommandBatch.Rent();
         int count = BinaryPrimitives.ReadInt32LittleEndian(replies);
         for (int i = 0; i < count; i++) batch.Add(CommandKind.Get);
-        batch.ReadReplies(replies);
+        batch.Codec.ReadReplies(replies);
         string text = string.Join(' ', Enumerable.Range(0, count).Select(i => Text(batch, i)));
         batch.Release();
         return text;
@@ -186,9 +186,9 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
     {
         var nested = CommandBatch.Rent();
         commands(nested);
-        batch.BeginTransaction(watches.Length, nested.HasWrite || isWrite);
-        foreach (var (key, token) in watches) batch.AddWatch(Bytes(key), token);
-        batch.EndTransaction(nested);
+        batch.Arguments.BeginTransaction(watches.Length, nested.HasWrite || isWrite);
+        foreach (var (key, token) in watches) batch.Arguments.AddWatch(Bytes(key), token);
+        batch.Arguments.EndTransaction(nested);
         nested.Release();
     }
 

@@ -93,7 +93,7 @@ internal sealed class BugInjector(SimulationOptions options)
                 return inbound with { Message = Receiving(inbound.Message) };
             case (SeamBug.HeldBatchRestarts, ValueFetch { For: { } waiting } fetch) when waiting.Fetch == fetch:
                 waiting.Next = 0;
-                waiting.Batch.ClearReplies();
+                waiting.Batch.Replies.Clear();
                 break;
             case (SeamBug.HeldBatchOvertaken, Wake) when replica.Core is { IsLeading: true }:
                 var held = PrivateState.PartOf<HeldBatches>(replica.Host);
@@ -216,10 +216,10 @@ internal sealed class BugInjector(SimulationOptions options)
                 byte[] bytes = ahead.Bytes.ToArray();
                 bytes.AsSpan(bytes.Length / 2, 8).Clear();
                 return new ArgumentsAhead(ahead.Stamp, bytes);
-            case (SeamBug.RepeatIgnoresPolicy, ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } batch }):
+            case (SeamBug.RepeatIgnoresPolicy, ForwardRequest { Batch: { Attempt.MayBeAppended: true, Attempt.IsExplicit: false } batch }):
                 (_policies[batch.Stamp], batch.Policy) = (batch.Policy, WritePolicy.Quorum);
                 break;
-            case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } batch }):
+            case (SeamBug.RetryLosesSession, ForwardRequest { Batch: { Attempt.MayBeAppended: true, Attempt.IsExplicit: false } batch }):
                 batch.Stamp = batch.Stamp with { Id = SessionId.Create(SessionId.BirthOf(batch.Stamp.Id), 1) };
                 break;
             case (SeamBug.EndorsedByHint, ForwardRequest { Endorsement: 0, Batch.OnlyReads: true } request):
@@ -227,7 +227,7 @@ internal sealed class BugInjector(SimulationOptions options)
                 {
                     Endorsement = 1, Lane = request.Lane,
                 };
-            case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { IsExplicit: false } batch }):
+            case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { Attempt.IsExplicit: false } batch }):
                 batch.Attempt.MayBeAppended = false;
                 break;
         }

@@ -31,9 +31,9 @@ internal sealed class MoveBugs(SeamBug bug)
     public void Completing(ClientBatch client, NodeProcess process)
     {
         var batch = client.Batch;
-        if (bug == SeamBug.UnknownWriteRerouted && batch is { IsExplicit: false, Blocked: null } && process.Router.Map.IsMoving
+        if (bug == SeamBug.UnknownWriteRerouted && batch is { Attempt.IsExplicit: false, Blocked: null } && process.Router.Map.IsMoving
             && batch.ReplyBytes(batch.Count - 1).StartsWith("UNKNOWN "u8))
-            batch.DeferFrom(batch.Count - 1);
+            batch.Deferral.Begin(batch.Count - 1);
     }
 
     public void Receiving(SimulatedReplica replica, object message)

@@ -27,7 +27,7 @@ internal static class RepeatedName
         void Fill(CommandBatch batch)
         {
             ValueCodec.Add(batch, operation);
-            batch.NameWrite(name);
+            batch.Attempt.NameWrite(name);
         }
     }
 }

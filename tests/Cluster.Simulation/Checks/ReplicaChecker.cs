@@ -179,7 +179,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
             if (hasFailedCondition)
                 shard.Checker.FoundKey(_replica!, BitConverter.ToInt32(batch.Key(i)), arrivedAt);
             bool hasDeletedNothing = batch[i].Kind == CommandKind.Delete && batch.ReplyTo(i).Integer == 0
-                && batch is { Attempt.MayBeAppended: false, IsExplicit: false };
+                && batch is { Attempt.MayBeAppended: false, Attempt.IsExplicit: false };
             if (hasFailedCondition || hasDeletedNothing || batch[i] is { Kind: CommandKind.Get or CommandKind.Call, IsWrite: false })
                 shard.Checker.Reads.Served(_replica!, _ledTerm, batch, arrivedAt);
         }

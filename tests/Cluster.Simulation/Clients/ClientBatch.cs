@@ -63,18 +63,18 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
             world.Fail($"{replica}: completes a batch twice");
         for (int i = 0; i < batch.Count; i++)
         {
-            if (!batch.IsAnswered(i))
+            if (!batch.Replies.IsAnswered(i))
                 world.Fail($"{replica}: completes a batch without a reply to command {i}");
         }
 
         bool isDirect = _isSubmitting && !batch.ReadOnly && !batch.IsRefused(0);
         world.Coverage.DirectReads += isDirect ? 1 : 0;
-        bool isRerouted = batch.IsExplicit && world.Moves?.Checker.IsSealed(shard) == true;
+        bool isRerouted = batch.Attempt.IsExplicit && world.Moves?.Checker.IsSealed(shard) == true;
         if (isDirect || (batch.Progress.Order > 0 && !isRerouted && replica.Current is not ShardInbound { Message: ForwardReply }))
             replica.Checker.Replies(batch);
         // Only a part that was submitted by itself has a stamp.
-        world.Coverage.CombinedWrites += _isCombined && !batch.HasStamp ? 1 : 0;
-        world.Coverage.CombinedWritesDeferred += _isCombined && batch.HasStamp ? 1 : 0;
+        world.Coverage.CombinedWrites += _isCombined && !batch.Stamp.IsPresent ? 1 : 0;
+        world.Coverage.CombinedWritesDeferred += _isCombined && batch.Stamp.IsPresent ? 1 : 0;
         world.Bugs?.Completing(this, connection.Process);
         IsComplete = true;
         connection.Advance();
@@ -95,7 +95,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     public void RejectReorderedReads()
     {
         if (!_isOrdered && world.Options.SeamBug != SeamBug.ReorderedReadReturned)
-            batch.RejectReorderedReads();
+            batch.Attempt.RejectReorderedReads();
         _isOrdered = true;
     }
 
@@ -110,7 +110,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     /// <summary>In a run with moves. It goes behind the connection's deferred commands, or past a shard that serves no more.</summary>
     private bool TryDefer()
     {
-        if (world.Moves is null || batch.IsExplicit || batch.IsAdministrative)
+        if (world.Moves is null || batch.Attempt.IsExplicit || batch.IsAdministrative)
             return false;
         batch.Allowance = ReplyAllowance.Of(connection.Chain, ReplyAllowance.BytesMax);
         bool isMoved = !connection.Process.Router.Map.Is(shard, ShardLife.Serving) && batch.Blocked is null;
@@ -121,7 +121,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         batch.Shard = shard;
         if (isMoved && world.Options.SeamBug == SeamBug.RerouteOvertakes)
             return connection.Process.Router.Resubmit(shard, batch);
-        batch.DeferFrom(0);
+        batch.Deferral.Begin(0);
         IsComplete = true;
         connection.Advance();
         return true;

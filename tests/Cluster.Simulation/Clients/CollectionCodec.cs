@@ -82,7 +82,7 @@ internal static class CollectionCodec
     public static void AddBulk(CommandBatch batch, int key, int elements, long livesFor)
     {
         Call(batch, ["RPUSH", KeyOf(key), .. Enumerable.Repeat(new string('b', 201), elements)]);
-        batch.AddWithNumber(CommandKind.Expire, MemoryMarshal.AsBytes<int>([key]), -livesFor);
+        batch.Arguments.AddWithNumber(CommandKind.Expire, MemoryMarshal.AsBytes<int>([key]), -livesFor);
     }
 
     /// <summary>Like <see cref="AddBulk"/>: one field that stays, and more at one time than a round of the sweep removes.</summary>
@@ -120,6 +120,6 @@ internal static class CollectionCodec
         var list = new ArgumentList();
         foreach (string argument in command)
             list.Add(Encoding.Latin1.GetBytes(argument));
-        return batch.AddCall(list.Arguments, DataCommands.Find(list.Arguments[0])!.IsWrite, protocol: 2);
+        return batch.Arguments.AddCall(list.Arguments, DataCommands.Find(list.Arguments[0])!.IsWrite, protocol: 2);
     }
 }

@@ -25,14 +25,14 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
     public int Chain { get; private set; } = 1;
 
     /// <summary>A batch has come back with deferred commands, and they are not all answered yet.</summary>
-    public bool HasDeferred => Pipeline.Any(static batch => batch.IsComplete && batch.Batch.HasDeferred);
+    public bool HasDeferred => Pipeline.Any(static batch => batch.IsComplete && batch.Batch.Replies.HasDeferred);
 
     /// <summary>Returns the replies that are next, and resubmits what is deferred.</summary>
     public void Advance()
     {
         while (!_isResubmitting && Pipeline.TryPeek(out var first) && first.IsComplete)
         {
-            if (!first.Batch.HasDeferred)
+            if (!first.Batch.Replies.HasDeferred)
             {
                 Pipeline.Dequeue().Return();
                 continue;
@@ -43,11 +43,11 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
             var order = new DeferralOrder();
             foreach (var batch in Pipeline.Where(static batch => batch.IsComplete))
             {
-                batch.RejectReorderedReads();
+                batch.Attempt.RejectReorderedReads();
                 order.Visit(batch.Batch);
             }
 
-            if (first.Batch.HasDeferred)
+            if (first.Batch.Replies.HasDeferred)
                 Resubmit(first);
         }
     }
@@ -60,7 +60,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
             first.Replies.CopyReply(first.Count - batch.Count + i, batch, i);
         batch.Release();
         Chain = 1 + Chain % 100;
-        world.Loop.After(first.HasDeferred ? 20_000 : 5, () =>
+        world.Loop.After(first.Replies.HasDeferred ? 20_000 : 5, () =>
         {
             _isResubmitting = false;
             if (process.IsAlive)
@@ -70,7 +70,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
 
     private void Resubmit(ClientBatch first)
     {
-        var rest = first.Batch.CopyDeferred();
+        var rest = first.Batch.Deferral.Copy();
         (rest.Owner, rest.Allowance, _isResubmitting) = (this, ReplyAllowance.Of(Chain = 1 + Chain % 100, ReplyAllowance.BytesMax), true);
         world.Coverage.BatchesResubmitted++;
         if (!process.Router.Resubmit(first.Shard, rest))

@@ -36,9 +36,9 @@ internal sealed record DatabaseCommand(long Id, DatabaseAction Action, int Datab
         {
             var inner = CommandBatch.Rent();
             (this with { Watch = null }).AddTo(inner);
-            batch.BeginTransaction(watches: 1, writes: true);
-            batch.AddWatch(TextKey, token);
-            batch.EndTransaction(inner);
+            batch.Arguments.BeginTransaction(watches: 1, writes: true);
+            batch.Arguments.AddWatch(TextKey, token);
+            batch.Arguments.EndTransaction(inner);
             inner.Release();
             return;
         }

@@ -113,7 +113,7 @@ internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Sim
         if (batch.HasWrite)
         {
             _retry = (operation, policy);
-            batch.NameWrite(isRetry ? _sessions[shard] : _sessions[shard] = NextName(_sessions[shard], connection));
+            batch.Attempt.NameWrite(isRetry ? _sessions[shard] : _sessions[shard] = NextName(_sessions[shard], connection));
         }
 
         world.Trace(connection.Process.Node, $"client sends {_sessions[shard]} under {policy}: {operation}");

@@ -24,11 +24,11 @@ internal static class ValueCodec
         {
             OperationKind.Get => batch.Add(CommandKind.Get, key),
             OperationKind.Delete => batch.Add(CommandKind.Delete, key),
-            OperationKind.Increment => batch.AddWithNumber(CommandKind.Increment, key, 1),
+            OperationKind.Increment => batch.Arguments.AddWithNumber(CommandKind.Increment, key, 1),
             OperationKind.Append => batch.Add(CommandKind.Append, key, value),
             OperationKind.CompareAndSet => AddTransaction(batch, key, value, operation.Watch!.Value),
             _ when operation.LivesFor > 0 =>
-                batch.AddWithNumber(CommandKind.Set, key, -operation.LivesFor, value, flags | CommandFlags.Expires),
+                batch.Arguments.AddWithNumber(CommandKind.Set, key, -operation.LivesFor, value, flags | CommandFlags.Expires),
             _ => batch.Add(CommandKind.Set, key, value, flags),
         };
     }
@@ -67,9 +67,9 @@ internal static class ValueCodec
     {
         var commands = CommandBatch.Rent();
         commands.Add(CommandKind.Set, key, value);
-        int index = batch.BeginTransaction(watches: 1, writes: true);
-        batch.AddWatch(key, token);
-        batch.EndTransaction(commands);
+        int index = batch.Arguments.BeginTransaction(watches: 1, writes: true);
+        batch.Arguments.AddWatch(key, token);
+        batch.Arguments.EndTransaction(commands);
         commands.Release();
         return index;
     }

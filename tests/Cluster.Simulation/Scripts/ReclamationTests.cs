@@ -39,7 +39,7 @@ public sealed class ReclamationTests
         sweep.Add(FieldTimers.Sweep.NameBytes);
         sweep.Add(new PageKey(timer.Owner, timer.Number).Span);
         sweep.Add("1000"u8);
-        script.Send(script.Leader.Node, batch => batch.AddCall(sweep.Arguments, writes: false, protocol: 2))();
+        script.Send(script.Leader.Node, batch => batch.Arguments.AddCall(sweep.Arguments, writes: false, protocol: 2))();
 
         Assert.Contains(large, script.Call("HGET", key, "new"));
     });

@@ -106,7 +106,7 @@ internal sealed class Coverage
         ShardInbound inbound => inbound.Message switch
         {
             ForwardRequest { WithoutArguments: true } => ForwardsWithoutArguments++,
-            ForwardRequest { Batch: { Attempt.MayBeAppended: true, IsExplicit: false } } => ForwardsRetried++,
+            ForwardRequest { Batch: { Attempt.MayBeAppended: true, Attempt.IsExplicit: false } } => ForwardsRetried++,
             ForwardRequest { IsCheck: false } => Forwards++,
             ForwardReply { Outcome: ForwardOutcome.Refused, Stream: not 0 } => ForwardsRejected++,
             ForwardReply { Outcome: ForwardOutcome.Stale } => ForwardsStale++,

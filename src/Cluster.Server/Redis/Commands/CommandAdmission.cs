@@ -34,7 +34,7 @@ internal readonly struct CommandAdmission(CommandRouter router)
         else if (Session.LacksDatabase && !isQueued && named.NeedsDatabase) FailWithoutDatabase(spec);
         else if (IsRefusedToSubscriber(spec)) FailInSubscriberMode(spec);
         else if (router.Backend is null && !RunsWhileLoading(spec, named)) FailLoading(spec);
-        else if (Services.HasReadOnlySetting && RoleReplies.RefusalOfWrite(router, named) is { } refusal) router.Fail(refusal);
+        else if (Services.Options.ReadOnly && RoleReplies.RefusalOfWrite(router, named) is { } refusal) router.Fail(refusal);
         else if (BusyScripts.RefusalOf(router, spec, arguments) is { } busy) FailBusy(spec, busy);
         // The shard judges the others. A change of functions must not fail on only some shards.
         else if (named.AddsData && (isQueued || spec.Name == "function") && router.Backend!.Directory.Shares.IsFull)

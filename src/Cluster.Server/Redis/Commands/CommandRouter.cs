@@ -465,7 +465,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         if (_namedBatch != None) return _namedBatch;
         if (Map[shard].Keys.Owns(_namedKey.Database, _namedKey.Slot)) shard = Map.OldestShardOf(_namedKey.Database, _namedKey.Slot);
         _namedBatch = _round.NewBatch(shard, readOnly: false, session.Policy);
-        _round.Batch(_namedBatch).NameWrite(_named);
+        _round.Batch(_namedBatch).Attempt.NameWrite(_named);
         return _namedBatch;
     }
 

@@ -31,7 +31,7 @@ internal sealed class FunctionChange(ShardRouter shards, WritePolicy policy)
         var (shards, session, command) = (router.Backend!.Router, router.Session, CommandBatch.Rent());
         foreach (int shard in router.Map.Serving) session.Writes(shard);
         bool mayEcho = router.Services.Identity == Identity.Cluster;
-        command.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
+        command.Arguments.AddCall(mayEcho ? Via(router.Services.NodeId, arguments) : arguments, writes: true, router.Round.Protocol);
         router.Round.ArgumentBytes += command.ArgumentBytes;
         var change = new FunctionChange(shards, session.Policy.OrQuorum(shards.VotersOf(router.Map.First)));
         router.Round.EndWithReplyOf(() => change.RunAsync(command));

@@ -80,7 +80,7 @@ internal sealed class KeyRouter(CommandRouter router)
         var caller = isJudged ? router.User.Restrictions : null;
         // A blocked command may outlast the start of a move.
         if (mayBeParted) NameClient(batch, withText: router.Map.IsMoving || command.HasAny(CommandTraits.Blocking), caller is not null);
-        Round.Plan.AddSingle(index, batch.AddCall(arguments, writes, Round.Protocol, flags, caller));
+        Round.Plan.AddSingle(index, batch.Arguments.AddCall(arguments, writes, Round.Protocol, flags, caller));
         Round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 
@@ -108,7 +108,7 @@ internal sealed class KeyRouter(CommandRouter router)
         foreach (int shard in shards)
         {
             int batch = router.BatchFor(shard, read: false);
-            Round.Plan.AddPart(batch, Round.Batch(batch).AddCall(arguments, writes, Round.Protocol));
+            Round.Plan.AddPart(batch, Round.Batch(batch).Arguments.AddCall(arguments, writes, Round.Protocol));
             Round.ArgumentBytes += bytes;
         }
 
@@ -179,8 +179,8 @@ internal sealed class KeyRouter(CommandRouter router)
         var batch = Round.Batch(index);
         int before = batch.ArgumentBytes;
         NameClient(batch, withText: router.Map.IsMoving, mayBeDenied: false);
-        Round.Plan.AddSingle(index, batch.AddSetMany());
-        for (int i = 1; i < arguments.Count; i += 2) batch.AddPair(arguments[i], arguments[i + 1]);
+        Round.Plan.AddSingle(index, batch.Arguments.AddSetMany());
+        for (int i = 1; i < arguments.Count; i += 2) batch.Arguments.AddPair(arguments[i], arguments[i + 1]);
         Round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 
@@ -196,7 +196,7 @@ internal sealed class KeyRouter(CommandRouter router)
         {
             int shard = router.ShardOf(arguments[i]);
             if (!groups.TryGetValue(shard, out var keys))
-                (groups[shard] = keys = CommandBatch.Rent()).AddCall(Opening.Arguments, writes: false, protocol: 2);
+                (groups[shard] = keys = CommandBatch.Rent()).Arguments.AddCall(Opening.Arguments, writes: false, protocol: 2);
             keys.Database = router.Database;
             Round.ArgumentBytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
             if (keys.Add(kind, arguments[i], flags: options) < AtomicKeysMax) continue;
@@ -218,8 +218,8 @@ internal sealed class KeyRouter(CommandRouter router)
         int index = router.BatchFor(shard, !writes);
         var batch = Round.Batch(index);
         Round.Plan.AddPart(
-            index, isSingle ? batch.Add(kind, keys.Key(1), flags: keys[1].Flags) : batch.BeginTransaction(watches: 0, writes));
-        if (!isSingle) batch.EndTransaction(keys);
+            index, isSingle ? batch.Add(kind, keys.Key(1), flags: keys[1].Flags) : batch.Arguments.BeginTransaction(watches: 0, writes));
+        if (!isSingle) batch.Arguments.EndTransaction(keys);
         keys.Release();
     }
 

@@ -36,7 +36,7 @@ internal static class ScanCommand
         int batch = router.BatchFor(cursor.Shard, read: true);
         var only = pattern == 0 || arguments[pattern] is [(byte)'*'] ? default : arguments[pattern];
         router.Round.ArgumentBytes += only.Length;
-        int index = router.Round.Batch(batch).AddScan(cursor, scan.Count, only, scan.Type);
+        int index = router.Round.Batch(batch).Arguments.AddScan(cursor, scan.Count, only, scan.Type);
         router.Round.Plan.AddScan(
             batch, index, cursor.Scope, afterShard, new NameFilter(pattern > 0 && arguments[pattern].IsEmpty, scan.Slot));
     }

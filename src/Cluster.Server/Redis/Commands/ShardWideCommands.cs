@@ -71,7 +71,7 @@ internal static class ShardWideCommands
             int batch = router.BatchFor(shard, read: true);
             round.ArgumentBytes += 2 * RespLimits.KeyOverheadBytes;
             round.Plan.AddPart(batch, round.Batch(batch).Add(CommandKind.Count));
-            round.Plan.AddPart(batch, round.Batch(batch).AddCall(arguments, writes: false, round.Protocol));
+            round.Plan.AddPart(batch, round.Batch(batch).Arguments.AddCall(arguments, writes: false, round.Protocol));
         }
 
         round.Plan.EndRandomKey();

@@ -163,14 +163,14 @@ internal static class TransactionCommands
         int before = batch.ArgumentBytes;
         router.Keys.NameClient(batch, withText: router.Map.IsMoving, mayBeDenied: router.Session.User.Restrictions is not null);
         // A named transaction always counts as a write, so that its reply is stored.
-        int command = batch.BeginTransaction(transaction.Watches.Count, nested?.HasWrite == true || router.IsNamed);
+        int command = batch.Arguments.BeginTransaction(transaction.Watches.Count, nested?.HasWrite == true || router.IsNamed);
         foreach (var watched in transaction.Watches)
         {
             batch.Database = watched.Database;
-            batch.AddWatch(watched.Key, watched.Token);
+            batch.Arguments.AddWatch(watched.Key, watched.Token);
         }
 
-        batch.EndTransaction(nested);
+        batch.Arguments.EndTransaction(nested);
         round.ArgumentBytes += batch.ArgumentBytes - before;
         round.AddTransaction(index, command, commands);
     }

@@ -147,7 +147,7 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         for (int i = 0; i < _batches.Count; i++)
         {
             var batch = _batches[i];
-            if (!batch.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
+            if (!batch.Attempt.IsExplicit && !batch.IsAdministrative) batch.Allowance = allowance;
             if (isCombined = mayCombine && router!.Combiners.TrySubmit(_shards[i], batch)) continue;
             if (router is not null && TrySubmit(router.QueueOf(_shards[i]), batch, ref busyShards)) continue;
             metrics.BatchRefused();
@@ -162,8 +162,8 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
     {
         batch.Blocked?.MarkDone(); // It may have been rejected before it began.
         batch.Trace?.End(batch);
-        if (batch.EndsChain) lane.HasChainEnded = true;
-        Charge(batch.ReplyLength);
+        if (batch.Deferral.EndsChain) lane.HasChainEnded = true;
+        Charge(batch.Replies.Length);
         _completedAt = Environment.TickCount64;
         CountDown();
     }
@@ -251,8 +251,8 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
 
     public void Free(CommandBatch batch)
     {
-        Charge(-batch.ReplyLength);
-        batch.ClearReplies();
+        Charge(-batch.Replies.Length);
+        batch.Replies.Clear();
     }
 
     /// <summary>A round that is never submitted: its batch, if it has one, is only written into another one.</summary>

@@ -35,7 +35,7 @@ internal sealed class ReplyStream(ReplyRound round)
                 if (planned.Kind == PlanKind.AllOk) await ResumeFlushAsync(sink, planned).ConfigureAwait(false);
                 for (int i = 0; i < ReplyPlan.PartsOf(planned); i++)
                 {
-                    wasDeferred |= round.Batch(Plan.PartOf(planned, i).Batch).IsDeferred(Plan.PartOf(planned, i).Index);
+                    wasDeferred |= round.Batch(Plan.PartOf(planned, i).Batch).Replies.IsDeferred(Plan.PartOf(planned, i).Index);
                     await ResumeAsync(sink, Plan.PartOf(planned, i)).ConfigureAwait(false);
                 }
 
@@ -71,7 +71,7 @@ internal sealed class ReplyStream(ReplyRound round)
             else
             {
                 // This value is no longer needed and must not be resumed with the later commands.
-                round.Batch(part.Batch).SetNil(part.Index);
+                round.Batch(part.Batch).Replies.SetNil(part.Index);
                 FreeIfLast(part);
             }
         }
@@ -80,7 +80,7 @@ internal sealed class ReplyStream(ReplyRound round)
     private async ValueTask StreamOneAsync(ReplySink sink, Part part)
     {
         var batch = round.Batch(part.Batch);
-        if (batch.IsDeferred(part.Index)) await ResumeAsync(sink, part).ConfigureAwait(false);
+        if (batch.Replies.IsDeferred(part.Index)) await ResumeAsync(sink, part).ConfigureAwait(false);
         if (sink.IsClosed) return;
         var reply = batch.ReplyTo(part.Index);
         bool isLarge = reply is { Kind: ReplyKind.Bulk or ReplyKind.Resp } && reply.Length > ReplySink.SliceBytes;
@@ -90,7 +90,7 @@ internal sealed class ReplyStream(ReplyRound round)
         output.Flush();
         if (isLarge)
         {
-            await sink.WriteAsync(batch.BulkMemory(part.Index)).ConfigureAwait(false);
+            await sink.WriteAsync(batch.Replies.BulkMemory(part.Index)).ConfigureAwait(false);
             if (!sink.IsClosed && reply.Kind == ReplyKind.Bulk) sink.Buffer.Write("\r\n"u8);
         }
 
@@ -109,14 +109,14 @@ internal sealed class ReplyStream(ReplyRound round)
     }
 
     private bool IsMovedFlush(Part part) =>
-        round.Batch(part.Batch).IsDeferred(part.Index) && round.Batch(part.Batch)[part.Index].Kind == CommandKind.FlushAll
+        round.Batch(part.Batch).Replies.IsDeferred(part.Index) && round.Batch(part.Batch)[part.Index].Kind == CommandKind.FlushAll
         && !round.Router!.Map.Is(round.ShardOf(part.Batch), ShardLife.Serving);
 
     /// <summary>Returns when the command has its reply or the sink is closed. Nothing else of the connection is in flight.</summary>
     private async ValueTask ResumeAsync(ReplySink sink, Part part, int[]? flushed = null)
     {
         var batch = round.Batch(part.Batch);
-        for (int attempt = 0; batch.IsDeferred(part.Index) && !sink.IsClosed; attempt++)
+        for (int attempt = 0; batch.Replies.IsDeferred(part.Index) && !sink.IsClosed; attempt++)
         {
             if (attempt > 0)
             {
@@ -124,10 +124,10 @@ internal sealed class ReplyStream(ReplyRound round)
                 await Deadline.DelayAsync(TimeSpan.FromMilliseconds(Math.Min(attempt, PauseMillisMax))).ConfigureAwait(false);
             }
 
-            var rest = batch.CopyDeferred();
+            var rest = batch.Deferral.Copy();
             round.Free(batch);
             await round.RunAloneAsync(round.ShardOf(part.Batch), rest, flushed, givesUp: attempt == ResumesMax).ConfigureAwait(false);
-            batch.AdoptReplies(rest);
+            batch.Deferral.AdoptReplies(rest);
             rest.Release();
         }
     }

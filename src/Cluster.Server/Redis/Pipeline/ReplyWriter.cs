@@ -134,7 +134,7 @@ internal readonly struct ReplyWriter(ReplyRound round)
                 return null;
             }
 
-            if (commands.Batches > 0) commands.Batch(0).ReadReplies(batch.ReplyBytes(part.Index));
+            if (commands.Batches > 0) commands.Batch(0).Codec.ReadReplies(batch.ReplyBytes(part.Index));
         }
 
         commands.Plan.HasRun = true;
@@ -213,7 +213,7 @@ internal readonly struct ReplyWriter(ReplyRound round)
         }
 
         long sum = 0;
-        foreach (var part in parts) sum += round.Batch(part.Batch).SumOf(part.Index);
+        foreach (var part in parts) sum += round.Batch(part.Batch).Replies.SumOf(part.Index);
         output.Integer(sum);
     }
 

@@ -29,7 +29,7 @@ internal sealed class ShardListing(ReplyRound round)
             {
                 var batch = CommandBatch.Rent();
                 batch.Database = listing.Database;
-                batch.AddScan(cursor.Value, KeysPerScan, listing.Pattern is [(byte)'*'] ? default : listing.Pattern);
+                batch.Arguments.AddScan(cursor.Value, KeysPerScan, listing.Pattern is [(byte)'*'] ? default : listing.Pattern);
                 await round.RunAloneAsync(shard, batch).ConfigureAwait(false);
                 cursor = found.Add(batch, cursor.Value, listing);
                 round.Free(batch);
@@ -67,7 +67,7 @@ internal sealed class ShardListing(ReplyRound round)
         {
             var part = Plan.PartOf(planned, i);
             if (map.Is(round.ShardOf(part.Batch), ShardLife.Serving)) asked.Add(round.ShardOf(part.Batch));
-            else round.Batch(part.Batch).SetInteger(part.Index, 0);
+            else round.Batch(part.Batch).Replies.SetInteger(part.Index, 0);
         }
 
         if (counts.ReplyTo(first.Index).Kind != ReplyKind.Integer) return;
@@ -79,7 +79,7 @@ internal sealed class ShardListing(ReplyRound round)
             batch.Add(CommandKind.Count);
             await round.RunAloneAsync(shard, batch).ConfigureAwait(false);
             bool isCounted = batch.ReplyTo(0).Kind == ReplyKind.Integer;
-            if (isCounted) counts.SetInteger(first.Index, counts.ReplyTo(first.Index).Integer + batch.ReplyTo(0).Integer);
+            if (isCounted) counts.Replies.SetInteger(first.Index, counts.ReplyTo(first.Index).Integer + batch.ReplyTo(0).Integer);
             else counts.Replies.CopyReply(first.Index, batch, 0);
             round.Free(batch);
             batch.Release();

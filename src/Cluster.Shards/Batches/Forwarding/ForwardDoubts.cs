@@ -75,11 +75,11 @@ internal sealed class ForwardDoubts(int shard)
     /// <summary>No reply arrived. Writes have an unknown outcome, and reads are rejected.</summary>
     public static void GiveUp(CommandBatch batch, int shard, long term)
     {
-        batch.ClearReplies();
+        batch.Replies.Clear();
         for (int i = 0; i < batch.Count; i++)
         {
-            if (batch[i].IsWrite) batch.SetUnknown(i, shard, term, 0);
-            else batch.SetError(i, ShardErrors.NotAccepted);
+            if (batch[i].IsWrite) batch.Replies.SetUnknown(i, shard, term, 0);
+            else batch.Replies.SetError(i, ShardErrors.NotAccepted);
         }
 
         batch.Complete();

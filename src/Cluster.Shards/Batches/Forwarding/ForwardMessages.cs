@@ -87,10 +87,10 @@ internal sealed class ForwardReply(long stream, long number, ForwardOutcome outc
 
     public Guid Leader { get; } = leader;
 
-    /// <summary>Sending side of an answer: the batch with the replies; the link calls <see cref="CommandBatch.WriteReplies"/>.</summary>
+    /// <summary>Sending side of an answer: the batch with the replies; the link calls <see cref="BatchCodec.WriteReplies"/>.</summary>
     public CommandBatch? Batch { get; } = batch;
 
-    /// <summary>Receiving side: the encoded replies, for <see cref="CommandBatch.ReadReplies"/>.</summary>
+    /// <summary>Receiving side: the encoded replies, for <see cref="BatchCodec.ReadReplies"/>.</summary>
     public ReadOnlyMemory<byte> Replies { get; } = replies;
 
     public void Release() => Batch?.Release();

@@ -295,7 +295,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             var batch = _queued.PopFront();
             if (batch.Attempt.FollowsDeferred)
             {
-                batch.DeferFrom(0);
+                batch.Deferral.Begin(0);
                 batch.Complete();
                 continue;
             }
@@ -433,7 +433,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (_inFlight.Count > 0)
         {
             var last = _inFlight.PopBack();
-            if (last.Batch.HasStamp)
+            if (last.Batch.Stamp.IsPresent)
             {
                 last.Batch.Attempt.MayBeAppended = true;
                 if (last.Batch.Attempt.EarlierTerm == 0) last.Batch.Attempt.EarlierTerm = StreamTerm;

@@ -37,7 +37,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
     public bool Takes(CommandBatch batch) => IsLarge(batch) || (_lanes.Count > 0 && _lanes.ContainsKey(batch.Owner!.Lane));
 
     /// <summary>A named write may be repeated with other arguments under the same stamp, so it is never sent ahead.</summary>
-    private bool IsLarge(CommandBatch batch) => batch.ArgumentBytes >= largeBytes && batch.HasStamp && !batch.IsExplicit;
+    private bool IsLarge(CommandBatch batch) => batch.ArgumentBytes >= largeBytes && batch.Stamp.IsPresent && !batch.Attempt.IsExplicit;
 
     public void Add(CommandBatch batch)
     {

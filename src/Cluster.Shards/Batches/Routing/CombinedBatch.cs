@@ -27,11 +27,11 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
     /// <summary>A deferred command has had no effect. Its part is submitted by itself.</summary>
     public void Completed(CommandBatch batch)
     {
-        if (batch.HasDeferred) combiner.Suspend();
+        if (batch.Replies.HasDeferred) combiner.Suspend();
         bool isServed = true;
         for (int i = 0; i < _parts.Count; i++)
         {
-            if (batch.IsDeferred(i))
+            if (batch.Replies.IsDeferred(i))
             {
                 combiner.Submit(_parts[i], writes: 1);
                 continue;

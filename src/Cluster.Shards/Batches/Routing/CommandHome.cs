@@ -41,7 +41,8 @@ internal static class CommandHome
     public static bool MayHaveSeveralKeys(CommandBatch batch, int index) => batch[index].Kind switch
     {
         CommandKind.SetMany or CommandKind.Transaction => true,
-        CommandKind.Call => batch.CallArguments(index) is { Count: > 2 } call && DataCommands.Find(call[0]) is { Keys.IsSingle: false },
+        CommandKind.Call => batch.Arguments.CallArguments(index) is { Count: > 2 } call
+            && DataCommands.Find(call[0]) is { Keys.IsSingle: false },
         _ => false,
     };
 
@@ -68,7 +69,8 @@ internal static class CommandHome
     {
         CommandKind.SetMany => "mset",
         CommandKind.Transaction => IsCount(batch, index) ? null : "multi",
-        _ => DataCommands.Find(batch.CallArguments(index)[0]) is { Group: not (CommandGroup.Journal or CommandGroup.Import) } command
+        _ => DataCommands.Find(batch.Arguments.CallArguments(index)[0])
+            is { Group: not (CommandGroup.Journal or CommandGroup.Import) } command
             ? command.Name
             : null,
     };
@@ -100,7 +102,7 @@ internal static class CommandHome
     /// <summary>The opening and its keys. There may be only one, because <see cref="Rerouting"/> splits a count by shard.</summary>
     private static bool AreCount(CommandBatch commands)
     {
-        bool isCount = commands.Count > 1 && commands[0].Kind == CommandKind.Call && OpensCount(commands.CallArguments(0));
+        bool isCount = commands.Count > 1 && commands[0].Kind == CommandKind.Call && OpensCount(commands.Arguments.CallArguments(0));
         for (int i = 1; isCount && i < commands.Count; i++) isCount = commands[i].Kind is CommandKind.Delete or CommandKind.Exists;
         return isCount;
     }
@@ -112,11 +114,11 @@ internal static class CommandHome
         switch (batch[index].Kind)
         {
             case CommandKind.SetMany:
-                for (var pairs = batch.Pairs(index); pairs.Next();)
+                for (var pairs = batch.Arguments.Pairs(index); pairs.Next();)
                     home = Join(home, OfKey(map, database, pairs.Key, ref databases, found));
                 return home;
             case CommandKind.Call:
-                var arguments = batch.CallArguments(index);
+                var arguments = batch.Arguments.CallArguments(index);
                 if (DataCommands.Find(arguments[0]) is not { } command) return None;
                 if (map is not null && OfSwap(command, arguments, map) is { } shard) return shard;
                 foreach (int key in command.Keys.Find(arguments, t_keys ??= []))

@@ -46,7 +46,7 @@ internal sealed class DirectCalls : IStagedKeys, IShardCommands
 
     /// <summary>Null unless a connection may run that command of the batch.</summary>
     public static DataCommand? CommandOf(CommandBatch batch, int index) =>
-        batch[index].Kind == CommandKind.Call && batch.CallArguments(index) is var arguments
+        batch[index].Kind == CommandKind.Call && batch.Arguments.CallArguments(index) is var arguments
         && DataCommands.Find(arguments[0]) is { } command && command.HasAny(CommandTraits.Direct) && command.Accepts(arguments.Count)
             ? command
             : null;
@@ -63,7 +63,7 @@ internal sealed class DirectCalls : IStagedKeys, IShardCommands
         try
         {
             int protocol = (batch[index].Flags & CommandFlags.Resp3) != 0 ? 3 : 2;
-            CommandCall.Run(CommandOf(batch, index)!, batch.CallArguments(index), _keyspace, protocol, _reply);
+            CommandCall.Run(CommandOf(batch, index)!, batch.Arguments.CallArguments(index), _keyspace, protocol, _reply);
             if (_reply.Span[0] == '-') return false;
             batch.Replies.SetResp(index, _reply.Span, hasWritten: false);
             return true;

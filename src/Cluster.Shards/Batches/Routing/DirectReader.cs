@@ -85,7 +85,7 @@ internal sealed class DirectReader(
             // The store has closed meanwhile, or the reply has no memory. The shard decides what the client gets.
         }
 
-        batch.ClearReplies();
+        batch.Replies.Clear();
         return false;
     }
 
@@ -96,7 +96,7 @@ internal sealed class DirectReader(
     {
         if (batch.HasWrite || batch.Count > KeysMax || (batch.ReadOnly ? batch.MaxStalenessMicros > 0 : term.IsNone)) return false;
         for (int i = 0; i < batch.Count; i++)
-            if (batch.IsAnswered(i) || (batch[i].Kind != CommandKind.Get && DirectCalls.CommandOf(batch, i) is null)) return false;
+            if (batch.Replies.IsAnswered(i) || (batch[i].Kind != CommandKind.Get && DirectCalls.CommandOf(batch, i) is null)) return false;
         return !batch.Attempt.FollowsDeferred && !router.ReplyMemory.IsShort;
     }
 
@@ -107,7 +107,7 @@ internal sealed class DirectReader(
         {
             int database = batch[i].Database;
             spaces[i] = i > 0 && database == batch[i - 1].Database ? spaces[i - 1] : (byte)store.Databases.CommittedSpaceOf(database);
-            hashes[i] = store.HashOf(keys.Of(spaces[i], batch.FirstName(i)));
+            hashes[i] = store.HashOf(keys.Of(spaces[i], batch.Arguments.FirstName(i)));
             if (hashes[i].IsHidden) return false;
         }
 
@@ -143,7 +143,7 @@ internal sealed class DirectReader(
             if (batch[i].Kind != CommandKind.Get) continue;
             if (!found[i].Found)
             {
-                batch.SetNil(i);
+                batch.Replies.SetNil(i);
                 continue;
             }
 
@@ -154,11 +154,11 @@ internal sealed class DirectReader(
                 continue;
             }
 
-            var to = batch.SetBulk(i, Math.Max(0, found[i].ValueLength(key.Length)));
+            var to = batch.Replies.SetBulk(i, Math.Max(0, found[i].ValueLength(key.Length)));
             if (store.ReadWholeFromMemory(hashes[i], found[i].Location, key, to) != ValueReadOutcome.Copied) return false;
         }
 
-        return IsWithinLimits(batch, batch.ReplyLength);
+        return IsWithinLimits(batch, batch.Replies.Length);
     }
 
     /// <summary>For a string with a head and no patches (C38). Head and base are those of one commit (S40).</summary>
@@ -168,11 +168,12 @@ internal sealed class DirectReader(
         if (store.ReadWholeFromMemory(hash, location, key, bytes) != ValueReadOutcome.Copied || bytes[0] != StringHead.Version)
             return false;
         var head = StringHead.Read(bytes);
-        if (head.PatchesEnd > 0 || head.Length > BaseBytesMax || !IsWithinLimits(batch, batch.ReplyLength + head.Length)) return false;
+        if (head.PatchesEnd > 0 || head.Length > BaseBytesMax || !IsWithinLimits(batch, batch.Replies.Length + head.Length)) return false;
         var page = head.Base;
         var pageHash = store.HashOf(page);
         return store.Settled.TryFindPart(commit, hash, pageHash, out var found) && found.PageBytes == head.Length
-            && store.ReadWholeFromMemory(pageHash, found.Location, page, batch.SetBulk(index, head.Length)) == ValueReadOutcome.Copied;
+            && store.ReadWholeFromMemory(pageHash, found.Location, page, batch.Replies.SetBulk(index, head.Length))
+                == ValueReadOutcome.Copied;
     }
 
     private bool TryCall(CommandBatch batch, Lsn commit, long now, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes)
@@ -182,7 +183,7 @@ internal sealed class DirectReader(
         for (int i = 0; i < spaces.Length; i++)
         {
             if (batch[i].Kind == CommandKind.Get) continue;
-            if (!calls.TryRun(store, batch, i, spaces[i], hashes[i]) || !IsWithinLimits(batch, batch.ReplyLength)) return false;
+            if (!calls.TryRun(store, batch, i, spaces[i], hashes[i]) || !IsWithinLimits(batch, batch.Replies.Length)) return false;
         }
 
         return true;

@@ -29,7 +29,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         {
             for (int i = at; i < batch.Count; i++) batch.Replies[i] = default;
             if (_map.Is(_from, ShardLife.Serving)) batch.RefuseUnanswered(at, "TRYAGAIN this node does not know the new shards yet"u8);
-            else if (batch.IsExplicit) await RunNamedAsync(at).ConfigureAwait(false);
+            else if (batch.Attempt.IsExplicit) await RunNamedAsync(at).ConfigureAwait(false);
             else await RunStepsAsync(at).ConfigureAwait(false);
         }
         catch (Exception e)
@@ -56,7 +56,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
             at = end;
             // The connection writes these replies before it asks for more. It may also have to repeat a count first.
             if (at == batch.Count || !batch.Allowance.IsPresent) continue;
-            batch.DeferFrom(at);
+            batch.Deferral.Begin(at);
             return;
         }
     }
@@ -64,12 +64,13 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
     private bool IsAlone(int index) => batch[index].Kind switch
     {
         CommandKind.Count or CommandKind.FlushAll or CommandKind.Scan => true,
-        CommandKind.Call => batch.CallArguments(index).Is(0, "SCRIPT"u8) || IsRandomKey(index),
+        CommandKind.Call => batch.Arguments.CallArguments(index).Is(0, "SCRIPT"u8) || IsRandomKey(index),
         CommandKind.Transaction => CommandHome.Of(batch, index, _map, _from) == CommandHome.Several && CommandHome.IsCount(batch, index),
         _ => false,
     };
 
-    private bool IsRandomKey(int index) => batch[index].Kind == CommandKind.Call && batch.CallArguments(index).Is(0, "RANDOMKEY"u8);
+    private bool IsRandomKey(int index) =>
+        batch[index].Kind == CommandKind.Call && batch.Arguments.CallArguments(index).Is(0, "RANDOMKEY"u8);
 
     /// <summary>One batch for each shard. Shards have no order among each other.</summary>
     private async Task RunByKeyAsync(int at, int end)
@@ -81,7 +82,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
             int home = CommandHome.Of(batch, i, _map, _from);
             if (home == CommandHome.Several)
             {
-                batch.SetError(i, Parted);
+                batch.Replies.SetError(i, Parted);
                 continue;
             }
 
@@ -111,19 +112,19 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         int child = _map.ChildrenOf(_from).FirstOrDefault(one => home >= 0 && _map[one].Keys.Overlaps(_map[home].Keys), -1);
         if (at > 0 || child < 0)
         {
-            for (int i = at; i < batch.Count; i++) batch.SetError(i, at > 0 ? ShardErrors.SessionMoved : Parted);
+            for (int i = at; i < batch.Count; i++) batch.Replies.SetError(i, at > 0 ? ShardErrors.SessionMoved : Parted);
             return;
         }
 
         var part = NewBatch();
         for (int i = 0; i < batch.Count; i++) part.Arguments.AddCopy(batch, i);
         part.Session = null;
-        part.NameWrite(new NamedWrite(batch.Stamp.Id, batch.Stamp.Sequence));
+        part.Attempt.NameWrite(new NamedWrite(batch.Stamp.Id, batch.Stamp.Sequence));
         await SendAsync(child, part).ConfigureAwait(false);
         for (int i = 0; i < batch.Count; i++)
         {
             if (part.ReplyTo(i).Kind == ReplyKind.Error && part.ReplyBytes(i).SequenceEqual(ShardErrors.SessionOfParent))
-                batch.SetError(i, ShardErrors.SessionMoved);
+                batch.Replies.SetError(i, ShardErrors.SessionMoved);
             else batch.Replies.CopyReply(i, part, i);
         }
 
@@ -132,7 +133,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
 
     /// <summary>A page without keys. The client's next call finds that its shard serves no more, and goes on with the later ones.</summary>
     private void EndScan(int index) =>
-        BinaryPrimitives.WriteInt64LittleEndian(batch.SetBulk(index, sizeof(long)), ScanCursor.PositionStep);
+        BinaryPrimitives.WriteInt64LittleEndian(batch.Replies.SetBulk(index, sizeof(long)), ScanCursor.PositionStep);
 
     /// <summary>Counts are added. Of other replies it takes one that is not nil.</summary>
     private async Task RunEverywhereAsync(int index)
@@ -146,7 +147,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         if (command.Kind == CommandKind.FlushAll && !shards.All(shard =>
             databases.All(database => InheritedSlots(shard, database) == KeyRange.All.CommonSlots(_map[shard].Keys, database))))
         {
-            batch.SetError(index, "TRYAGAIN the shard has just been joined with another"u8);
+            batch.Replies.SetError(index, "TRYAGAIN the shard has just been joined with another"u8);
             return;
         }
 
@@ -155,7 +156,8 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         await Task.WhenAll(parts.Select(part => SendAsync(part.Key, part.Value))).ConfigureAwait(false);
         if (!TryFail(index, parts.Values))
         {
-            if (command.Kind == CommandKind.Count) batch.SetInteger(index, parts.Values.Sum(static part => part.ReplyTo(0).Integer));
+            if (command.Kind == CommandKind.Count)
+                batch.Replies.SetInteger(index, parts.Values.Sum(static part => part.ReplyTo(0).Integer));
             else batch.Replies.CopyReply(
                 index, parts.Values.MinBy(static part => part.ReplyBytes(0) is [(byte)'_', ..] or [_, (byte)'-', ..])!, 0);
         }
@@ -174,21 +176,21 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         foreach (var (_, places, keys, part) in groups)
         {
             foreach (int place in places) keys.Arguments.AddCopy(commands, place);
-            part.BeginTransaction(watches: 0, batch[index].IsWrite);
-            part.EndTransaction(keys);
+            part.Arguments.BeginTransaction(watches: 0, batch[index].IsWrite);
+            part.Arguments.EndTransaction(keys);
         }
 
         await Task.WhenAll(groups.Select(group => SendAsync(group.Shard, group.Part))).ConfigureAwait(false);
         bool hasFailed = TryFail(index, [.. groups.Select(static group => group.Part)]);
         foreach (var (_, places, keys, part) in groups)
         {
-            if (!hasFailed) keys.ReadReplies(part.ReplyBytes(0));
+            if (!hasFailed) keys.Codec.ReadReplies(part.ReplyBytes(0));
             for (int i = 0; !hasFailed && i < places.Length; i++) commands.Replies.CopyReply(places[i], keys, i);
             keys.Release();
             part.Release();
         }
 
-        if (!hasFailed) commands.WriteReplies(batch.Replies.SetArray(index, commands.EncodedRepliesBytes));
+        if (!hasFailed) commands.Codec.WriteReplies(batch.Replies.SetArray(index, commands.Codec.RepliesBytes));
         commands.Release();
     }
 
@@ -198,7 +200,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         if (parts.FirstOrDefault(static part => part.ReplyTo(0).Kind == ReplyKind.Error) is not { } failed) return false;
         if (batch[index].IsWrite
             && parts.Any(static part => part.ReplyTo(0).Kind != ReplyKind.Error || part.ReplyBytes(0).StartsWith("UNKNOWN "u8)))
-            batch.SetUnknown(index, failed.Shard, 0, 0);
+            batch.Replies.SetUnknown(index, failed.Shard, 0, 0);
         else batch.Replies.CopyReply(index, failed, 0);
         return true;
     }

@@ -92,7 +92,7 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
     internal static void ForgetRead(CommandBatch batch)
     {
         batch.Progress.ReadBy = null;
-        batch.ClearReplies();
+        batch.Replies.Clear();
     }
 
     /// <summary>For the actor, before it drains: a put from here on wakes it again.</summary>

@@ -19,7 +19,7 @@ internal sealed class WriteCombiners(ShardRouter router, TimeProvider time)
     public bool TrySubmit(int shard, CommandBatch batch)
     {
         if (WorkLoop.Current is not { } loop || batch.Policy != WritePolicy.Quorum) return false;
-        if (batch is not { Count: 1, IsExplicit: false, Trace: null, ArgumentBytes: <= ArgumentBytesMax }) return false;
+        if (batch is not { Count: 1, Attempt.IsExplicit: false, Trace: null, ArgumentBytes: <= ArgumentBytesMax }) return false;
         bool isCall = batch[0].Kind == CommandKind.Call;
         if (!isCall && (batch[0].Kind != CommandKind.Set || (batch[0].Flags & CommandFlags.ReturnOld) != 0)) return false;
         ref var place = ref _combiners[2 * shard + (isCall ? 1 : 0)];

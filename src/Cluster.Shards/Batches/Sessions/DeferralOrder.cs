@@ -16,22 +16,22 @@ internal sealed class DeferralOrder
         if (!_deferred.TryGetValue(key, out var earlier)) _deferred[key] = earlier = [];
         if (earlier.Count > 0 && MayHaveWritten(batch))
         {
-            foreach (var passed in earlier) passed.RefuseDeferred("TRYAGAIN the shard's leader changed before the command took effect"u8);
+            foreach (var passed in earlier) passed.Deferral.Refuse("TRYAGAIN the shard's leader changed before the command took effect"u8);
             earlier.Clear();
         }
 
-        if (earlier.Count > 0) batch.DeferFrom(0);
-        if (batch.HasDeferred) earlier.Add(batch);
+        if (earlier.Count > 0) batch.Deferral.Begin(0);
+        if (batch.Replies.HasDeferred) earlier.Add(batch);
     }
 
     private static bool MayHaveWritten(CommandBatch batch)
     {
-        for (int i = 0; i < batch.Count && !batch.IsDeferred(i); i++)
+        for (int i = 0; i < batch.Count && !batch.Replies.IsDeferred(i); i++)
         {
             bool isRefused = batch.ReplyTo(i).Kind == ReplyKind.Error && batch.ReplyBytes(i).StartsWith("TRYAGAIN "u8);
             if (batch[i].IsWrite && !isRefused) return true;
         }
 
-        return batch.IsExplicit;
+        return batch.Attempt.IsExplicit;
     }
 }

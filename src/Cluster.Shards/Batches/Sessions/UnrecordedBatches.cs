@@ -15,7 +15,8 @@ internal sealed class UnrecordedBatches
     /// <summary>The reply to a try names its place in this leader's line, so it is of no use to the next leader.</summary>
     public void NoteWaiting(CommandBatch batch)
     {
-        if (batch is { HasStamp: true, IsExplicit: false, Attempt.LastUnrecorded: >= 0, HasDeferred: false } && !batch.Arguments.IsTry(0))
+        if (batch is { Stamp.IsPresent: true, Attempt.IsExplicit: false, Attempt.LastUnrecorded: >= 0, Replies.HasDeferred: false }
+            && !batch.Arguments.IsTry(0))
             _batches[batch.Stamp] = batch;
     }
 

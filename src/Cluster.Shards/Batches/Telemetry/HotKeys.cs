@@ -42,7 +42,7 @@ internal sealed class HotKeys(TimeProvider time, Random random)
     public void NoteAll(CommandBatch batch)
     {
         int next = Math.Max(0, _skipped);
-        while (next < batch.Count) next += 1 + Sample(batch[next].Database, batch.FirstName(next));
+        while (next < batch.Count) next += 1 + Sample(batch[next].Database, batch.Arguments.FirstName(next));
         _skipped = next - batch.Count;
     }
 

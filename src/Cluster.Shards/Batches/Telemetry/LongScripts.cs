@@ -32,7 +32,7 @@ internal sealed class LongScripts
     /// <summary>Lists the only command of the batch while a worker runs it on those keys.</summary>
     internal void Add(Keyspace keys, CommandBatch batch)
     {
-        var arguments = batch[0].Kind == CommandKind.Call ? batch.CallArguments(0) : default;
+        var arguments = batch[0].Kind == CommandKind.Call ? batch.Arguments.CallArguments(0) : default;
         string[] command = new string[Math.Min(arguments.Count, ShownArgumentsMax)];
         for (int i = 0; i < command.Length; i++) command[i] = arguments.Text(i);
         ImmutableInterlocked.Update(ref _running, all => all.Add(new Entry(keys, Stopwatch.GetTimestamp(), command)));

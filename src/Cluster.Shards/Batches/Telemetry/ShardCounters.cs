@@ -56,7 +56,7 @@ internal sealed class ShardCounters
 
     internal void Evaluated(CommandBatch batch, int from, int end)
     {
-        while (end > from && batch.IsDeferred(end - 1)) end--; // they come again
+        while (end > from && batch.Replies.IsDeferred(end - 1)) end--; // they come again
         int writes = 0;
         for (int i = from; i < end && batch.HasWrite; i++) writes += batch[i].IsWrite ? 1 : 0;
         Volatile.Write(ref _writes, _writes + writes);

@@ -111,5 +111,5 @@ internal sealed class BlockedCall(ShardQueue queue, long timeoutMillis, BlockedC
     internal bool MarkWaiting() => !_isWaiting && (_isWaiting = true);
 
     /// <summary>The error if the client has lost the right to its command.</summary>
-    internal string? Refusal() => Batch![0].Kind == CommandKind.Call ? client?.RefusalOf(Batch.CallArguments(0)) : null;
+    internal string? Refusal() => Batch![0].Kind == CommandKind.Call ? client?.RefusalOf(Batch.Arguments.CallArguments(0)) : null;
 }

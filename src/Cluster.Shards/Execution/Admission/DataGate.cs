@@ -31,8 +31,8 @@ internal sealed class DataGate(ShardStore store, int shard, ShardShares shares)
     /// <summary>Writes of system keys are outside the bound. A script is judged while it runs.</summary>
     public static bool AddsData(CommandBatch batch, int index) => batch[index].Kind switch
     {
-        CommandKind.Call => DataCommands.Find(batch.CallArguments(index)[0]) is { AddsData: true },
-        CommandKind.SetMany => batch.Pairs(index) is var pairs && pairs.Next() && !SystemKeys.Contains(pairs.Key),
+        CommandKind.Call => DataCommands.Find(batch.Arguments.CallArguments(index)[0]) is { AddsData: true },
+        CommandKind.SetMany => batch.Arguments.Pairs(index) is var pairs && pairs.Next() && !SystemKeys.Contains(pairs.Key),
         var kind => MemoryRules.AddsData((KeyAction)kind) && !SystemKeys.Contains(batch.Key(index)),
     };
 

@@ -80,16 +80,16 @@ internal sealed class MoveGate
 
     /// <summary>A named write needs the horizon.</summary>
     public bool Holds(CommandBatch batch) =>
-        !(Serves || IsSealed) || (batch.IsExplicit && BornIn > 0 && Mark is null) || (HoldsWrites && batch.HasWrite);
+        !(Serves || IsSealed) || (batch.Attempt.IsExplicit && BornIn > 0 && Mark is null) || (HoldsWrites && batch.HasWrite);
 
     /// <summary>Answers a named write whose session is older than this shard, or began after its seal.</summary>
     public bool TryAnswerNamed(CommandBatch batch)
     {
-        if (!batch.IsExplicit) return false;
+        if (!batch.Attempt.IsExplicit) return false;
         long birth = SessionId.BirthOf(batch.Stamp.Id);
         if (BornIn > 0 && birth <= Mark!.Value.Horizon)
         {
-            for (int i = 0; i < batch.Count; i++) batch.SetError(i, ShardErrors.SessionOfParent);
+            for (int i = 0; i < batch.Count; i++) batch.Replies.SetError(i, ShardErrors.SessionOfParent);
             return true;
         }
 

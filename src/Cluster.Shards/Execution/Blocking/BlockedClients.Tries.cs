@@ -69,7 +69,7 @@ internal sealed partial class BlockedClients
         {
             // A leader that has evaluated the try has removed the waiter itself.
             bool mayBeRegistered = batch.ReplyTo(0).Kind == ReplyKind.Error;
-            call.Batch!.AdoptReplies(batch);
+            call.Batch!.Deferral.AdoptReplies(batch);
             batch.Release();
             Finish(call, mayBeRegistered);
             return;
@@ -91,7 +91,7 @@ internal sealed partial class BlockedClients
         int home = CommandHome.Of(client, 0, services.Router.Map, shard);
         if (home == shard || home == CommandHome.Several)
         {
-            moved.SetError(0, home == shard ? ShardErrors.BeingMoved : Rerouting.Parted);
+            moved.Replies.SetError(0, home == shard ? ShardErrors.BeingMoved : Rerouting.Parted);
             return false;
         }
 
@@ -108,7 +108,7 @@ internal sealed partial class BlockedClients
         if (batch.ReplyBytes(0)[WaitReply.Bytes..] is { IsEmpty: false } replacements)
         {
             var replaced = CommandBatch.Rent();
-            replaced.AddCall(WaitRequest.Replace(batch.CallArguments(0), replacements), writes: false, protocol: 2);
+            replaced.Arguments.AddCall(WaitRequest.Replace(batch.Arguments.CallArguments(0), replacements), writes: false, protocol: 2);
             call.Replaced = replaced.Value(0).ToArray();
             replaced.Release();
         }
@@ -124,7 +124,7 @@ internal sealed partial class BlockedClients
     {
         if (batch.ReplyTo(0).Kind != ReplyKind.Error) return false;
         if (!IsUnknown(batch)) return batch.ReplyBytes(0).StartsWith("TRYAGAIN "u8) || batch.ReplyBytes(0).StartsWith("CLUSTERDOWN "u8);
-        return batch.HasStamp && _clock.Now - batch.Progress.SubmittedAt >= services.Settings.WriteTimeout.TotalMicroseconds;
+        return batch.Stamp.IsPresent && _clock.Now - batch.Progress.SubmittedAt >= services.Settings.WriteTimeout.TotalMicroseconds;
     }
 
     /// <summary>The call's time is up, or it was ended.</summary>
@@ -146,11 +146,12 @@ internal sealed partial class BlockedClients
     private bool Conclude(BlockedCall call)
     {
         var batch = call.Batch!;
-        if (IsUnknown(call.Failed) || (NeedsLastTry(call) && call.Failed is not null)) batch.AdoptReplies(call.Failed!);
+        if (IsUnknown(call.Failed) || (NeedsLastTry(call) && call.Failed is not null)) batch.Deferral.AdoptReplies(call.Failed!);
         else if (NeedsLastTry(call)) return false;
-        else if (call.EndedBy == WaitEnd.Error) batch.SetError(0, "UNBLOCKED client unblocked via CLIENT UNBLOCK"u8);
-        else if (call.EndedBy == WaitEnd.ClientGone) batch.SetError(0, "UNBLOCKED the client has closed its side of the connection"u8);
-        else if (call.EndedBy == WaitEnd.NodeStops) batch.SetError(0, ShardErrors.Stopping);
+        else if (call.EndedBy == WaitEnd.Error) batch.Replies.SetError(0, "UNBLOCKED client unblocked via CLIENT UNBLOCK"u8);
+        else if (call.EndedBy == WaitEnd.ClientGone)
+            batch.Replies.SetError(0, "UNBLOCKED the client has closed its side of the connection"u8);
+        else if (call.EndedBy == WaitEnd.NodeStops) batch.Replies.SetError(0, ShardErrors.Stopping);
         else batch.Replies.SetResp(0, (batch[0].Flags & CommandFlags.Resp3) != 0 ? "_\r\n"u8 : "*-1\r\n"u8, hasWritten: false);
         Finish(call, mayBeRegistered: true);
         return true;
@@ -160,8 +161,8 @@ internal sealed partial class BlockedClients
     private bool TryRefuse(BlockedCall call)
     {
         if (call.Refusal() is not { } error) return false;
-        if (IsUnknown(call.Failed)) call.Batch!.AdoptReplies(call.Failed!);
-        else call.Batch!.SetError(0, Encoding.Latin1.GetBytes(error));
+        if (IsUnknown(call.Failed)) call.Batch!.Deferral.AdoptReplies(call.Failed!);
+        else call.Batch!.Replies.SetError(0, Encoding.Latin1.GetBytes(error));
         Finish(call, mayBeRegistered: true);
         return true;
     }

@@ -156,9 +156,9 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
 
             // WAIT has no keys, and asks about the replicas of this shard.
             bool hasKeys = batch[0].Kind == CommandKind.Call;
-            if (isUnknown) batch.AdoptReplies(call.Failed!);
-            else if (!hasKeys) batch.SetError(0, ShardErrors.Stopping);
-            else if (home == CommandHome.Several) batch.SetError(0, Rerouting.Parted);
+            if (isUnknown) batch.Deferral.AdoptReplies(call.Failed!);
+            else if (!hasKeys) batch.Replies.SetError(0, ShardErrors.Stopping);
+            else if (home == CommandHome.Several) batch.Replies.SetError(0, Rerouting.Parted);
             call.Failed?.Release();
             call.Failed = null;
             if (isUnknown || !hasKeys || home == CommandHome.Several)
@@ -182,8 +182,8 @@ internal sealed partial class BlockedClients(int shard, ShardServices services, 
                 continue;
             }
 
-            if (IsUnknown(call.Failed)) call.Batch!.AdoptReplies(call.Failed!);
-            else call.Batch!.SetError(0, ShardErrors.Stopping);
+            if (IsUnknown(call.Failed)) call.Batch!.Deferral.AdoptReplies(call.Failed!);
+            else call.Batch!.Replies.SetError(0, ShardErrors.Stopping);
             Finish(call, mayBeRegistered: true);
         }
 

@@ -105,7 +105,7 @@ internal sealed partial class WaitLines : IWaitOrder
     {
         var node = NodeOf(OriginOf(batch));
         if (batch[0].Kind == CommandKind.CountReplicas) return CountReplicas(batch, node);
-        batch.SetInteger(0, node.Epoch);
+        batch.Replies.SetInteger(0, node.Epoch);
         return ReplyDependency.Look(Lsn.None);
     }
 
@@ -125,7 +125,7 @@ internal sealed partial class WaitLines : IWaitOrder
         _lastTicket = Math.Max(_lastTicket + 1, Math.Max(_trying.Ticket, clock.Now));
         var waiter = new Waiter(node, _trying.Id, _trying.Ticket == 0 ? _lastTicket : _trying.Ticket) { Count = count };
         node.Waiters[_trying.Id] = waiter;
-        var arguments = WaitRequest.Replace(batch.CallArguments(0), batch.ReplyBytes(0)[WaitReply.Bytes..]);
+        var arguments = WaitRequest.Replace(batch.Arguments.CallArguments(0), batch.ReplyBytes(0)[WaitReply.Bytes..]);
         var interest = reply.Kind == WaitKind.Group ? context.Store.HashOf(arguments[reply.Group]) : default;
         for (int key = reply.FirstKey; key < reply.FirstKey + reply.Keys; key++)
         {
@@ -148,8 +148,8 @@ internal sealed partial class WaitLines : IWaitOrder
         bool mayBeLost = wroteInTerm != 0 && wroteInTerm != context.Leadership.Term.Value;
         int count = mayBeLost ? 0 : ReplicasWith(lsn);
         Leave(node.Id, id);
-        if (mayBeLost || count >= wanted || (batch[0].Flags & CommandFlags.LastTry) != 0) batch.SetInteger(0, count);
-        else if (_places >= PlacesMax) batch.SetError(0, TooManyWaiters);
+        if (mayBeLost || count >= wanted || (batch[0].Flags & CommandFlags.LastTry) != 0) batch.Replies.SetInteger(0, count);
+        else if (_places >= PlacesMax) batch.Replies.SetError(0, TooManyWaiters);
         else
         {
             int replicas = (int)Math.Min(wanted, WritePolicy.CountMax);
@@ -157,7 +157,7 @@ internal sealed partial class WaitLines : IWaitOrder
                 _replicaLines[replicas] = line = new WaitLine(default, new LineName(WaitKind.Replicas, default, default), replicas);
             Join(node.Waiters[id] = new Waiter(node, id, lsn), line);
             new WaitReply(lsn, node.Epoch, IsInconclusive: true, WaitKind.Replicas, default, 0, 0, 0)
-                .WriteTo(batch.SetBulk(0, WaitReply.Bytes));
+                .WriteTo(batch.Replies.SetBulk(0, WaitReply.Bytes));
             return ReplyDependency.None;
         }
 

@@ -17,7 +17,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
     /// <summary>A value gets its error after this many steps of a repair have not brought it back.</summary>
     private const int WaitsMax = 4;
 
-    private readonly CommandBatch _standIn = batch.LendReplies();
+    private readonly CommandBatch _standIn = BatchReplies.Lend(batch);
     private Func<bool>? _scansMustEnd;
     private int _settled;
     private long _steps = ScanReader.BatchStepsMax;
@@ -76,7 +76,7 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
         if (Failure is not null) Refuse(Failure is OutOfMemoryException ? ShardErrors.ReadersBusy : ShardErrors.Failed);
         else if (Damage is not null) Refuse(ShardErrors.ReadersBusy);
         ColdValue.Release(values);
-        batch.ReclaimReplies(_standIn);
+        batch.Replies.Reclaim(_standIn);
     }
 
     /// <summary>The batch continues without any reply. The worker stops at the next value or key.</summary>
@@ -95,10 +95,10 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
         }
         catch (StorageException e) when (e.Notice is { } damage)
         {
-            if (_standIn.IsAnswered(value.Command)) _standIn.Replies.TakeBackBulk(value.Command);
+            if (_standIn.Replies.IsAnswered(value.Command)) _standIn.Replies.TakeBackBulk(value.Command);
             if (damage.Range != _awaited) (_awaited, _waits) = (damage.Range, 0);
             if (damage.Range is not null && _waits++ < WaitsMax) Damage = damage;
-            else _standIn.SetError(value.Command, ShardErrors.Damaged);
+            else _standIn.Replies.SetError(value.Command, ShardErrors.Damaged);
         }
 
         return Damage is null;
@@ -114,6 +114,6 @@ internal sealed class BatchRead(ShardStore store, CommandBatch batch, ColdValue[
 
     private void Refuse(ReadOnlySpan<byte> error)
     {
-        foreach (var value in values) _standIn.SetError(value.Command, error);
+        foreach (var value in values) _standIn.Replies.SetError(value.Command, error);
     }
 }

@@ -46,7 +46,7 @@ internal static class CommittedReader
                 cold.RemoveAt(cold.Count - 1);
             }
 
-            if (batch.Replies[i] is { Kind: ReplyKind.Bulk } bulk && bulk.Offset + bulk.Length == batch.ReplyLength)
+            if (batch.Replies[i] is { Kind: ReplyKind.Bulk } bulk && bulk.Offset + bulk.Length == batch.Replies.Length)
                 batch.Replies.TakeBackBulk(i);
             batch.Replies[index = i] = default;
         }
@@ -81,7 +81,7 @@ internal static class CommittedReader
         limiter.Begin(batch);
         for (int i = 0; i < batch.Count; i++)
         {
-            if (batch.IsAnswered(i) || !limiter.Admits(batch, i, heads)) continue;
+            if (batch.Replies.IsAnswered(i) || !limiter.Admits(batch, i, heads)) continue;
             bool isServed = true;
             switch (batch[i].Kind)
             {
@@ -101,16 +101,16 @@ internal static class CommittedReader
                     ScanReader.Begin(store, batch, i, cold ??= [], withPending: false, now);
                     break;
                 case CommandKind.Count:
-                    batch.SetInteger(i, store.CountIn(store.Databases.CommittedSpaceOf(batch[i].Database)));
+                    batch.Replies.SetInteger(i, store.CountIn(store.Databases.CommittedSpaceOf(batch[i].Database)));
                     break;
                 default:
-                    batch.SetError(i, "READONLY this connection reads from replicas"u8);
+                    batch.Replies.SetError(i, "READONLY this connection reads from replicas"u8);
                     break;
             }
 
             if (isServed) continue;
             if (cold is not null) ColdValue.Release(cold);
-            batch.ClearReplies();
+            batch.Replies.Clear();
             return false;
         }
 
@@ -121,8 +121,8 @@ internal static class CommittedReader
     /// <summary>The reply of a read whose key has no value.</summary>
     private static void SetAbsent(CommandBatch batch, int index)
     {
-        if (batch[index].Kind == CommandKind.GetRange) batch.SetBulk(index, default(ReadOnlySpan<byte>));
-        else batch.SetNil(index);
+        if (batch[index].Kind == CommandKind.GetRange) batch.Replies.SetBulk(index, default(ReadOnlySpan<byte>));
+        else batch.Replies.SetNil(index);
     }
 
     /// <summary>
@@ -149,7 +149,7 @@ internal static class CommittedReader
         if (batch[index].Kind == CommandKind.GetRange) (offset, length) = batch.Arguments.RequestAt(index).RangeIn(length);
         try
         {
-            to = batch.SetBulk(index, length);
+            to = batch.Replies.SetBulk(index, length);
             return true;
         }
         catch (OutOfMemoryException)

@@ -20,7 +20,7 @@ internal static class ReadAhead
         for (int i = from; i < batch.Count; i++)
         {
             bool isRead = inTransaction && batch[i].Kind is CommandKind.Get or CommandKind.GetRange;
-            if (batch.IsAnswered(i) || !(isRead || CommandKinds.NeedsValue(batch[i].Kind, batch[i].Flags))) continue;
+            if (batch.Replies.IsAnswered(i) || !(isRead || CommandKinds.NeedsValue(batch[i].Kind, batch[i].Flags))) continue;
             if (!inTransaction && wanted?.Count >= ValuesMax) return false;
             var key = store.Databases.KeyOf(batch[i].Database, batch.Key(i));
             var lookup = store.Find(key);

@@ -21,7 +21,7 @@ internal static class ResumedReads
         long mark = ResumeMark.In(batch, 0);
         if (mark == 0 || (uint)mark == ChecksumOfPlaces(store, batch, 0) || IsUnchangedInLog(store, batch, (uint)(mark >> 32))) return true;
         for (int i = 0; i < batch.Count && batch[i].IsJoined; i++)
-            batch.SetError(i, "TRYAGAIN a key may have changed during this large MGET: ask for fewer keys"u8);
+            batch.Replies.SetError(i, "TRYAGAIN a key may have changed during this large MGET: ask for fewer keys"u8);
         return false;
     }
 

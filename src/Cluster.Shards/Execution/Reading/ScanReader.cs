@@ -52,11 +52,11 @@ internal static class ScanReader
             var header = reply.Range(0, 8);
             BinaryPrimitives.WriteUInt32LittleEndian(header, next);
             BinaryPrimitives.WriteInt32LittleEndian(header[4..], EpochOf(store));
-            batch.SetBulk(scan.Command, reply.Written);
+            batch.Replies.SetBulk(scan.Command, reply.Written);
         }
         else
         {
-            batch.SetError(scan.Command, mustEnd() ? ShardErrors.ScansBusy : tooCostly);
+            batch.Replies.SetError(scan.Command, mustEnd() ? ShardErrors.ScansBusy : tooCostly);
         }
 
         reply.Reset();

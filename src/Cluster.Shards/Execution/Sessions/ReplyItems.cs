@@ -121,18 +121,18 @@ internal static class ReplyItems
         switch (kind)
         {
             case ItemKind.Ok:
-                batch.SetOk(index);
+                batch.Replies.SetOk(index);
                 return true;
             case ItemKind.Nil:
-                batch.SetNil(index);
+                batch.Replies.SetNil(index);
                 return true;
             case ItemKind.Integer when TryReadVarint(ref items, out ulong zigzag):
-                batch.SetInteger(index, (long)(zigzag >> 1) ^ -(long)(zigzag & 1));
+                batch.Replies.SetInteger(index, (long)(zigzag >> 1) ^ -(long)(zigzag & 1));
                 return true;
             case ItemKind.Bulk or ItemKind.Error or ItemKind.Array or ItemKind.Resp
                 when TryReadVarint(ref items, out ulong length) && length <= (ulong)items.Length:
                 var bytes = items[..(int)length];
-                if (kind == ItemKind.Bulk) batch.SetBulk(index, bytes);
+                if (kind == ItemKind.Bulk) batch.Replies.SetBulk(index, bytes);
                 else if (kind == ItemKind.Error) batch.Replies.SetDataError(index, bytes);
                 else if (kind == ItemKind.Resp) batch.Replies.SetResp(index, bytes, hasWritten: true);
                 else bytes.CopyTo(batch.Replies.SetArray(index, bytes.Length));

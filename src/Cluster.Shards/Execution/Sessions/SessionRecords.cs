@@ -61,7 +61,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         }
 
         dependency = dependency.And(ReplyDependency.Look(store.LastLsn));
-        switch (sessions.Judge(batch.Stamp, mayLeaveOut: !batch.IsExplicit, out var lsn, out var reply, out bool isKept))
+        switch (sessions.Judge(batch.Stamp, mayLeaveOut: !batch.Attempt.IsExplicit, out var lsn, out var reply, out bool isKept))
         {
             case SessionVerdict.Append:
                 return 0;
@@ -85,7 +85,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     /// <param name="keys">See <see cref="MoveRepliesToPage"/>.</param>
     public SessionWrite Write(CommandBatch batch, int index, StagedKeys? keys = null)
     {
-        if (!batch.HasStamp) return default;
+        if (!batch.Stamp.IsPresent) return default;
         if (!Unrecorded.IsEmpty && !batch.Attempt.HasRecord) RecordEarlier(batch.Stamp);
         _stamped = index;
         EncodeReplies(batch, index);
@@ -96,7 +96,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     /// <summary>The command's record is in the log.</summary>
     public void NoteRecord(CommandBatch batch, int index, Lsn lsn)
     {
-        if (!batch.HasStamp) return;
+        if (!batch.Stamp.IsPresent) return;
         Invariant.Check(_stamped == index, "R11: every record of a session's write is stamped");
         _stamped = -1;
         batch.Attempt.RecordedThrough = index;
@@ -112,7 +112,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     {
         if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
         // A batch that has not started is checked as a whole by Resume.
-        if (from == 0 || !batch.HasStamp) return false;
+        if (from == 0 || !batch.Stamp.IsPresent) return false;
         long highest = store.Sessions.HighestOf(batch.Stamp.Id);
         if (highest < batch.Stamp.Sequence) return !batch.Attempt.NewestRecord.IsNone;
         return highest > batch.Stamp.Sequence
@@ -142,7 +142,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         }
 
         for (int i = batch.Attempt.RecordedThrough + 1; i <= last; i++)
-            if (batch[i].IsWrite) batch.SetError(i, ShardErrors.Of(result.Refusal));
+            if (batch[i].IsWrite) batch.Replies.SetError(i, ShardErrors.Of(result.Refusal));
         return ReplyDependency.None;
     }
 
@@ -179,7 +179,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
             before = i;
         }
 
-        if (batch.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
+        if (batch.Attempt.IsExplicit && through == batch.Count - 1) ReplyItems.WriteEnd(_items, batch.ReplyTo(through));
     }
 
     private int Repeat(CommandBatch batch, Lsn lsn, ReadOnlySpan<byte> items, bool isKept, bool isNewest)
@@ -188,7 +188,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         batch.Attempt.RecordedBytes = items.Length;
         if (!isKept || !TryTakeReplies(ref items, batch, ref last) || !ReplyItems.Fits(items, batch, last))
         {
-            if (batch.IsExplicit) SetApplied(batch, lsn);
+            if (batch.Attempt.IsExplicit) SetApplied(batch, lsn);
             else SetUnknown(batch, lsn);
             return batch.Count;
         }
@@ -196,7 +196,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         batch.Attempt.RecordedThrough = last;
         batch.Attempt.NewestRecord = lsn;
         for (int i = 0; i < last; i++)
-            if (!batch.IsAnswered(i)) batch.SetError(i, ShardErrors.LeaderChanged);
+            if (!batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, ShardErrors.LeaderChanged);
         if (isNewest) return last + 1;
         SetDefinite(batch, last + 1, ShardErrors.LeaderChanged);
         return batch.Count;
@@ -246,16 +246,16 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private static void SetDefinite(CommandBatch batch, int from, ReadOnlySpan<byte> error)
     {
         for (int i = from; i < batch.Count; i++)
-            if (!batch.IsAnswered(i)) batch.SetError(i, error);
+            if (!batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, error);
     }
 
     private void SetUnknown(CommandBatch batch, Lsn lsn)
     {
-        batch.ClearReplies();
+        batch.Replies.Clear();
         for (int i = 0; i < batch.Count; i++)
         {
-            if (batch[i].IsWrite) batch.SetUnknown(i, batch.Shard, _term.Value, lsn.Value);
-            else batch.SetError(i, ShardErrors.LeaderChanged);
+            if (batch[i].IsWrite) batch.Replies.SetUnknown(i, batch.Shard, _term.Value, lsn.Value);
+            else batch.Replies.SetError(i, ShardErrors.LeaderChanged);
         }
     }
 
@@ -264,7 +264,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         Span<byte> text = stackalloc byte[192];
         Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"APPLIED this sequence was applied before, "
             + $"shard={batch.Shard} lsn={lsn.Value}; its reply was too long to be kept, or it was a different command", out int length);
-        batch.ClearReplies();
+        batch.Replies.Clear();
         SetDefinite(batch, 0, text[..length]);
     }
 
@@ -286,7 +286,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
         // The client repeats a named write whenever it likes, so that reply must not depend on old values.
-        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, keys?.Writes, !batch.IsExplicit && TryQuote(keys)))
+        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, keys?.Writes, !batch.Attempt.IsExplicit && TryQuote(keys)))
         {
             EncodeReplies(batch, index);
             return;

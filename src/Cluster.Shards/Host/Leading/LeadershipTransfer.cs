@@ -48,7 +48,7 @@ internal sealed class LeadershipTransfer(
     {
         if (target == context.Self)
         {
-            batch.SetOk(0);
+            batch.Replies.SetOk(0);
             batch.Complete();
             return;
         }
@@ -157,8 +157,8 @@ internal sealed class LeadershipTransfer(
     {
         foreach (var (batch, target) in _commands)
         {
-            if (leader == target) batch.SetOk(0);
-            else batch.SetError(0, ShardErrors.TransferElsewhere);
+            if (leader == target) batch.Replies.SetOk(0);
+            else batch.Replies.SetError(0, ShardErrors.TransferElsewhere);
             batch.Complete();
         }
 

@@ -21,8 +21,8 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
         if (verdict != MembershipVerdict.Started)
         {
             // Repeating the command after a lost reply must succeed.
-            if (verdict == MembershipVerdict.AlreadySo || (!adds && verdict == MembershipVerdict.NotAMember)) batch.SetOk(0);
-            else batch.SetError(0, ErrorFor(verdict));
+            if (verdict == MembershipVerdict.AlreadySo || (!adds && verdict == MembershipVerdict.NotAMember)) batch.Replies.SetOk(0);
+            else batch.Replies.SetError(0, ErrorFor(verdict));
             batch.Complete();
             return;
         }
@@ -39,7 +39,7 @@ internal sealed class Membership(ReplicaContext context, WaitingBatches waiting,
         context.Logger.Info("{Change} {Node} on request, with the configuration at LSN {Lsn}",
             adds ? "adding" : "removing", node, lsn.Value);
         batch.Arguments[0].AppendedLsn = lsn.Value;
-        batch.SetOk(0);
+        batch.Replies.SetOk(0);
         waiting.Add(batch, ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum));
     }
 

@@ -70,7 +70,7 @@ internal sealed class FieldSweep(ShardStore store, HybridClock clock, ShardQueue
             _command.Add(FieldTimers.Sweep.NameBytes);
             _command.Add(PageKey.OfHash(timer.Hash).Span);
             _command.Add(bytes);
-            batch.AddCall(_command.Arguments, writes: false, protocol: 2);
+            batch.Arguments.AddCall(_command.Arguments, writes: false, protocol: 2);
         }
 
         (batch.Owner, _isUnderWay) = (this, true);

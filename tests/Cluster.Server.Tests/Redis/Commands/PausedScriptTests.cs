@@ -42,7 +42,7 @@ public sealed class PausedScriptTests : NodeClients
         shards.AnswerOldest(0);
         client.Services.Pause.Tick(client.Services.Clients);
         Assert.True(await shards.ArrivedAsync());
-        Assert.Equal("FUNCTION", shards.Held(0).CallArguments(0).Text(0));
+        Assert.Equal("FUNCTION", shards.Held(0).Arguments.CallArguments(0).Text(0));
         client.Services.Pause.End(client.Services.Clients);
         shards.LetGo(0);
     }

@@ -125,15 +125,15 @@ public class LargeReplyTests
         var received = CommandBatch.Rent();
         sent.Add(CommandKind.Get, "k"u8);
         sent.Allowance = ReplyAllowance.Of(8191, 1 << 20);
-        byte[] commands = new byte[sent.EncodedCommandsBytes];
-        sent.WriteCommands(commands);
-        received.ReadCommands(commands);
+        byte[] commands = new byte[sent.Codec.CommandsBytes];
+        sent.Codec.WriteCommands(commands);
+        received.Codec.ReadCommands(commands);
         Assert.Equal((8191, 1 << 20), (received.Allowance.Chain, received.Allowance.Bytes));
-        received.DeferFrom(0);
-        byte[] replies = new byte[received.EncodedRepliesBytes];
-        received.WriteReplies(replies);
-        sent.ReadReplies(replies);
-        Assert.True(sent.HasDeferred);
+        received.Deferral.Begin(0);
+        byte[] replies = new byte[received.Codec.RepliesBytes];
+        received.Codec.WriteReplies(replies);
+        sent.Codec.ReadReplies(replies);
+        Assert.True(sent.Replies.HasDeferred);
     }
 
     private static void AddStep(Random random, Dictionary<string, string> model, StringBuilder commands, List<Func<string>> expected)

@@ -93,13 +93,13 @@ public abstract class ForwardStreamFixture
             if (verdict == ForwardVerdict.Accept)
             {
                 var there = CommandBatch.Rent();
-                var bytes = new byte[request.Batch.EncodedCommandsBytes];
-                request.Batch.WriteCommands(bytes);
-                there.ReadCommands(bytes);
+                var bytes = new byte[request.Batch.Codec.CommandsBytes];
+                request.Batch.Codec.WriteCommands(bytes);
+                there.Codec.ReadCommands(bytes);
                 if (there.HasWrite) Applied.Add(Encoding.ASCII.GetString(there.Key(0)));
-                for (int i = 0; i < there.Count; i++) there.SetOk(i);
-                bytes = new byte[there.EncodedRepliesBytes];
-                there.WriteReplies(bytes);
+                for (int i = 0; i < there.Count; i++) there.Replies.SetOk(i);
+                bytes = new byte[there.Codec.RepliesBytes];
+                there.Codec.WriteReplies(bytes);
                 Sender.Receive(
                     to, new ForwardReply(request.Stream, request.Number, ForwardOutcome.Answered, request.Term, to, null, bytes), now: 0);
             }
@@ -115,9 +115,9 @@ public abstract class ForwardStreamFixture
     {
         var request = (ForwardRequest)message;
         var batch = CommandBatch.Rent();
-        var bytes = new byte[request.Batch.EncodedCommandsBytes];
-        request.Batch.WriteCommands(bytes);
-        batch.ReadCommands(bytes);
+        var bytes = new byte[request.Batch.Codec.CommandsBytes];
+        request.Batch.Codec.WriteCommands(bytes);
+        batch.Codec.ReadCommands(bytes);
         return new ForwardRequest(request.Stream, request.Number, request.Term, batch);
     }
 

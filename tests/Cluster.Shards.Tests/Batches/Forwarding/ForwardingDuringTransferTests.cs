@@ -79,9 +79,9 @@ public sealed class ForwardingDuringTransferTests : ForwardStreamFixture
         Leads(Other, 2);
         Assert.Empty(Link.Sent);
 
-        accepted.Batch.SetBulk(0, "first reply"u8);
-        var replies = new byte[accepted.Batch.EncodedRepliesBytes];
-        accepted.Batch.WriteReplies(replies);
+        accepted.Batch.Replies.SetBulk(0, "first reply"u8);
+        var replies = new byte[accepted.Batch.Codec.RepliesBytes];
+        accepted.Batch.Codec.WriteReplies(replies);
         var answer = new ForwardReply(accepted.Stream, accepted.Number, ForwardOutcome.Answered, 1, Leader, null, replies);
         Sender.Receive(Leader, answer, now: 0);
         DeliverAll();

@@ -135,7 +135,7 @@ public sealed class CombinedWriteTests : ShardTestKit
     {
         var router = ServedRouter();
         var combined = Assert.Single(TwoWrites(router));
-        combined.DeferFrom(1);
+        combined.Deferral.Begin(1);
         combined.Reject("ERR"u8);
         Assert.True(router.QueueOf(0).TryTake(out var deferred));
         Assert.IsType<TestClient>(deferred.Owner);

@@ -53,8 +53,8 @@ public sealed class CongestionTests : ShardTestKit
         trigger.Add(CommandKind.Count);
         trigger.Owner = new Callback(() => replies.SetResult(Task.WhenAll(Enumerable.Range(0, 16).Select(_ => client.One(0, batch =>
         {
-            batch.AddSetMany();
-            for (int i = 0; i < 20_000; i++) batch.AddPair(BitConverter.GetBytes(i), "v"u8);
+            batch.Arguments.AddSetMany();
+            for (int i = 0; i < 20_000; i++) batch.Arguments.AddPair(BitConverter.GetBytes(i), "v"u8);
         })))));
         Assert.True(node.Router.QueueOf(0).Submit(trigger));
 

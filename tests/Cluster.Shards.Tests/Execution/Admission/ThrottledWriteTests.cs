@@ -40,7 +40,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
         Scheduler.Advance(Now + 2_600_000);
         Commit();
         Assert.Equal(2001, batch.ReplyTo(0).Integer);
-        Assert.True(batch.IsDeferred(1));
+        Assert.True(batch.Replies.IsDeferred(1));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
         Commit();
 
         Assert.Equal(1, retries[0].ReplyTo(0).Integer);
-        Assert.Equal([false, true, true], retries.Select(retry => retry.HasDeferred));
+        Assert.Equal([false, true, true], retries.Select(retry => retry.Replies.HasDeferred));
         Assert.Equal(last, Store.LastLsn);
 
         CommandBatch Append(int sequence, bool isRetry)

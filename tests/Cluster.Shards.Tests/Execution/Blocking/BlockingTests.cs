@@ -296,7 +296,7 @@ public sealed class BlockingTests : ShardTestKit
     {
         var list = new ArgumentList();
         foreach (string argument in command.Split(' ')) list.Add(TestClient.Bytes(argument));
-        batch.AddCall(list.Arguments, writes: true, protocol: 2);
+        batch.Arguments.AddCall(list.Arguments, writes: true, protocol: 2);
     }
 
     private async Task<Waiting> Block(TestShardNode node, string command, long millis = 0)

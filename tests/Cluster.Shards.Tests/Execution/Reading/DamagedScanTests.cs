@@ -24,7 +24,7 @@ public sealed class DamagedScanTests : ShardTestKit
 
         await AwaitAssertAsync(async () => Assert.StartsWith("MISCONF", await client.Get(0, "<keylost>")), Patience);
 
-        string listed = await client.One(0, batch => batch.AddScan(default, 1000, default));
+        string listed = await client.One(0, batch => batch.Arguments.AddScan(default, 1000, default));
         Assert.Equal("<keyfiller><keylost>", PipelineModel.KeysOf(listed));
     }
 }

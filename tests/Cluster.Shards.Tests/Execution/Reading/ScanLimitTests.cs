@@ -18,8 +18,8 @@ public sealed class ScanLimitTests : ShardTestKit
 
         string[] replies = await client.Submit(0, batch =>
         {
-            batch.AddScan(default, 10, pattern);
-            batch.AddScan(default, 10, pattern);
+            batch.Arguments.AddScan(default, 10, pattern);
+            batch.Arguments.AddScan(default, 10, pattern);
             batch.Add(CommandKind.Count);
         });
 
@@ -37,7 +37,7 @@ public sealed class ScanLimitTests : ShardTestKit
         await ReadBeforeWriteTests.Prepare(node.Client());
         using var gate = new ReadBeforeWriteTests.Gate(node.Workers, scans: true);
         var scan = new TestClient(node.Router) { ReadOnly = readOnly, Session = new ConnectionSession() }
-            .One(0, batch => batch.AddScan(default, 10, default));
+            .One(0, batch => batch.Arguments.AddScan(default, 10, default));
 
         Assert.Equal("100", await node.Client().Get(0, "n0"));
         await node.StopActor();

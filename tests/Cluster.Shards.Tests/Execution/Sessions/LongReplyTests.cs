@@ -24,8 +24,8 @@ public sealed class LongReplyTests : PartTestKit
         ["MSET after a write without a record"] = b =>
         {
             b.Add(CommandKind.Set, "long"u8, "new"u8, CommandFlags.ReturnOld | CommandFlags.IfAbsent);
-            b.AddSetMany();
-            b.AddPair("other"u8, "v"u8);
+            b.Arguments.AddSetMany();
+            b.Arguments.AddPair("other"u8, "v"u8);
         },
     };
 

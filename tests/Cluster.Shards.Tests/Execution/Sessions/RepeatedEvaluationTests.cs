@@ -140,8 +140,8 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
     {
         var nested = Batch(commands: 1);
         var batch = CommandBatch.Rent();
-        batch.BeginTransaction(0, writes: true);
-        batch.EndTransaction(nested);
+        batch.Arguments.BeginTransaction(0, writes: true);
+        batch.Arguments.EndTransaction(nested);
         Evaluate(batch, 0);
         Assert.Equal("ERR the transaction is malformed", System.Text.Encoding.ASCII.GetString(batch.ReplyBytes(0)));
         Assert.Equal(Lsn.None, _store.LastLsn);
@@ -151,7 +151,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
     public void The_expiry_of_a_watched_key_aborts_the_transaction()
     {
         var client = CommandBatch.Rent();
-        client.AddWithNumber(CommandKind.Set, "lock"u8, -20_000, "mine"u8, CommandFlags.Expires);
+        client.Arguments.AddWithNumber(CommandKind.Set, "lock"u8, -20_000, "mine"u8, CommandFlags.Expires);
         client.Add(CommandKind.Watch, "lock"u8);
         Evaluate(client, 0);
         var token = WatchToken.Read(client.ReplyBytes(1));
@@ -178,7 +178,7 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
         long ExpireInAMinute()
         {
             var batch = CommandBatch.Rent();
-            batch.AddWithNumber(CommandKind.Expire, "key"u8, -Minute);
+            batch.Arguments.AddWithNumber(CommandKind.Expire, "key"u8, -Minute);
             Evaluate(batch, 0);
             return _store.Find("key"u8).ExpiresAt;
         }
@@ -207,7 +207,8 @@ public sealed class RepeatedEvaluationTests : IDisposable, IBatchOwner
         return batch;
     }
 
-    private static void Increment(CommandBatch batch, string key) => batch.AddWithNumber(CommandKind.Increment, TestClient.Bytes(key), 1);
+    private static void Increment(CommandBatch batch, string key) =>
+        batch.Arguments.AddWithNumber(CommandKind.Increment, TestClient.Bytes(key), 1);
 
     private sealed class NobodyListens : ILogListener
     {

@@ -51,8 +51,8 @@ public sealed class RepeatedWriteTests : ShardTestKit
 
         void Increment(CommandBatch batch)
         {
-            batch.AddWithNumber(CommandKind.Increment, "n"u8, 1);
-            if (cause == "client") batch.NameWrite(name);
+            batch.Arguments.AddWithNumber(CommandKind.Increment, "n"u8, 1);
+            if (cause == "client") batch.Attempt.NameWrite(name);
         }
     }
 
@@ -73,14 +73,14 @@ public sealed class RepeatedWriteTests : ShardTestKit
         await client.One(0, batch =>
         {
             batch.Add(first, TestClient.Bytes(key));
-            batch.NameWrite(name);
+            batch.Attempt.NameWrite(name);
         });
 
         string[] replies = await client.Submit(0, batch =>
         {
             batch.Add(CommandKind.Delete, "a"u8);
             batch.Add(CommandKind.Delete, "b"u8);
-            batch.NameWrite(name);
+            batch.Attempt.NameWrite(name);
         });
 
         Assert.Equal("kept", await client.Get(0, "b"));

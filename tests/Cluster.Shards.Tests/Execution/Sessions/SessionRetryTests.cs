@@ -48,11 +48,11 @@ public sealed class SessionRetryTests : ShardTestKit
 
         static void Add(CommandBatch batch, byte[] key)
         {
-            batch.AddWithNumber(CommandKind.Increment, key, 1);
+            batch.Arguments.AddWithNumber(CommandKind.Increment, key, 1);
             TestClient.AddTransaction(batch, b =>
             {
-                b.AddWithNumber(CommandKind.Increment, key, 1);
-                b.AddWithNumber(CommandKind.Increment, key, 1);
+                b.Arguments.AddWithNumber(CommandKind.Increment, key, 1);
+                b.Arguments.AddWithNumber(CommandKind.Increment, key, 1);
                 b.Add(CommandKind.Set, "x"u8, "1"u8);
             });
         }
@@ -70,24 +70,25 @@ public sealed class SessionRetryTests : ShardTestKit
             NamedWrite.TryReadId(TestClient.Bytes(NamedWrite.NewId(new(TimeProvider.System))), new(TimeProvider.System), out var session));
         var commands = new (string Reply, Action<CommandBatch> Add)[]
         {
-            ("5", b => b.AddWithNumber(CommandKind.Increment, "counter"u8, 5)),
+            ("5", b => b.Arguments.AddWithNumber(CommandKind.Increment, "counter"u8, 5)),
             ("6 nil OK ERR value is not an integer or out of range v", b => TestClient.AddTransaction(b, c =>
             {
-                c.AddWithNumber(CommandKind.Increment, "counter"u8, 1);
+                c.Arguments.AddWithNumber(CommandKind.Increment, "counter"u8, 1);
                 c.Add(CommandKind.Get, "k"u8);
                 c.Add(CommandKind.Set, "k"u8, "v"u8);
-                c.AddWithNumber(CommandKind.Increment, "k"u8, 1);
+                c.Arguments.AddWithNumber(CommandKind.Increment, "k"u8, 1);
                 c.Add(CommandKind.GetDelete, "k"u8);
             })),
             ("nil", b =>
-                TestClient.AddTransaction(b, c => c.AddWithNumber(CommandKind.Increment, "counter"u8, 1), ("counter", WatchToken.Unknown))),
+                TestClient.AddTransaction(
+                    b, c => c.Arguments.AddWithNumber(CommandKind.Increment, "counter"u8, 1), ("counter", WatchToken.Unknown))),
             ("6", b => TestClient.AddTransaction(b, c => c.Add(CommandKind.Get, "counter"u8), isWrite: true)),
-            ("ERR value is not an integer or out of range", b => b.AddWithNumber(CommandKind.Increment, "big"u8, 1)),
+            ("ERR value is not an integer or out of range", b => b.Arguments.AddWithNumber(CommandKind.Increment, "big"u8, 1)),
             ("2", b => b.Add(CommandKind.Append, "text"u8, "ab"u8)),
             ("ab", b => b.Add(CommandKind.Set, "text"u8, "c"u8, CommandFlags.ReturnOld)),
-            ("1", b => b.AddWithNumber(CommandKind.Expire, "text"u8, -3_600_000_000)),
+            ("1", b => b.Arguments.AddWithNumber(CommandKind.Expire, "text"u8, -3_600_000_000)),
             ("1", b => b.Add(CommandKind.Persist, "text"u8)),
-            ("4", b => b.AddWithNumber(CommandKind.SetRange, "text"u8, 3, "d"u8)),
+            ("4", b => b.Arguments.AddWithNumber(CommandKind.SetRange, "text"u8, 3, "d"u8)),
             ("c\0\0d", b => b.Add(CommandKind.GetExpire, "text"u8)),
             ("c\0\0d", b => b.Add(CommandKind.GetDelete, "text"u8)),
         };
@@ -114,7 +115,7 @@ public sealed class SessionRetryTests : ShardTestKit
                 string reply = await client.One(0, b =>
                 {
                     add(b);
-                    b.NameWrite(new NamedWrite(session, sequence));
+                    b.Attempt.NameWrite(new NamedWrite(session, sequence));
                 });
                 bool again = reply.StartsWith("UNKNOWN", StringComparison.Ordinal) || TestClient.IsRefusal(reply);
                 if (!again || DateTime.UtcNow > until) return reply;
@@ -161,9 +162,9 @@ public sealed class SessionRetryTests : ShardTestKit
             client.Session = new ConnectionSession();
             return client.Submit(0, b =>
             {
-                b.AddWithNumber(CommandKind.Increment, TestClient.Bytes(hot), 1);
-                b.AddWithNumber(CommandKind.Increment, TestClient.Bytes(cold), 1);
-                b.AddWithNumber(CommandKind.Increment, TestClient.Bytes(hot), 1);
+                b.Arguments.AddWithNumber(CommandKind.Increment, TestClient.Bytes(hot), 1);
+                b.Arguments.AddWithNumber(CommandKind.Increment, TestClient.Bytes(cold), 1);
+                b.Arguments.AddWithNumber(CommandKind.Increment, TestClient.Bytes(hot), 1);
             });
         }
     }

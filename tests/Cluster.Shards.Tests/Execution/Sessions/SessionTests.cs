@@ -100,7 +100,7 @@ public sealed class SessionTests : ShardTestKit
                 string reply = await client.One(0, b =>
                 {
                     b.Add(CommandKind.Set, TestClient.Bytes(key), TestClient.Bytes(value), flags);
-                    b.NameWrite(new NamedWrite(session, sequence));
+                    b.Attempt.NameWrite(new NamedWrite(session, sequence));
                 });
                 if (!reply.StartsWith("UNKNOWN", StringComparison.Ordinal) || DateTime.UtcNow > until) return reply;
             }
@@ -126,8 +126,8 @@ public sealed class SessionTests : ShardTestKit
 
         Task<string> Increment(long sequence) => client.One(0, b =>
         {
-            b.AddWithNumber(CommandKind.Increment, "n"u8, 1);
-            b.NameWrite(new NamedWrite(session, sequence));
+            b.Arguments.AddWithNumber(CommandKind.Increment, "n"u8, 1);
+            b.Attempt.NameWrite(new NamedWrite(session, sequence));
         });
     }
 
@@ -149,7 +149,7 @@ public sealed class SessionTests : ShardTestKit
         Task<string> Named(long sequence) => client.One(0, b =>
         {
             b.Add(CommandKind.Set, "k"u8, TestClient.Bytes($"{sequence}"));
-            b.NameWrite(new NamedWrite(session, sequence));
+            b.Attempt.NameWrite(new NamedWrite(session, sequence));
         });
     }
 }

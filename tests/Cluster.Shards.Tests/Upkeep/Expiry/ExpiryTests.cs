@@ -18,7 +18,7 @@ public sealed class ExpiryTests : ShardTestKit
         // The key expired in 1970. The next command must not see it, with or without a sweep.
         Assert.Equal(["OK", "nil", "0", "-2", "0"], await client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Set, "a"u8, 1, "old"u8, CommandFlags.Expires);
+            b.Arguments.AddWithNumber(CommandKind.Set, "a"u8, 1, "old"u8, CommandFlags.Expires);
             b.Add(CommandKind.Get, "a"u8);
             b.Add(CommandKind.Exists, "a"u8);
             b.Add(CommandKind.TimeToLive, "a"u8);
@@ -26,14 +26,14 @@ public sealed class ExpiryTests : ShardTestKit
         }));
         Assert.Equal(["OK", "OK", "new", "0"], await client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Set, "b"u8, 1, "old"u8, CommandFlags.Expires);
-            b.AddWithNumber(CommandKind.Set, "b"u8, -Hour, "new"u8, CommandFlags.IfAbsent | CommandFlags.Expires);
+            b.Arguments.AddWithNumber(CommandKind.Set, "b"u8, 1, "old"u8, CommandFlags.Expires);
+            b.Arguments.AddWithNumber(CommandKind.Set, "b"u8, -Hour, "new"u8, CommandFlags.IfAbsent | CommandFlags.Expires);
             b.Add(CommandKind.Get, "b"u8);
             b.Add(CommandKind.Delete, "a"u8);
         }));
         Assert.Equal(["OK", "nil"], await client.Submit(0, b =>
         {
-            b.AddWithNumber(CommandKind.Set, "c"u8, 1, "old"u8, CommandFlags.Expires);
+            b.Arguments.AddWithNumber(CommandKind.Set, "c"u8, 1, "old"u8, CommandFlags.Expires);
             b.Add(CommandKind.Set, "c"u8, "x"u8, CommandFlags.IfPresent);
         }));
     }
@@ -44,13 +44,13 @@ public sealed class ExpiryTests : ShardTestKit
         using var shards = new TestShards(Sys, nodes: 1);
         shards.StartAll();
         var client = shards.Nodes[0].Client();
-        Assert.Equal("OK", await client.One(0, b => b.AddWithNumber(CommandKind.Set, "a"u8, -Hour, "1"u8, CommandFlags.Expires)));
+        Assert.Equal("OK", await client.One(0, b => b.Arguments.AddWithNumber(CommandKind.Set, "a"u8, -Hour, "1"u8, CommandFlags.Expires)));
         Assert.InRange(long.Parse(await client.One(0, b => b.Add(CommandKind.TimeToLive, "a"u8))), 3_000_000, 3_600_000);
         Assert.Equal("1", await client.Get(0, "a"));
         Assert.Equal("OK", await client.Set(0, "a", "2"));
         Assert.Equal("-1", await client.One(0, b => b.Add(CommandKind.TimeToLive, "a"u8)));
         Assert.StartsWith("ERR", await client.One(0, b =>
-            b.AddWithNumber(CommandKind.Set, "a"u8, 0, "3"u8, CommandFlags.Expires)), StringComparison.Ordinal);
+            b.Arguments.AddWithNumber(CommandKind.Set, "a"u8, 0, "3"u8, CommandFlags.Expires)), StringComparison.Ordinal);
         Assert.Equal("2", await client.Get(0, "a"));
     }
 
@@ -62,7 +62,8 @@ public sealed class ExpiryTests : ShardTestKit
         var client = shards.Nodes[0].Client();
         byte[] filler = new byte[4 << 10];
         for (int i = 0; i < 60; i++)
-            await client.One(0, b => b.AddWithNumber(CommandKind.Set, TestClient.Bytes($"k{i}"), 1, filler, CommandFlags.Expires));
+            await client.One(
+                0, b => b.Arguments.AddWithNumber(CommandKind.Set, TestClient.Bytes($"k{i}"), 1, filler, CommandFlags.Expires));
         await client.SetUntilAcknowledged(0, "stays", "1");
 
         // Their names have left memory by now, for the first ones at least.
@@ -78,7 +79,7 @@ public sealed class ExpiryTests : ShardTestKit
         shards.StartAll();
         var client = shards.Nodes[0].Client();
         await client.SetUntilAcknowledged(0, "ready", "1");
-        await client.One(0, b => b.AddWithNumber(CommandKind.Set, "a"u8, 1, "old"u8, CommandFlags.Expires));
+        await client.One(0, b => b.Arguments.AddWithNumber(CommandKind.Set, "a"u8, 1, "old"u8, CommandFlags.Expires));
         await client.SetUntilAcknowledged(0, "mark", "1");
         foreach (var node in shards.Nodes)
         {

@@ -48,7 +48,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     private readonly LiveTopology _topology = new();
     private readonly PeerClient _peers = new();
     private readonly NodeSignals _signals = new();
-    private readonly NodeAddresses _addresses;
+    private readonly OwnAddresses _addresses;
     private readonly NodeTelemetry _telemetry;
 
     // The start creates these parts in this order. After a failed start, the later ones are null.
@@ -73,7 +73,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _output = output;
         _logs = logs;
         _log = _logs.CreateLogger("node");
-        _addresses = new NodeAddresses(_settings);
+        _addresses = new OwnAddresses(_settings);
         _telemetry = new NodeTelemetry(_health, _log);
     }
 

@@ -119,9 +119,9 @@ internal static class AdminRules
             return ($"ERR {node.Name} is being drained: run CLUSTER DRAIN {node.Name} CANCEL first", null);
         if (!adds && placement.Length == 1)
             return ($"ERR shard {shard} needs at least one replica: run CLUSTER ADDVOTER {shard} with another node first", null);
-        var moved = content.WithMoves(
-            [new PlacementMove(shard, adds ? placement.Add(node.Id) : placement.Remove(node.Id),
-                adds ? MoveReason.Grow : MoveReason.Shrink)])!;
+        var moved = content.WithRelocations(
+            [new Relocation(shard, adds ? placement.Add(node.Id) : placement.Remove(node.Id),
+                adds ? RelocationReason.Grow : RelocationReason.Shrink)])!;
         return ("", moved.IsPinned(shard) ? moved : moved.WithPinned(moved.Life!.Pinned.Add(shard)));
     }
 }

@@ -87,7 +87,7 @@ internal sealed partial record TopologyContent
             ? null
             : this with { Epoch = Epoch + 1, Life = (Life ?? MembershipHistory.Begin(this)).With(mark) };
 
-    public TopologyContent? WithMoves(ImmutableArray<PlacementMove> moves)
+    public TopologyContent? WithRelocations(ImmutableArray<Relocation> moves)
     {
         if (moves.IsEmpty) return null;
         var placements = Placements.ToBuilder();

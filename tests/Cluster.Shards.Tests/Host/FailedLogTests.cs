@@ -36,7 +36,7 @@ public sealed class FailedLogTests : PartTestKit
     [Fact]
     public void A_topology_proposal_gets_a_reply_when_the_log_has_just_failed()
     {
-        var meta = new MetaRequests(Node.Services.Hybrid, Node.Services.Config.Settings);
+        var meta = new MetaRequests(Node.Services.Hybrid, Node.Services.Settings);
         meta.Attach(Store, Core);
         meta.BeginLeading(Core.Term, Now);
         FailLog();
@@ -49,7 +49,7 @@ public sealed class FailedLogTests : PartTestKit
     [Fact]
     public void Batches_behind_a_large_write_go_to_the_next_leader_when_the_log_has_just_failed()
     {
-        var large = Batch(CommandKind.Set, "key"u8, new byte[Node.Services.Config.Settings.LargeBatchBytes]);
+        var large = Batch(CommandKind.Set, "key"u8, new byte[Node.Services.Settings.LargeBatchBytes]);
         large.Session = new ConnectionSession();
         var last = Batch(CommandKind.Get, "key"u8);
         Node.Services.Router.QueueOf(0).Attach(static () => { });

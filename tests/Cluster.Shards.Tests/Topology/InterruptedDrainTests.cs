@@ -127,9 +127,9 @@ public sealed class InterruptedDrainTests
     {
         var (members, heard) = DrainBesideLeaderlessShard();
         var placement = _content.PlacementOf(1);
-        _content = _content.WithMoves([new PlacementMove(1, placement.Add(Drained), MoveReason.Grow)])!;
+        _content = _content.WithRelocations([new Relocation(1, placement.Add(Drained), RelocationReason.Grow)])!;
         if (isSeen) members.Settled.Review(_content);
-        _content = _content.WithMoves([new PlacementMove(1, placement, MoveReason.Shrink)])!;
+        _content = _content.WithRelocations([new Relocation(1, placement, RelocationReason.Shrink)])!;
         Report(members, heard, _content.Epoch).Settled.Review(_content);
 
         Assert.StartsWith(AdminRules.Unconfirmed, Forget(members, heard).Error, StringComparison.Ordinal);
@@ -182,7 +182,7 @@ public sealed class InterruptedDrainTests
             if (desired.Contains(Drained))
             {
                 var moved = desired.Replace(Drained, Ids.Except(desired).First());
-                _content = _content.WithMoves([new PlacementMove(shard, moved, MoveReason.Drain)])!;
+                _content = _content.WithRelocations([new Relocation(shard, moved, RelocationReason.Drain)])!;
             }
             else if (members.Promoting > 0) _shards[shard] = members.WithVoter(members.Learners[0].Node);
             else if (step.Kind == PlacementStepKind.Add) _shards[shard] = members.WithLearner(step.Node, promote: true);

@@ -123,7 +123,7 @@ internal sealed class MetaPlacement(SimulatedWorld world, ShardGroup[] shards, T
         return current.WithRole(node, isReader ? 0 : Reader.AllDatabases);
     }
 
-    private static TopologyContent Apply(TopologyContent content, PlacementMove move) => move.Shard == ShardId.Meta
+    private static TopologyContent Apply(TopologyContent content, Relocation move) => move.Shard == ShardId.Meta
         ? content with { MetaVoters = move.Desired }
         : content with { Placements = content.Placements.SetItem(move.Shard, move.Desired) };
 

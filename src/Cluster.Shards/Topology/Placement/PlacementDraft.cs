@@ -18,7 +18,7 @@ internal sealed class DraftShard
 
     public required long KeyBytes { get; init; }
 
-    public MoveReason? Reason { get; set; }
+    public RelocationReason? Reason { get; set; }
 
     /// <summary>This plan relocates one of its replicas.</summary>
     public bool IsRelocating { get; set; }
@@ -139,10 +139,10 @@ internal sealed class PlacementDraft
         if (shard.IsLoad) (Leads[shard.Desired[0]], Leads[node]) = (Leads[shard.Desired[0]] - 1, Leads[node] + 1);
         shard.Desired.Remove(node);
         shard.Desired.Insert(0, node);
-        shard.Reason ??= MoveReason.Leader;
+        shard.Reason ??= RelocationReason.Leader;
     }
 
-    public bool TryExchange(DraftShard shard, int from, int to, MoveReason reason)
+    public bool TryExchange(DraftShard shard, int from, int to, RelocationReason reason)
     {
         if (!HasRoom(shard, to)) return false;
         Remove(shard, from);
@@ -152,22 +152,22 @@ internal sealed class PlacementDraft
 
     public void TryAdd(DraftShard shard, int node)
     {
-        if (HasRoom(shard, node)) Add(shard, node, MoveReason.Grow);
+        if (HasRoom(shard, node)) Add(shard, node, RelocationReason.Grow);
     }
 
-    public void Drop(DraftShard shard, int node, MoveReason reason)
+    public void Drop(DraftShard shard, int node, RelocationReason reason)
     {
         Remove(shard, node);
         (shard.Reason, shard.IsRelocating) = (reason, true);
     }
 
-    public ImmutableArray<PlacementMove> Relocations() =>
+    public ImmutableArray<Relocation> Relocations() =>
     [
         .. Shards.Where(s => s.Reason is not null).OrderBy(s => s.Reason).ThenBy(s => s.Shard)
-            .Select(s => new PlacementMove(s.Shard, [.. s.Desired.Select(n => _ids[n])], s.Reason!.Value)),
+            .Select(s => new Relocation(s.Shard, [.. s.Desired.Select(n => _ids[n])], s.Reason!.Value)),
     ];
 
-    private void Add(DraftShard shard, int node, MoveReason reason)
+    private void Add(DraftShard shard, int node, RelocationReason reason)
     {
         shard.Desired.Add(node);
         if (shard.IsLoad) Loads[node]++;

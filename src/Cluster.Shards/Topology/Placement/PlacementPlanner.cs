@@ -16,14 +16,14 @@ namespace Cluster.Shards.Topology.Placement;
 internal static class PlacementPlanner
 {
     /// <summary>Returns the relocations, most urgent first. It is empty if nothing can be improved beyond those in progress.</summary>
-    public static ImmutableArray<PlacementMove> Plan(PlannerInput input)
+    public static ImmutableArray<Relocation> Plan(PlannerInput input)
     {
         var draft = new PlacementDraft(input);
         LeaveLostLeaders(draft);
         ReplaceLostNewcomers(draft);
-        Empty(draft, NodeAvailability.Gone, MoveReason.Replace);
+        Empty(draft, NodeAvailability.Gone, RelocationReason.Replace);
         Grow(draft);
-        Empty(draft, NodeAvailability.Draining, MoveReason.Drain);
+        Empty(draft, NodeAvailability.Draining, RelocationReason.Drain);
         Shrink(draft);
         Spread(draft);
         Balance(draft);
@@ -75,15 +75,15 @@ internal static class PlacementPlanner
             {
                 if (shard.Voters.Contains(node) || draft.Standings[node] is not (NodeAvailability.Draining or NodeAvailability.Gone))
                     continue;
-                if (draft.BestNewcomer(shard, node) is var other and >= 0) draft.TryExchange(shard, node, other, MoveReason.Replace);
-                else if (shard.Desired.Count > 1) draft.Drop(shard, node, MoveReason.Replace);
+                if (draft.BestNewcomer(shard, node) is var other and >= 0) draft.TryExchange(shard, node, other, RelocationReason.Replace);
+                else if (shard.Desired.Count > 1) draft.Drop(shard, node, RelocationReason.Replace);
                 break;
             }
         }
     }
 
     /// <summary>Shards with the fewest live replicas first.</summary>
-    private static void Empty(PlacementDraft draft, NodeAvailability standing, MoveReason reason)
+    private static void Empty(PlacementDraft draft, NodeAvailability standing, RelocationReason reason)
     {
         var affected = draft.Shards.Where(s =>
             s.MayRelocate && s.Desired.Exists(n => draft.Standings[n] == standing)).OrderBy(draft.LiveVoters).ThenBy(s => s.Shard);
@@ -112,7 +112,7 @@ internal static class PlacementPlanner
             int worst = -1;
             foreach (int node in shard.Desired)
                 if (worst < 0 || draft.KeepRank(shard, node).CompareTo(draft.KeepRank(shard, worst)) < 0) worst = node;
-            draft.Drop(shard, worst, MoveReason.Shrink);
+            draft.Drop(shard, worst, RelocationReason.Shrink);
         }
     }
 
@@ -130,7 +130,7 @@ internal static class PlacementPlanner
                     best = (gain, draft.Loads[to], from, to);
             }
 
-            if (best.Gain > 0) draft.TryExchange(shard, best.From, best.To, MoveReason.Spread);
+            if (best.Gain > 0) draft.TryExchange(shard, best.From, best.To, RelocationReason.Spread);
         }
     }
 
@@ -160,7 +160,7 @@ internal static class PlacementPlanner
                 }
             }
 
-            if (best.Shard is null || !draft.TryExchange(best.Shard, best.From, best.To, MoveReason.Balance)) return;
+            if (best.Shard is null || !draft.TryExchange(best.Shard, best.From, best.To, RelocationReason.Balance)) return;
         }
     }
 }

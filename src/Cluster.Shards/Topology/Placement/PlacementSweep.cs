@@ -49,7 +49,7 @@ internal sealed class PlacementSweep(MembershipSettings settings)
             $"{StandingOf(marked, node.Id, members, now, time)}{members.IsHere(node.Id, now)}{SpareOf(node.Id, members) / StepBytes}"));
         if (ReferenceEquals(marked, _done.Content) && members.Version == _done.Members && nodes == _done.Nodes) return null;
         var input = InputOf(marked, members, now, time);
-        var next = Unpin(marked, now, members, time).WithMoves(PlacementPlanner.Plan(input))
+        var next = Unpin(marked, now, members, time).WithRelocations(PlacementPlanner.Plan(input))
             ?? (input.Shards.All(static shard => shard.IsSettled) ? marked.WithoutPromoted() : null) ?? marked;
         if (!ReferenceEquals(next, content)) return next;
         _done = (content, members.Version, nodes);

@@ -66,7 +66,7 @@ internal sealed record PlannerInput(ImmutableArray<PlannedNode> Nodes, Immutable
     internal int? LeadingShard { get; init; }
 }
 
-internal enum MoveReason : byte
+internal enum RelocationReason : byte
 {
     /// <summary>A node is gone.</summary>
     Replace = 0,
@@ -91,4 +91,4 @@ internal enum MoveReason : byte
 }
 
 /// <summary>Sets a shard's desired placement.</summary>
-internal sealed record PlacementMove(int Shard, ImmutableArray<Guid> Desired, MoveReason Reason);
+internal sealed record Relocation(int Shard, ImmutableArray<Guid> Desired, RelocationReason Reason);

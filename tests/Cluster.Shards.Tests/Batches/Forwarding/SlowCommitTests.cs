@@ -147,7 +147,7 @@ public sealed class SlowCommitTests() : PartTestKit(new ShardSettings { CommitLa
 
     private ForwardSender Forward(int batches)
     {
-        var sender = new ForwardSender(0, Self, Node, Node.Services.Config.Settings, firstStream: 0, Node.Services.Time);
+        var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, firstStream: 0, Node.Services.Time);
         sender.LeaderIs(Second, term: 1, Now);
         for (int i = 0; i < batches; i++) sender.Enqueue(Batch(CommandKind.Set, "key"u8, "value"u8));
         return sender;

@@ -84,7 +84,7 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     [Fact]
     public void Forwarded_writes_that_a_link_cannot_take_are_rejected_definitely()
     {
-        var sender = new ForwardSender(0, Self, Node, Node.Services.Config.Settings, firstStream: 1, Node.Services.Time);
+        var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, firstStream: 1, Node.Services.Time);
         sender.LeaderIs(Second, term: 1, Now);
         for (int i = 0; i < 5; i++) sender.Enqueue(Batch(CommandKind.Set, "key"u8, new byte[300_000]));
         Assert.Single(Node.Sent);

@@ -83,7 +83,7 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
         replicas,
         movesPerNode);
 
-    private void Record(ImmutableArray<PlacementMove> moves)
+    private void Record(ImmutableArray<Relocation> moves)
     {
         var received = new Dictionary<Guid, int>();
         foreach (var move in moves)
@@ -166,5 +166,5 @@ internal sealed class PlacementModel(int shards, int replicas, int movesPerNode,
 
     private NodeAvailability StandingOf(Guid node) => _nodes.Find(n => n.Id == node).Standing;
 
-    private static string Text(PlacementMove move) => $"{move.Shard} {move.Reason}: {string.Join(' ', move.Desired)}";
+    private static string Text(Relocation move) => $"{move.Shard} {move.Reason}: {string.Join(' ', move.Desired)}";
 }

@@ -5,7 +5,7 @@ using Cluster.Server.Settings;
 namespace Cluster.Server.Hosting;
 
 /// <summary>Where a node can be reached. A port that the system chooses is known only once the node listens.</summary>
-internal sealed class NodeAddresses(ClusterSettings settings)
+internal sealed class OwnAddresses(ClusterSettings settings)
 {
     /// <summary>Null until the node listens. The addresses need it.</summary>
     public Listeners? Listeners { get; set; }

@@ -43,7 +43,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
             var order = new DeferralOrder();
             foreach (var batch in Pipeline.Where(static batch => batch.IsComplete))
             {
-                batch.Attempt.RejectReorderedReads();
+                batch.RejectReorderedReads();
                 order.Visit(batch.Batch);
             }
 

@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Buckets;
 
 public enum BucketError
@@ -57,6 +59,18 @@ public enum BucketError
     Conflict,
 }
 
+/// <summary>Tells errors with the same <see cref="BucketError"/> apart. Older clients skip it, but would not know a new code.</summary>
+internal enum BucketErrorDetail
+{
+    None,
+
+    /// <summary>With <see cref="BucketError.NotFound"/>: the bucket is missing, not the route or a document.</summary>
+    NoBucket,
+
+    /// <summary>With <see cref="BucketError.InvalidInput"/>: this node lacks an operator or argument, which a newer one may have.</summary>
+    UnknownName,
+}
+
 public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)
 {
     public BucketError Error { get; } = error;
@@ -69,6 +83,11 @@ public sealed class BucketException(BucketError error, string message, Exception
 
     /// <summary>In a collection: the stored id of the document that does not load, or that a filter or an update cannot handle.</summary>
     public object? DocumentId { get; init; }
+
+    internal BucketErrorDetail Detail { get; init; }
+
+    /// <summary>The message without the place in a transaction.</summary>
+    internal string Cause => CommandIndex is null ? Message : FixedWording.CauseInCommand(Message);
 
     /// <summary>A reply broke off, and its repeat begins with other documents. Only the whole read can be repeated.</summary>
     internal bool IsCutOff { get; init; }
@@ -87,6 +106,10 @@ public sealed class BucketException(BucketError error, string message, Exception
         Error is BucketError.InvalidInput or BucketError.DuplicateKey or BucketError.UnexpectedCount or BucketError.Conflict;
 
     internal static BucketException Invalid(string message) => new(BucketError.InvalidInput, message);
+
+    /// <param name="what">Follows the word "unknown".</param>
+    internal static BucketException Unknown(string what) =>
+        new(BucketError.InvalidInput, FixedWording.UnknownName + what) { Detail = BucketErrorDetail.UnknownName };
 
     internal static BucketException Corrupt(string message) => new(BucketError.Corrupt, message);
 

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Cluster.Buckets;
 using Cluster.Feed;
+using ClusterConnections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -76,7 +77,7 @@ public sealed class ClusterClientBuilder
         {
             await redis.GetDatabase().KeyExistsAsync("cluster:health").ConfigureAwait(false);
         }
-        catch (RedisServerException refusal) when (refusal.Message.StartsWith("NOPERM", StringComparison.Ordinal))
+        catch (RedisServerException refusal) when (RedisError.CodeOf(refusal.Message) == RedisCode.NoPerm)
         {
             await redis.GetDatabase().PingAsync().ConfigureAwait(false);
         }

@@ -1,7 +1,7 @@
-using System.Text.RegularExpressions;
 using Cluster.Buckets;
 using Cluster.Feed;
 using Cluster.Sqlite.Client;
+using ClusterConnections;
 using Microsoft.Data.Sqlite;
 using StackExchange.Redis;
 
@@ -18,7 +18,7 @@ public enum WriteOutcome
 }
 
 /// <summary>One meaning for the errors of Redis, SQL, EF Core, documents, feeds and the journal.</summary>
-public static partial class ClusterErrors
+public static class ClusterErrors
 {
     // This package references neither Akka.NET nor EF Core.
     private const string StaleWriter = "Akka.Persistence.Replicated.StaleWriterException";
@@ -45,7 +45,7 @@ public static partial class ClusterErrors
         // A file does not say which statement of the command has failed. A feed's calls are repeated, and act on each shard alone.
         SqliteException or FeedException => false,
         BucketException documents => documents.Error is not (BucketError.UnknownOutcome or BucketError.Failed),
-        RedisServerException reply => RefusalOfNode().IsMatch(reply.Message),
+        RedisServerException reply => FixedWording.IsRefusalOfNode(reply.Message),
         RedisCommandException => true,
         RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure, CommandStatus: CommandStatus.WaitingToBeSent }
             => true,
@@ -78,14 +78,4 @@ public static partial class ClusterErrors
     private static bool HasCommittedNothing(ClusterSqliteException error) => !error.IsOutcomeUnknown && !error.FollowsCommit;
 
     private static bool Is(Type? type, string name) => type is not null && (type.FullName == name || Is(type.BaseType, name));
-
-    /// <summary>
-    /// A script keeps its writes and may return any error, and the exception does not name its command. So a code is not enough, and
-    /// what redis.pcall can pass on, such as ERR or WRONGTYPE, proves nothing.
-    /// </summary>
-    [GeneratedRegex(
-        @"^(?!.* script: )((CLUSTERDOWN|TRYAGAIN|LOADING|NOREPLICAS|MISCONF|SESSIONMOVED) .*\b(shard|(the|this) node)"
-        + @"|MOVED \d+ \S+$|CROSSSLOT Keys in request|EXECABORT Transaction discarded|NOSCRIPT No matching script"
-        + "|NOAUTH Authentication required|WRONGPASS invalid username)")]
-    private static partial Regex RefusalOfNode();
 }

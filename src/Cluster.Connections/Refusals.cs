@@ -2,7 +2,7 @@ using System.Security.Authentication;
 
 namespace ClusterConnections;
 
-/// <summary>Why a node has not let an HTTP client in. The clients of SQL, documents and feeds each compile this file.</summary>
+/// <summary>Why a node has not let an HTTP client in.</summary>
 internal static class Refusals
 {
     /// <summary>As NodeTrust sets it.</summary>
@@ -13,10 +13,10 @@ internal static class Refusals
         error.GetBaseException() is AuthenticationException { HResult: UntrustedResult };
 
     /// <summary>A node words its advice for curl and the command line.</summary>
-    public static string ForDevelopers(int status, string text) => status switch
+    public static string ForDevelopers(HttpResponseMessage reply, string text) => (int)reply.StatusCode switch
     {
         401 => "the user or the password is wrong or missing. Check User and Password",
-        403 when text.Contains("cluster.http.require-tls", StringComparison.Ordinal) =>
+        403 when reply.Headers.TryGetValues(HttpErrorCode.Header, out var codes) && codes.Contains(HttpErrorCode.TlsRequired) =>
             $"{text.TrimEnd()}, or give a ClusterClient the key Authority",
         _ => text,
     };

@@ -11,6 +11,8 @@ internal sealed record RespReply(char Kind, byte[] Bytes, List<RespReply>? Items
 {
     public bool IsError => Kind == '-';
 
+    public RedisCode Code => IsError ? RedisError.CodeOf(Bytes) : RedisCode.None;
+
     public string Text => Encoding.UTF8.GetString(Bytes);
 
     public long Number => long.TryParse(Bytes, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)

@@ -128,7 +128,12 @@ public sealed class FeedClient : IDisposable
         if (!reply.TryGetProperty("shards", out var shards))
             return new(kind, reply.TryGetProperty("error", out var text) ? $"{text}" : body);
         string error = shards.EnumerateArray().Select(static row => row.TryGetProperty("error", out var text) ? $"{text}" : "").Max()!;
-        kind = error.Split(' ')[0] switch { "ERR" => FeedError.Refused, "SLOTLOST" => FeedError.Gap, _ => FeedError.Unavailable };
+        kind = RedisError.CodeOf(error) switch
+        {
+            RedisCode.Err => FeedError.Refused,
+            RedisCode.SlotLost => FeedError.Gap,
+            _ => FeedError.Unavailable,
+        };
         return new(kind, error);
     }
 
@@ -195,7 +200,7 @@ public sealed class FeedClient : IDisposable
         {
             var body = response.Content.ReadAsStringAsync(cancellation);
             string text = await body.WaitAsync(_http.Timeout, cancellation).ConfigureAwait(false);
-            throw RefusalOf(response.StatusCode, _advisesDevelopers ? Refusals.ForDevelopers((int)response.StatusCode, text) : text);
+            throw RefusalOf(response.StatusCode, _advisesDevelopers ? Refusals.ForDevelopers(response, text) : text);
         }
     }
 

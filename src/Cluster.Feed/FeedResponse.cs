@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using ClusterConnections;
 
 namespace Cluster.Feed;
 
@@ -22,10 +23,10 @@ internal sealed class FeedResponse(HttpResponseMessage response) : IDisposable
     public static FeedException ErrorOf(JsonElement line) => new(
         line.GetProperty("code").GetString() switch
         {
-            "unavailable" => FeedError.Unavailable,
-            "gap" => FeedError.Gap,
-            "other-history" => FeedError.OtherHistory,
-            "no-slot" => FeedError.NoSlot,
+            HttpErrorCode.Unavailable => FeedError.Unavailable,
+            HttpErrorCode.Gap => FeedError.Gap,
+            HttpErrorCode.OtherHistory => FeedError.OtherHistory,
+            HttpErrorCode.NoSlot => FeedError.NoSlot,
             _ => FeedError.Refused,
         },
         line.GetProperty("error").GetString()!);

@@ -4,6 +4,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Hosting;
@@ -88,7 +89,7 @@ internal sealed class Departure(NodeHost host, DepartureMark mark, ILogger log)
             AdminRequest.AddTo(batch, verb, Self, 0);
             var reply = await new SlotClient(host.Context!.Shards!.Router).Submit(ShardId.Meta, batch).WaitAsync(cancellation);
             if (reply.Error is null) return;
-            if (reply.Error.StartsWith("ERR ", StringComparison.Ordinal)) throw new ClusterNodeException(reply.Error[4..], null);
+            if (RedisError.CodeOf(reply.Error) == RedisCode.Err) throw new ClusterNodeException(RedisError.TextOf(reply.Error), null);
         }
     }
 }

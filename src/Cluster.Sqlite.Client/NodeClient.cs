@@ -179,7 +179,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
         }
 
         int status = (int)response.StatusCode;
-        text = Refusals.ForDevelopers(status, text);
+        text = Refusals.ForDevelopers(response, text);
         string cause = $"{node.Authority} replied {status}: {text[..Math.Min(text.Length, 500)]}";
         return (status, code) switch
         {

@@ -5,6 +5,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
+using ClusterConnections;
 
 namespace Cluster.Actors.Archive;
 
@@ -54,7 +55,7 @@ internal sealed class MetaSlotActor(NodeContext node, NodeShards shards) : Untyp
     private void OnReplies(SlotReply[] replies)
     {
         _isAsking = false;
-        if (Array.TrueForAll(replies, static reply => reply.Error?.StartsWith("NOSLOT", StringComparison.Ordinal) == true))
+        if (Array.TrueForAll(replies, static reply => reply.Code == RedisCode.NoSlot))
             node.MetaShard?.Tell(new DropSlot(ArchiveSource.SlotName), Self);
     }
 

@@ -76,10 +76,10 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         {
             ReadVerdict.Damaged => new(string.Create(CultureInfo.InvariantCulture,
                 $"the log of shard {records.Shard} is damaged after LSN {records.After.Value} on this node, and no replica has supplied "
-                + $"an intact copy: see this node's log, and continue on another node"), isTransient: true),
+                + $"an intact copy: see this node's log, and continue on another node"), FeedFailure.Unavailable),
             ReadVerdict.Released => new(string.Create(CultureInfo.InvariantCulture,
                 $"the log of shard {records.Shard} begins with LSN {records.First.Value}, after the requested position: "
-                + $"see `cluster slot list`, and start again from a snapshot"), isTransient: false),
+                + $"see `cluster slot list`, and start again from a snapshot"), FeedFailure.Gap),
             _ => Unavailable(records.Shard),
         };
 
@@ -92,7 +92,7 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
             : "this replica is behind, or the position belongs to another history. Continue on another node";
         return new(string.Create(CultureInfo.InvariantCulture,
             $"the position {records.After.Value} is after the last record of shard {records.Shard}, {records.Commit.Value}: {advice}"),
-            isTransient: !leads);
+            leads ? FeedFailure.Gap : FeedFailure.Unavailable);
     }
 
     /// <summary>Throws if this replica gets no new records. A sign of life waits for a leader, so an election ends no feed.</summary>
@@ -104,7 +104,7 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         string? error = await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false);
         if (error is null || SlotErrors.IsSealed(error) || cell.Leadership.Leader is not null) return;
         throw new ChangeFeedException(
-            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})", isTransient: true);
+            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})", FeedFailure.Unavailable);
     }
 
     /// <summary>A quarter of the idle limit, because a sign that is due may wait as long again for the end of a read.</summary>
@@ -155,7 +155,7 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         catch (TimeoutException)
         {
             throw new ChangeFeedException(
-                $"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", isTransient: true);
+                $"shard {shard} is sealed, and this node has not seen its move finish: retry shortly", FeedFailure.Unavailable);
         }
     }
 
@@ -178,5 +178,5 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         slots.Map.Is(shard, ShardLife.Gone)
             ? ChangeFeedException.Passed(shard)
             : new(string.Create(CultureInfo.InvariantCulture,
-                $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), isTransient: true);
+                $"this node has no running replica of shard {shard}: continue on another node, or retry shortly"), FeedFailure.Unavailable);
 }

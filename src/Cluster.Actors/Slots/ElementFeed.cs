@@ -45,7 +45,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     {
         var (origin, hasElements) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
         if (hasElements && position.Lsn < origin)
-            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again from a copy", false);
+            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again from a copy", FeedFailure.Gap);
         var reader = new ElementReader { TakesEdits = !hasElements };
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
         {
@@ -53,10 +53,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             if (position.Term != 0 && records.AfterTerm.Value != 0 && records.AfterTerm.Value != position.Term)
             {
                 throw new ChangeFeedException(
-                    $"shard {shard} has another record at LSN {position.Lsn} than the cursor: start again from a copy", false)
-                {
-                    IsOfOtherHistory = true,
-                };
+                    $"shard {shard} has another record at LSN {position.Lsn} than the cursor: start again from a copy",
+                    FeedFailure.OtherHistory);
             }
 
             reader.TakesEdits = reader.TakesEdits || TakesEdits(shard, slot, origin);
@@ -104,14 +102,14 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)
             {
                 if (attempt == SnapshotAttemptsMax)
-                    throw new ChangeFeedException($"this node has no current replica of shard {shard} to copy", isTransient: true);
+                    throw new ChangeFeedException($"this node has no current replica of shard {shard} to copy", FeedFailure.Unavailable);
                 await Task.Delay(SnapshotPause, node.Time, cancellation).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException or CommandLimitException
             or InvalidDataException or OutOfMemoryException or TimeoutException)
         {
-            throw new ChangeFeedException($"this node cannot copy shard {shard}: {e.Message}", isTransient: true);
+            throw new ChangeFeedException($"this node cannot copy shard {shard}: {e.Message}", FeedFailure.Unavailable);
         }
         finally
         {

@@ -4,6 +4,8 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Wire;
+using ClusterConnections;
 
 namespace Cluster.Actors.Topology;
 
@@ -88,14 +90,12 @@ internal sealed class AdminRequests(
             return;
         }
 
-        // Leader changes, raises and missing reports are transient, so retry until the timeout. These texts come from other builds too and
-        // must not change. A leader that has lost its term may have logged the request first, and a raise has begun.
-        bool hasMoved = done.Error == TopologyActor.MetaMoved;
-        bool isRaising = done.Error.StartsWith(LevelRules.UnderWay, StringComparison.Ordinal);
+        // Leader changes, raises and missing reports are transient, so retry until the timeout.
+        var code = PeerErrors.CodeOf(done.Error);
         given.Unanswered--;
-        given.MayHaveRun |= hasMoved || isRaising;
-        if (isRaising || done.Error.StartsWith(AdminRules.Unconfirmed, StringComparison.Ordinal)) given.Waits = done.Error;
-        else if (!hasMoved) given.Refusal = done.Error;
+        given.MayHaveRun |= code is PeerError.MetaLeaderChanged or PeerError.LevelBeingRaised;
+        if (code is PeerError.LevelBeingRaised or PeerError.ReportsMissing) given.Waits = done.Error;
+        else if (code != PeerError.MetaLeaderChanged) given.Refusal = done.Error;
         if (given is { Refusal: { } refusal, Unanswered: <= 0 }) Fail(given, refusal);
     }
 
@@ -103,14 +103,14 @@ internal sealed class AdminRequests(
     {
         _orders.Remove(given.Order.Number);
         bool isDefinite = given is { Unanswered: <= 0, MayHaveRun: false };
-        Answer(given.Batch, isDefinite ? error : $"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({error[(error.IndexOf(' ') + 1)..]})");
+        Answer(given.Batch, isDefinite ? error : $"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({RedisError.TextOf(error)})");
     }
 
     /// <summary>Returns false if the request is answered, or waits for reports.</summary>
     private bool Admit(PendingAdminRequest given, long now)
     {
         var (error, preview) = MoveAdmission.Judge(node, content(), given.Order, now);
-        given.Waits = error.StartsWith("TRYAGAIN", StringComparison.Ordinal) ? error : null;
+        given.Waits = RedisError.CodeOf(error) == RedisCode.TryAgain ? error : null;
         if (given.Waits is not null) return false;
         if (error.Length == 0 && given.Order.Verb == AdminOperation.BeginMove) return given.IsAdmitted = true;
         _orders.Remove(given.Order.Number);

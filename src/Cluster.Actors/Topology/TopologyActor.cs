@@ -43,7 +43,6 @@ internal sealed class TopologyActor : UntypedActor, IWithTimers
     private const long HeldUpMicros = 1_500_000;
 
     private const long SweepMicros = 1_000_000;
-    internal const string MetaMoved = "TRYAGAIN the meta shard has another leader now, or none: try again";
     private const long ReportMicros = 1_000_000;
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
@@ -235,7 +234,7 @@ internal sealed class TopologyActor : UntypedActor, IWithTimers
             PushToOthers();
         }
 
-        foreach (var edit in edits) edit.Done(committed ? "" : MetaMoved);
+        foreach (var edit in edits) edit.Done(committed ? "" : PeerErrors.MetaLeaderChanged);
         NextRecord();
     }
 
@@ -366,7 +365,7 @@ internal sealed class TopologyActor : UntypedActor, IWithTimers
     {
         if (!_node.LeadsMeta)
         {
-            done(MetaMoved);
+            done(PeerErrors.MetaLeaderChanged);
             return;
         }
 

@@ -11,6 +11,9 @@ internal sealed class ArchiveException(string name, string reason, Exception? in
 
     public string Reason { get; } = reason;
 
+    /// <summary>The object is intact, but has a format version that this program does not know.</summary>
+    public bool IsOfOtherVersion { get; init; }
+
     /// <summary>The object does not exist. In a live archive it may have been merged into another since it was listed.</summary>
     public bool IsMissing => InnerException is ObjectStoreException { Problem: ObjectStoreProblem.NotFound };
 }

@@ -1,4 +1,4 @@
 namespace Cluster.Archive.Restore;
 
 /// <summary>The folder cannot be used for this restore. Nothing in it was changed.</summary>
-internal sealed class RestoreFolderException(string message) : StorageException(message);
+internal class RestoreFolderException(string message) : StorageException(message);

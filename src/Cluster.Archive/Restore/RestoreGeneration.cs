@@ -42,10 +42,10 @@ internal static class RestoreGeneration
             if (LastOffset(catalog) - newestOffset is not { } leap || Math.Abs(leap) <= SkewMicros)
                 return generations[i];
             var (then, newest) = (generations[i].Generation, generations[^1].Generation);
-            throw new RestoreFolderException(
-                $"the time of day has jumped by {leap / 1_000_000} s since generation {then} ended, so its timestamps may be wrong. "
-                + $"--generation {newest} accounts for the jump, but lacks the writes that the unsafe recovery lost. "
-                + $"--generation {then} --if-uncertain stamped has those writes, and uses the timestamps as recorded");
+            throw new UncertainGenerationException(
+                $"the time of day has jumped by {leap / 1_000_000} s since generation {then} ended, so its timestamps may be wrong",
+                new GenerationChoice(newest, false, "accounts for the jump, but lacks the writes that the unsafe recovery lost"),
+                new GenerationChoice(then, TrustsStamps: true, "has those writes, and uses the timestamps as recorded"));
         }
 
         // If timestamps freeze without an earlier leap, the clock was ahead from the first record on, by an unknown amount.
@@ -59,10 +59,10 @@ internal static class RestoreGeneration
         }
     }
 
-    private static RestoreFolderException Undecided(long older, long newer, long time) => new(
-        $"a clock was wrong, so generation {newer} may have begun before {RestorePlanner.Moment(time)} although it is dated later. "
-        + $"--generation {newer} has the writes since the unsafe recovery, and lacks those that it lost. "
-        + $"--generation {older} has the lost writes, and none since the recovery");
+    private static UncertainGenerationException Undecided(long older, long newer, long time) => new(
+        $"a clock was wrong, so generation {newer} may have begun before {RestorePlanner.Moment(time)} although it is dated later",
+        new GenerationChoice(newer, false, "has the writes since the unsafe recovery, and lacks those that it lost"),
+        new GenerationChoice(older, false, "has the lost writes, and none since the recovery"));
 
     /// <summary>Uses the earliest possible upload time, or the store's clock. Either can only cause the restore to be rejected.</summary>
     private static bool MayHaveBegun(ArchiveCatalog catalog, long time)

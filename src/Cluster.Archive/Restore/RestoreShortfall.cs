@@ -42,7 +42,7 @@ internal static class RestoreShortfall
     private static bool IsPassed(ArchiveFinding unreadable, RestorePlan plan, ArchiveCatalog catalog)
     {
         var name = unreadable.Name;
-        if (unreadable.Text == SealedJson.OtherVersion || ArchiveNames.KindOf(name) != ArchiveNameKind.Side)
+        if (unreadable.IsOfOtherVersion || ArchiveNames.KindOf(name) != ArchiveNameKind.Side)
             return false;
         if (DamagedTails.IsTail(name))
             return DamagedTails.Precedes(name, plan.Possible?.Through);

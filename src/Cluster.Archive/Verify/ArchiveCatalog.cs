@@ -280,7 +280,7 @@ internal sealed class ArchiveCatalog
             switch (read)
             {
                 case ArchiveException error:
-                    _findings.Add(new(ArchiveFindingKind.Unreadable, name, error.Reason));
+                    _findings.Add(new(ArchiveFindingKind.Unreadable, name, error.Reason) { IsOfOtherVersion = error.IsOfOtherVersion });
                     break;
                 case ArchiveLeaseDocument lease:
                     heads.AddRange(lease.Heads);

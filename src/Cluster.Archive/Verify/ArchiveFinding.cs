@@ -59,6 +59,9 @@ internal enum ArchiveFindingKind
 /// <param name="Text">A complete sentence for display.</param>
 internal sealed record ArchiveFinding(ArchiveFindingKind Kind, string Name, string Text)
 {
+    /// <inheritdoc cref="ArchiveException.IsOfOtherVersion"/>
+    public bool IsOfOtherVersion { get; init; }
+
     /// <summary>Not a loss in itself: the object is unneeded, deliberate or still uploading. Any real loss has its own finding.</summary>
     public bool IsNotice => Kind is ArchiveFindingKind.Locked or ArchiveFindingKind.WithoutSide or ArchiveFindingKind.RecordedGap
         or ArchiveFindingKind.Unreached or ArchiveFindingKind.Foreign

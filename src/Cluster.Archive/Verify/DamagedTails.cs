@@ -14,7 +14,7 @@ internal static class DamagedTails
     public static List<string> In(ArchiveCatalog catalog) =>
     [
         .. catalog.Findings.Where(static finding => finding.Kind is ArchiveFindingKind.Changed or ArchiveFindingKind.Unreadable)
-            .Where(static finding => IsTail(finding.Name) && finding.Text != SealedJson.OtherVersion)
+            .Where(static finding => IsTail(finding.Name) && !finding.IsOfOtherVersion)
             .Select(static finding => finding.Name).Distinct(),
     ];
 

@@ -139,15 +139,12 @@ internal sealed class ClusterChannel : IBucketChannel
         || (e as HttpRequestException)?.HttpRequestError
             is HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.NameResolutionError;
 
-    /// <summary>An older node gives the same code to a command that it lacks.</summary>
-    private static bool IsNoBucket(BucketException e) =>
-        e.Error == BucketError.NotFound && e.Message.StartsWith("the cluster has no bucket ", StringComparison.Ordinal);
-
-    private static Failure FailureOf(Uri node, int status, string body)
+    private static Failure FailureOf(Uri node, HttpResponseMessage response, string body)
     {
+        int status = (int)response.StatusCode;
         var error = ErrorReply.Parse(body);
         bool isInDoubt = error is null ? status >= 500 : error.Error == BucketError.UnknownOutcome;
-        body = Refusals.ForDevelopers(status, body);
+        body = Refusals.ForDevelopers(response, body);
         error ??= new BucketException(
             status is 401 or 403 ? BucketError.Denied : BucketError.Unavailable,
             $"HTTP {status} from {node.Authority}: {body[..Math.Min(body.Length, 300)].TrimEnd()}");
@@ -184,9 +181,9 @@ internal sealed class ClusterChannel : IBucketChannel
         {
             var (reply, failure) = await AttemptAsync(failover.Node, command, query, body.WrittenMemory, cancellation)
                 .ConfigureAwait(false);
-            if (failure is not { Cause: var cause } || (!isWrite && IsNoBucket(cause))) return reply;
+            if (failure is not { Cause: var cause } || (!isWrite && cause.Detail == BucketErrorDetail.NoBucket)) return reply;
             // An older node refuses an operator or an argument that it lacks before it looks for the receipt.
-            if (failure.IsAnswer && !(isInDoubt && IsUnknownToNode(cause))) throw cause;
+            if (failure.IsAnswer && !(isInDoubt && cause.Detail == BucketErrorDetail.UnknownName)) throw cause;
             isInDoubt |= isWrite && failure.IsInDoubt;
             if (failure.IsTransient) failover.LeaveNode();
             if (cause.BucketTime is { } time) Volatile.Write(ref _clockOffsetMillis, time - Now);
@@ -206,9 +203,6 @@ internal sealed class ClusterChannel : IBucketChannel
 
     private static TimeSpan PauseAfter(int attempt) => PauseMax * Math.Min(1, attempt / 8.0) * Random.Shared.NextDouble();
 
-    private static bool IsUnknownToNode(Exception cause) =>
-        cause is BucketException { Error: BucketError.InvalidInput } && cause.Message.Contains("unknown ", StringComparison.Ordinal);
-
     private async Task<(ReplyLines?, Failure?)> AttemptAsync(
         Uri node, string command, string query, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
@@ -227,7 +221,7 @@ internal sealed class ClusterChannel : IBucketChannel
             if (!response.IsSuccessStatusCode)
             {
                 string text = await response.Content.ReadAsStringAsync(limit.Token).ConfigureAwait(false);
-                return (null, FailureOf(node, (int)response.StatusCode, text));
+                return (null, FailureOf(node, response, text));
             }
 
             _nodes.Served(node);

@@ -34,7 +34,7 @@ internal sealed class TransactionSteps
         catch (BucketException e) when (e.IsFinal && e.CommandIndex is { } index)
         {
             var (position, step) = _steps[index];
-            var (error, message) = step.Failure ?? new(e.Error, e.Message.Split("): ", 2)[^1]);
+            var (error, message) = step.Failure ?? new(e.Error, e.Cause);
             throw new BucketException(error, message, e)
             {
                 CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,

@@ -1,4 +1,5 @@
 using Cluster.Buckets.Client;
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Collections;
@@ -42,7 +43,7 @@ internal sealed class WriteAttempts(IBucketChannel channel, IReadOnlyList<Collec
             catch (BucketException e) when (e.IsFinal && (_deciding ?? e.CommandIndex) is { } failed)
             {
                 if (e.IsOutdated && equalAttempts < EqualAttemptsMax) continue;
-                string message = isBatch ? $"command {failed + 1} ({writes[failed].Command}): {e.Message}" : e.Message;
+                string message = isBatch ? FixedWording.InCommand(failed, writes[failed].Command, e.Message) : e.Message;
                 if (_deciding is not null && writes.Take(failed).Any(earlier => earlier.Collection == writes[failed].Collection))
                     message += "; the client reads the documents as they are before the batch";
                 throw new BucketException(e.Error, message, e)

@@ -53,8 +53,8 @@ internal sealed class BucketArguments(BsonDocument values)
     public void RejectUnknown()
     {
         if (values.Names.Except(_known).FirstOrDefault() is { } name)
-            throw BucketException.Invalid(
-                $"unknown argument \"{name}\"; expected {string.Join(", ", _known.Distinct().DefaultIfEmpty("none"))}");
+            throw BucketException.Unknown(
+                $"argument \"{name}\"; expected {string.Join(", ", _known.Distinct().DefaultIfEmpty("none"))}");
     }
 
     private static BucketException Needs(string name, string what) => BucketException.Invalid($"\"{name}\" must be {what}");

@@ -1,3 +1,4 @@
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Commands;
@@ -128,10 +129,10 @@ internal static class BucketCommands
             }
             catch (BucketException e) when (e.IsFinal)
             {
-                string message = $"command {position + 1} ({step.GetValue("command", "unnamed")}): {e.Message}";
+                string message = FixedWording.InCommand(position, $"{step.GetValue("command", "unnamed")}", e.Message);
                 throw new BucketException(e.Error, message, e)
                 {
-                    CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                    CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId, Detail = e.Detail,
                 };
             }
         }

@@ -29,7 +29,7 @@ internal sealed class DocumentUpdate
         {
             var (name, fields) = element.Name is ['$', ..] ? (element.Name, element.Value) : ("$set", new BsonDocument(element));
             if (!UpdateOperator.Names.Contains(name))
-                throw BucketException.Invalid($"unknown update operator {name}; expected {string.Join(", ", UpdateOperator.Names)}");
+                throw BucketException.Unknown($"update operator {name}; expected {string.Join(", ", UpdateOperator.Names)}");
             foreach (var field in JsonInput.AsDocument(fields, name))
             {
                 var path = FieldPath.Parse(field.Name);

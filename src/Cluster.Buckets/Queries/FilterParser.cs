@@ -47,7 +47,7 @@ internal sealed class FilterParser(bool isVersion1 = false)
             else if (name == Field)
                 parts.AddRange(JsonInput.AsDocument(value, name).Select(own => ParseField(FieldPath.ParseAny(own.Name), own.Value, depth)));
             else if (name == This && hasThis) parts.AddRange(ParseField(FieldPath.Self, value, depth).Parts);
-            else if (name.StartsWith('$')) throw BucketException.Invalid($"unknown operator {name}; expected a field, $and, $or or $nor");
+            else if (name.StartsWith('$')) throw BucketException.Unknown($"operator {name}; expected a field, $and, $or or $nor");
             else parts.AddRange(ParseField(FieldPath.Parse(name), value, depth).Parts);
         }
 
@@ -101,7 +101,7 @@ internal sealed class FilterParser(bool isVersion1 = false)
     private static IEnumerable<Filter> ParseRider(BsonDocument rider)
     {
         if (rider.Names.FirstOrDefault(kind => kind is not (Riders.Shaped or Riders.Fits or Riders.Takes)) is { } other)
-            throw BucketException.Invalid($"unknown rider {other}; expected {Riders.Shaped}, {Riders.Fits} or {Riders.Takes}");
+            throw BucketException.Unknown($"rider {other}; expected {Riders.Shaped}, {Riders.Fits} or {Riders.Takes}");
         var shapes = rider.GetValue(Riders.Shaped, null) as BsonDocument ?? [];
         return shapes.Select(own => new ShapeFilter(FieldPath.Parse(own.Name), own.Value));
     }
@@ -183,7 +183,7 @@ internal sealed class FilterParser(bool isVersion1 = false)
             case TypeCheck.Operator: return new TypeCheck(path, operand);
             case "$options": throw Needs("$regex");
             default:
-                throw BucketException.Invalid($"unknown operator {name} for {path}; expected $eq, $ne, $lt, $lte, $gt, $gte, $in, $nin, "
+                throw BucketException.Unknown($"operator {name} for {path}; expected $eq, $ne, $lt, $lte, $gt, $gte, $in, $nin, "
                     + "$between, $startsWith, $endsWith, $regex, $exists, $notExists, $not, $all, $size, $elemMatch or $any");
         }
 

@@ -76,8 +76,8 @@ internal sealed class UpdateExpressions(DateTimeOffset now, FilterParser filters
             "$plus" => values => values.Skip(1).DefaultIfEmpty(0).Aggregate(values[0], (a, b) => Add(a, b, 1)),
             "$minus" => values => values.Skip(1).DefaultIfEmpty(0).Aggregate(values[0], (a, b) => Add(a, b, -1)),
             "$concat" => Concat,
-            _ => throw BucketException.Invalid(
-                $"unknown expression {name}; expected $expr, $plus, $minus, $concat, $isoDateTime or $literal"),
+            _ => throw BucketException.Unknown(
+                $"expression {name}; expected $expr, $plus, $minus, $concat, $isoDateTime or $literal"),
         };
         if (operand is not BsonArray { Count: > 0 }) throw BucketException.Invalid($"{name} needs an array of operands");
         return document => combine(argument(document).AsBsonArray);

@@ -1,4 +1,5 @@
 using System.Text;
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Writes;
@@ -16,6 +17,9 @@ internal static class ErrorReply
         { "time", e.BucketTime ?? 0, e.BucketTime is not null },
     };
 
+    /// <summary>Adds the detail, which a receipt does not store.</summary>
+    public static BsonDocument ForHttp(BucketException e) => Of(e).Add("detail", e.Detail.ToString(), e.Detail != BucketErrorDetail.None);
+
     /// <summary>Null for other text, such as a proxy's.</summary>
     public static BucketException? Parse(string json) =>
         json.StartsWith("{\"error\":\"", StringComparison.Ordinal) && json.EndsWith("}\n", StringComparison.Ordinal)
@@ -30,6 +34,22 @@ internal static class ErrorReply
                 CommandIndex = reply.GetValue("commandIndex", null)?.ToInt32(),
                 DocumentId = reply.GetValue("documentId", null),
                 BucketTime = reply.GetValue("time", null)?.ToInt64(),
+                Detail = DetailOf(reply, error),
             }
             : null;
+
+    private static BucketErrorDetail DetailOf(BsonDocument reply, BucketError error)
+    {
+        if (reply.GetValue("detail", null) is BsonString sent)
+            return Enum.TryParse(sent.Value, out BucketErrorDetail detail) ? detail : BucketErrorDetail.None;
+
+        // A node of 0.6.0 sends no detail.
+        string message = reply["error"].AsString;
+        return error switch
+        {
+            BucketError.NotFound when FixedWording.IsNoBucket(message) => BucketErrorDetail.NoBucket,
+            BucketError.InvalidInput when FixedWording.IsUnknownName(message) => BucketErrorDetail.UnknownName,
+            _ => BucketErrorDetail.None,
+        };
+    }
 }

@@ -5,6 +5,7 @@ using Cluster.Commands.Requests;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Pages;
+using ClusterConnections;
 using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Table.KeyPositions;
 
@@ -185,7 +186,7 @@ internal static class ImportCommands
     }
 
     private static CommandLimitException Failed(CommandArguments command, ReadOnlySpan<byte> cause) =>
-        new($"ERR {command.Text(0)} '{command.Text(1)}' has failed: {Encoding.UTF8.GetString(cause)}");
+        new(FixedWording.InImportStep(command.Text(0), command.Text(1), Encoding.UTF8.GetString(cause)));
 
     private static bool TryRelease(Keyspace keys, ReadOnlySpan<byte> key, ref int fieldsLeft)
     {

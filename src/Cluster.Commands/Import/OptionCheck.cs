@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.Pages;
+using ClusterConnections;
 
 namespace Cluster.Commands.Import;
 
@@ -28,9 +29,7 @@ internal sealed class OptionCheck
             return false;
         }
 
-        var reply = _reply.Span;
-        return reply.SequenceEqual("-ERR syntax error\r\n"u8) || reply.StartsWith("-ERR Unsupported"u8)
-            || reply.StartsWith("-ERR Unrecognized"u8) || reply.StartsWith("-ERR Unknown"u8) || reply.StartsWith("-ERR unknown"u8);
+        return _reply.Span is [(byte)'-', .. var error, (byte)'\r', (byte)'\n'] && FixedWording.RefusesOption(error);
     }
 
     /// <summary>Drops writes. It interrupts a command that would read them again.</summary>

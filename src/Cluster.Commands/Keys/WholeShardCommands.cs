@@ -1,5 +1,6 @@
 using Cluster.Commands.Placement;
 using Cluster.Commands.Scripting;
+using ClusterConnections;
 using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Table.KeyPositions;
 
@@ -47,7 +48,8 @@ internal static class WholeShardCommands
     {
         if (call.Keys.Staged.Covers(call.Is(0, "FLUSHALL"u8) ? KeyRange.All : KeyRange.OfDatabase(call.Keys.Staged.Database))) return;
         throw CommandLimitException.AnotherShard(
-            $"ERR '{call.Name}' concerns all shards: a script can call it only in a whole database, and FLUSHALL with one shard");
+            $"ERR '{call.Name}' {FixedWording.ConcernsAllShards}: a script can call it only in a whole database, "
+            + "and FLUSHALL with one shard");
     }
 
     private static void Count(ref CommandCall call)

@@ -90,7 +90,7 @@ internal sealed class Connection : IDisposable
             Stage(call, output);
             await stream.WriteAsync(output.WrittenMemory, _closing.Token);
             var reply = await call.Task.WaitAsync(_closing.Token);
-            if (reply.Error?.StartsWith("NOAUTH", StringComparison.Ordinal) == true)
+            if (RedisError.CodeOf(reply.Error) == RedisCode.NoAuth)
                 throw new RefusedException($"NOAUTH {Node} needs a password: set the option Password, or {StoreSettings.Path}.password");
             return reply.Error is { } error ? throw new RefusedException(error) : reply;
         }

@@ -77,7 +77,7 @@ internal sealed class Partition
         {
             return await _store.LocalRoute.CallAsync(new Request().Add(read).Add("REACHED")).ConfigureAwait(false);
         }
-        catch (RefusedException refusal) when (refusal.Code == "BEHIND")
+        catch (RefusedException refusal) when (refusal.Code == RedisCode.Behind)
         {
             return await CallAsync(read).ConfigureAwait(false);
         }
@@ -95,7 +95,7 @@ internal sealed class Partition
         }
         catch (Exception failure) when (operation is not null)
         {
-            operation.Fail(failure, (failure as RefusedException)?.Code);
+            operation.Fail(failure, failure is RefusedException ? RedisError.WordOf(failure.Message) : null);
             throw;
         }
     }

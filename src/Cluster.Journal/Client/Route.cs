@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Security.Authentication;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated.Client;
 
@@ -46,7 +47,7 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
             catch (Exception failure) when (failure is IOException or TimeoutException)
             {
                 bool isFinal = failure is RefusedException { IsPassing: false } or { InnerException: AuthenticationException };
-                if (!isAnswered || !(isFinal || failure is RefusedException { Code: "TRYAGAIN" })) route.Leave(connection, failure);
+                if (!isAnswered || !(isFinal || failure is RefusedException { Code: RedisCode.TryAgain })) route.Leave(connection, failure);
                 if (isFinal) throw;
                 if (Stopwatch.GetElapsedTime(began) >= limit)
                     throw new IOException($"No node has served the journal for {limit:g}. {connection.Node}: {failure.Message}", failure);
@@ -83,9 +84,10 @@ internal sealed class Route(StoreSettings settings, CancellationToken life, Acti
             if (_connection != connection) return;
             _closing.Unregister();
             if (_redirect is null) _turn++;
-            else if (cause is RefusedException { Code: "MOVED" }) onRedirectedAgain?.Invoke();
+            else if (cause is RefusedException { Code: RedisCode.Moved }) onRedirectedAgain?.Invoke();
             _connection = null;
-            _redirect = cause is RefusedException { Code: "MOVED" } ? StoreSettings.ParseEndpoint(cause.Message.Split(' ')[^1]) : null;
+            string? leader = cause is RefusedException ? RedisError.RedirectOf(cause.Message) : null;
+            _redirect = leader is null ? null : StoreSettings.ParseEndpoint(leader);
         }
     }
 }

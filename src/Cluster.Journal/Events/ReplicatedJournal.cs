@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence.Journal;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated;
 
@@ -107,7 +108,7 @@ internal sealed class ReplicatedJournal : AsyncWriteJournal
                 var through = await partition.CallAsync(request).ConfigureAwait(false);
                 if (through.Number < last) return partition.DeleteAsync(persistenceId, last);
             }
-            catch (RefusedException refusal) when (refusal.Code == "NOPERM")
+            catch (RefusedException refusal) when (refusal.Code == RedisCode.NoPerm)
             {
                 await partition.DeleteAsync(persistenceId, last).ConfigureAwait(false);
             }

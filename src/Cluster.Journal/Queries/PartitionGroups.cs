@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Akka.Persistence.Replicated.Queries;
 
 /// <summary>
@@ -43,7 +45,7 @@ internal sealed class PartitionGroups(Store store, string series, CancellationTo
             {
                 return await ask().ConfigureAwait(false);
             }
-            catch (RefusedException e) when (e.Code == "CROSSSLOT" && attempt < AttemptsMax)
+            catch (RefusedException e) when (e.Code == RedisCode.CrossSlot && attempt < AttemptsMax)
             {
                 await GroupAsync(static partition => partition.LocateAsync()).ConfigureAwait(false);
             }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ClusterConnections;
 
 namespace Akka.Persistence.Replicated.Queries;
 
@@ -86,7 +87,7 @@ internal sealed class Tail(Store store, string series, bool readsLocally = false
             var times = store.Partitions.Select(one => one.CallAsync(Request.Of("JOURNAL.PEEK", one.Key, SeriesNames.Clock)));
             return (await Task.WhenAll(times).ConfigureAwait(false)).Max(reply => reply.Number);
         }
-        catch (RefusedException refusal) when (refusal.Code == "NOPERM")
+        catch (RefusedException refusal) when (refusal.Code == RedisCode.NoPerm)
         {
             return long.MaxValue;
         }

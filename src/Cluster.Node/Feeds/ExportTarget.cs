@@ -194,7 +194,7 @@ internal sealed class ExportTarget : IDisposable
         ? throw WhileLoading(reply.Text) ?? new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
         : reply;
 
-    private static Exception? WhileLoading(string error) => error.Split(' ')[0] == "LOADING" ? new IOException(error) : null;
+    private static Exception? WhileLoading(string error) => RedisError.CodeOf(error) == RedisCode.Loading ? new IOException(error) : null;
 
     private Dictionary<string, string> Info() => Call("INFO").Text.Split('\n', StringSplitOptions.TrimEntries)
         .Select(static line => line.Split(':', 2)).Where(static parts => parts.Length == 2)

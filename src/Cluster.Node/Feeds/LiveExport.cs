@@ -78,7 +78,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         }
         catch (FeedException e) when (e.Error is FeedError.Gap or FeedError.OtherHistory or FeedError.NoSlot)
         {
-            string cause = e.Error == FeedError.NoSlot ? $"its slot {target.Slot} is gone" : e.Message.Split(": start again")[0];
+            string cause = e.Error == FeedError.NoSlot ? $"its slot {target.Slot} is gone" : e.Message;
             throw new ImportException($"the export cannot continue: {cause}. --detach keeps what has arrived. {target.StartOver}")
             {
                 IsFinal = true,

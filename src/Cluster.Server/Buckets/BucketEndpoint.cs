@@ -11,6 +11,7 @@ using Cluster.Server.PageLogHosting;
 using Cluster.Server.Users;
 using Cluster.Shards.PageLogs;
 using Cluster.Storage;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MongoDB.Bson;
@@ -71,7 +72,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
                 _ => e.Message,
             };
             var error = e is BucketException known && known.Error == code ? known : new BucketException(code, message);
-            await ReplyAsync(ErrorReply.Of(error)).ConfigureAwait(false);
+            await ReplyAsync(ErrorReply.ForHttp(error)).ConfigureAwait(false);
         }
     }
 
@@ -84,6 +85,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         {
             BucketError.InvalidInput or BucketError.InvalidCursor => Status400BadRequest,
             BucketError.Denied => Status403Forbidden,
+            BucketError.NotFound => Status404NotFound,
             BucketError.UnexpectedCount when BucketRequest.NeedsDocument(context) => Status412PreconditionFailed,
             BucketError.DuplicateKey or BucketError.UnexpectedCount or BucketError.Conflict => Status409Conflict,
             BucketError.ChangeGap or BucketError.StaleRequest => Status410Gone,
@@ -96,7 +98,8 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
         _ => null,
     };
 
-    private static BadHttpRequestException NoBucket(string name) => new($"the cluster has no bucket {name}", Status404NotFound);
+    private static BucketException NoBucket(string name) =>
+        new(BucketError.NotFound, FixedWording.NoBucket + name) { Detail = BucketErrorDetail.NoBucket };
 
     private void Count(BucketRequest? request, int status)
     {

@@ -8,6 +8,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Hosting;
@@ -122,7 +123,7 @@ internal sealed class SharedConfigService : IAsyncDisposable
         if (_isOutdated) return true;
         if (await StoreChangedLinesAsync().ConfigureAwait(false) is { } error)
         {
-            if (error.StartsWith("ERR ", StringComparison.Ordinal)) Refuse($"a changed user line cannot be stored: {error[4..]}");
+            if (RedisError.CodeOf(error) == RedisCode.Err) Refuse($"a changed user line cannot be stored: {RedisError.TextOf(error)}");
             return false;
         }
 
@@ -169,8 +170,8 @@ internal sealed class SharedConfigService : IAsyncDisposable
             Refresh();
             if (OwnReceipt() is { } receipt && receipt.Stamp == _stamp) return (null, receipt.Deleted);
             if (error is null) return ("TRYAGAIN a change from before this node's restart came first", 0);
-            if (error.Split(' ')[0] is "ERR" or "UNKNOWN") return (error, 0);
-            return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({error.Replace("TRYAGAIN ", "", StringComparison.Ordinal)})", 0);
+            if (RedisError.CodeOf(error) is RedisCode.Err or RedisCode.Unknown) return (error, 0);
+            return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({RedisError.TextOf(error)})", 0);
         }
         finally
         {

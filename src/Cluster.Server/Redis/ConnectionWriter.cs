@@ -7,6 +7,7 @@ using Cluster.Server.Redis.PubSub;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Threads;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis;
 
@@ -105,7 +106,7 @@ internal sealed class ConnectionWriter(
 
         if (connection.EvictedBecause is not { } reason || Sink.IsClosed) return;
         var output = new RespOutput(Sink.Buffer, connection.Session.Protocol);
-        output.Error("ERR closing the connection: " + reason);
+        output.Error($"{FixedWording.ClosingConnection}: {reason}");
         output.Flush();
         await Sink.FlushAsync().ConfigureAwait(false);
     }

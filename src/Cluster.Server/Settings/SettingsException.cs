@@ -13,5 +13,8 @@ internal sealed class SettingsException : Exception
     {
     }
 
+    /// <summary>The setting that has broken a rule across settings, or null.</summary>
+    public string? Key { get; init; }
+
     private static string OneLine(string text) => string.Concat(text.ReplaceLineEndings(" ").Select(c => char.IsControl(c) ? ' ' : c));
 }

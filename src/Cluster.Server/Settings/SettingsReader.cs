@@ -133,14 +133,14 @@ internal sealed class SettingsReader(Config merged, IReadOnlyList<ConfigLayer> l
     /// <summary>Quotes neither the value nor its line, which may hold a credential.</summary>
     public SettingsException WrongSecret(string key, string expected) => new($"{Origin(key)}{key}: expected {expected}");
 
-    /// <summary>Adds file and line to an error of <paramref name="check"/>, whose message begins with a key.</summary>
+    /// <summary>Adds file and line to an error of <paramref name="check"/>, if that has a key.</summary>
     public void Locating(Action check)
     {
         try
         {
             check();
         }
-        catch (SettingsException e) when (e.Message.Split(' ', ':')[0] is var key
+        catch (SettingsException e) when (e.Key is { } key
             && layers.FirstOrDefault(layer => layer.Config.HasPath(key))?.LineOf(key) is { Length: > 0 } line)
         {
             throw new SettingsException($"{Origin(key)}{e.Message}{line}", e);

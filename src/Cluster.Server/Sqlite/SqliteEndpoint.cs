@@ -193,7 +193,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         ? value
         : throw new BadHttpRequestException($"{name}: expected a decimal number");
 
-    private Task FailAsync(int status, string error) => ReplyAsync(new ApiError(error), status);
+    private Task FailAsync(int status, string error) => ReplyAsync(ApiError.Of(status, error), status);
 
     private Task ReplyAsync(object document, int status = Status200OK) =>
         context.ReplyAsync(status, ApiJson.Indented(document) + "\n", HttpExchange.JsonType);

@@ -1,3 +1,5 @@
+using System.Text;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Log.Writing;
 
 namespace Cluster.Shards.Batches;
@@ -24,8 +26,7 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
     public static ReadOnlySpan<byte> LongCommand => "TRYAGAIN the shard is busy with a long command or script"u8;
     public static ReadOnlySpan<byte> BeingMoved => "TRYAGAIN the shard waits for the end of a move"u8;
-    public static ReadOnlySpan<byte> SessionOfParent =>
-        "UNKNOWN outcome unknown, shard=? term=? lsn=? (the session began before its shard was moved: start a new session)"u8;
+    public static ReadOnlySpan<byte> SessionOfParent => Encoding.UTF8.GetBytes(PeerErrors.SessionOfParent);
     public static ReadOnlySpan<byte> SessionMoved =>
         "SESSIONMOVED nothing was applied: the session began before its shard was moved, so start a new session"u8;
     public static ReadOnlySpan<byte> Withdrawn => "TRYAGAIN the client no longer waits"u8;
@@ -38,11 +39,9 @@ internal static class ShardErrors
     public static ReadOnlySpan<byte> EvictionBehind => "TRYAGAIN writes of the shard wait until enough keys are evicted"u8;
     public static ReadOnlySpan<byte> Loading => "LOADING the replica on this node is recovering"u8;
     public static ReadOnlySpan<byte> Stopping => "CLUSTERDOWN the shard is stopping on this node: ask another one"u8;
-    public static ReadOnlySpan<byte> Failed =>
-        "MISCONF the shard's storage on this node has failed: see its log, other nodes serve the shard"u8;
+    public static ReadOnlySpan<byte> Failed => Encoding.UTF8.GetBytes(PeerErrors.StorageFailed);
 
-    public static ReadOnlySpan<byte> Damaged =>
-        "MISCONF the stored value is damaged, and no replica has supplied an intact copy: see the log of the shard's leader"u8;
+    public static ReadOnlySpan<byte> Damaged => Encoding.UTF8.GetBytes(PeerErrors.ValueDamaged);
     public static ReadOnlySpan<byte> TransferFailed => "TRYAGAIN the leadership transfer timed out: the leader has not changed"u8;
     public static ReadOnlySpan<byte> TransferElsewhere => "TRYAGAIN a node other than the target leads the shard now"u8;
     public static ReadOnlySpan<byte> TransferUnderWay => "TRYAGAIN leadership of the shard is being transferred"u8;

@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Threads;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.PageLogs;
 
@@ -50,7 +51,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         {
             var kind = batch.ReplyTo(i).Kind;
             // A transaction's outcome stays in doubt, so only a plain read ends for good.
-            if (kind == ReplyKind.Error && isRead && batch.ReplyBytes(i).SequenceEqual(ShardErrors.Damaged))
+            if (kind == ReplyKind.Error && isRead && PeerErrors.CodeOf(batch.ReplyBytes(i)) == PeerError.ValueDamaged)
                 throw PageLogException.Damaged(shard);
             if (kind == ReplyKind.Error) throw Unavailable(shard, Encoding.UTF8.GetString(batch.ReplyBytes(i)));
             if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();

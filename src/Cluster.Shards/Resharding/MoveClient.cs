@@ -1,6 +1,8 @@
 using System.Text;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Wire;
+using ClusterConnections;
 
 namespace Cluster.Shards.Resharding;
 
@@ -44,8 +46,8 @@ internal sealed class MoveClient(ShardRouter router, TimeProvider time, Action<A
             if (!isError) return reply;
             string error = Encoding.UTF8.GetString(reply);
             // A replica whose storage has failed is reopened, and the others serve its shard meanwhile.
-            if (error.Split(' ')[0] is not ("TRYAGAIN" or "UNKNOWN" or "CLUSTERDOWN" or "LOADING")
-                && !ShardErrors.Failed.SequenceEqual(reply))
+            if (RedisError.CodeOf(error) is not (RedisCode.TryAgain or RedisCode.Unknown or RedisCode.ClusterDown or RedisCode.Loading)
+                && PeerErrors.CodeOf(error) != PeerError.StorageFailed)
                 throw new MoveRefusedException($"shard {ShardId.TextOf(shard)} has answered: {error}");
             if (!hasWarned && (hasWarned = time.GetElapsedTime(began) > Patience))
                 Logger?.Warning("the move waits for shard {Awaited}: {Cause}", ShardId.TextOf(shard), error);

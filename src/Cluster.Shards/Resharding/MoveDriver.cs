@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Shards.Topology;
+using Cluster.Shards.Topology.Moves;
 using Cluster.Shards.Wire;
 using Cluster.Storage.Errors;
 
@@ -30,10 +31,8 @@ internal sealed class MoveDriver(
     /// <summary>Puts the reason for a cancellation into the topology, before the decision that another driver may find.</summary>
     public Func<string, Task> RecordReason { get; init; } = static _ => Task.CompletedTask;
 
-    /// <summary>The remedy goes before the keys, which some callers do not get.</summary>
-    public static string Objecting(string what) => what.Insert(
-        what.Split("; ")[0].Length,
-        ". It could get an error after the move: keep its database whole, give such keys a common {tag}, or use --force");
+    public static string Objecting(string what) => CancellationReason.WithRemedy(
+        what, "It could get an error after the move: keep its database whole, give such keys a common {tag}, or use --force");
 
     /// <summary>Returns the reason if the move was cancelled, and null if the children serve.</summary>
     public async Task<string?> RunAsync()

@@ -6,6 +6,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Errors;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Store;
@@ -68,7 +69,7 @@ internal sealed class ReplicaSlots(
         string name = Encoding.UTF8.GetString(batch.Key(0));
         if (!SlotCommand.TryRead(batch.Value(0), out var command))
         {
-            batch.Reject(Encoding.UTF8.GetBytes(SlotErrors.UnknownCommand));
+            batch.Reject(Encoding.UTF8.GetBytes(PeerErrors.UnknownSlotCommand));
             return;
         }
 

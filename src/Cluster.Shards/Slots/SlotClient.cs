@@ -2,12 +2,17 @@ using System.Globalization;
 using System.Text;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Shards.Wire;
+using ClusterConnections;
 
 namespace Cluster.Shards.Slots;
 
 /// <param name="Error">A RESP error text, or null on success.</param>
 /// <param name="Restart">The first LSN that the slot retains; 0 if the slot no longer exists.</param>
-internal readonly record struct SlotReply(string? Error, long Restart);
+internal readonly record struct SlotReply(string? Error, long Restart)
+{
+    public RedisCode Code => RedisError.CodeOf(Error);
+}
 
 /// <summary>Sends slot commands to shard leaders from any node, as a client connection would. Thread-safe.</summary>
 internal sealed class SlotClient(ShardRouter router)
@@ -59,9 +64,10 @@ internal sealed class SlotClient(ShardRouter router)
                 if (!drops || reply.Error is not null || !map.Is(shard, ShardLife.Serving)) return (Shard: shard, Reply: reply);
                 // A drop after the seal leaves the slot in the children. Only another command shows a seal.
                 var probe = await Ask(shard, name, SlotCommand.Advance(0, now: false)).ConfigureAwait(false);
-                return (Shard: shard, Reply: probe.Error?.StartsWith("NOSLOT", StringComparison.Ordinal) == false ? probe : reply);
+                return (Shard: shard, Reply: probe.Code is RedisCode.None or RedisCode.NoSlot ? reply : probe);
             })).WaitAsync(cancellation).ConfigureAwait(false);
-            bool isOvertaken = rows.Any(static row => row.Reply.Error == SlotErrors.Moving || SlotErrors.IsSealed(row.Reply.Error));
+            bool isOvertaken = rows.Any(
+                static row => row.Reply.Code == RedisCode.Sealed || PeerErrors.CodeOf(row.Reply.Error) == PeerError.SlotsMoving);
             if (!isOvertaken || attempt == MoveAttemptsMax) return rows;
             await Task.Delay(MovePause, cancellation).ConfigureAwait(false);
         }

@@ -1,23 +1,18 @@
 using System.Globalization;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Slots;
+using ClusterConnections;
 
 namespace Cluster.Shards.Slots;
 
 /// <summary>The RESP errors of slot commands, with advice.</summary>
 internal static class SlotErrors
 {
-    internal const string Moving = "TRYAGAIN a move of shards is under way, and this one cannot serve its slots now";
+    internal static string WithoutElements(string name) => $"ERR the slot '{name}{PeerErrors.SlotWithoutElementsSuffix}";
 
-    internal const string UnknownCommand = "ERR unknown replication slot command";
+    internal static bool IsWithoutElements(string? error) => PeerErrors.CodeOf(error) == PeerError.SlotWithoutElements;
 
-    private const string NoElements = "' has no elements: create another one with --kind elements";
-
-    /// <summary>Nodes of 0.6.0 send the same text, and <see cref="IsWithoutElements"/> must recognise both.</summary>
-    internal static string WithoutElements(string name) => $"ERR the slot '{name}{NoElements}";
-
-    internal static bool IsWithoutElements(string? error) => error?.EndsWith(NoElements, StringComparison.Ordinal) == true;
-
-    internal static bool IsSealed(string? error) => error?.StartsWith("SEALED ", StringComparison.Ordinal) == true;
+    internal static bool IsSealed(string? error) => RedisError.CodeOf(error) == RedisCode.Sealed;
 
     public static string Describe(SlotVerdict verdict, string name, int shard, ReplicationSlot? slot) => verdict switch
     {
@@ -44,7 +39,7 @@ internal static class SlotErrors
         SlotVerdict.StartUnavailable => string.Create(CultureInfo.InvariantCulture,
             $"ERR replication slot '{name}' of shard {shard} cannot begin at that LSN: the log is no longer kept, or the slot exists and "
             + $"has passed it. Leave out the LSN, and start from a full copy"),
-        SlotVerdict.Moving => Moving,
+        SlotVerdict.Moving => PeerErrors.SlotsMoving,
         _ => "OK",
     };
 }

@@ -1,15 +1,13 @@
 using Cluster.Shards.Slots;
 using Cluster.Shards.Topology.Placement;
 using Cluster.Shards.Topology.Reports;
+using Cluster.Shards.Wire;
 
 namespace Cluster.Shards.Topology;
 
 /// <summary>Applies an administrative request to the topology, or rejects it with advice. Pure; run by the meta shard's leader.</summary>
 internal static class AdminRules
 {
-    /// <summary>The prefix of a FORGET error that later reports may resolve. Other nodes match this text, so it must not change.</summary>
-    public const string Unconfirmed = "TRYAGAIN cannot confirm";
-
     /// <summary>The argument of a drain that must not lower the number of copies.</summary>
     public const int KeepCopies = 1;
 
@@ -94,7 +92,7 @@ internal static class AdminRules
                 if (members.Settled.Contains(content, shard)) continue;
                 if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)
                     && members.IsKnownIn(shard, content.Epoch)) continue;
-                return ($"{Unconfirmed} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)} "
+                return ($"{PeerErrors.ReportsMissingPrefix} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)} "
                     + "and a majority of its voters. Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);
             }
 

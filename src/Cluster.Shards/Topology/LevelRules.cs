@@ -1,3 +1,5 @@
+using Cluster.Shards.Wire;
+
 namespace Cluster.Shards.Topology;
 
 /// <summary>
@@ -5,9 +7,6 @@ namespace Cluster.Shards.Topology;
 /// </summary>
 internal static class LevelRules
 {
-    /// <summary>The reply prefix while the second step is pending. Other nodes match this text and retry, so it must not change.</summary>
-    public const string UnderWay = "TRYAGAIN the cluster is being raised to level ";
-
     /// <summary>
     /// Step one: requires every node to support the next level. Returns an empty error and no content if there is no higher level.
     /// </summary>
@@ -57,7 +56,7 @@ internal static class LevelRules
     public static string WaitingText(TopologyContent content, Func<Guid, NodeLevels?> levelsOf)
     {
         var missing = content.Nodes.Where(node => !HasStored(content, levelsOf(node.Id))).Select(node => node.Name);
-        return $"{UnderWay}{content.RequiredLevel}; waiting for {string.Join(", ", missing)} to store it. "
+        return $"{PeerErrors.LevelBeingRaisedPrefix}{content.RequiredLevel}; waiting for {string.Join(", ", missing)} to store it. "
             + "Start any node that is down, and the raise completes automatically; CLUSTER LEVEL shows the nodes";
     }
 }

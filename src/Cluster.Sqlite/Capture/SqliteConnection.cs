@@ -9,6 +9,9 @@ internal sealed class SqliteException(string path, int code, string reason) : IO
     /// <summary>SQLite's result code.</summary>
     public int Code { get; } = code;
 
+    /// <summary>SQLite's own words, without the path.</summary>
+    public string Reason { get; } = reason;
+
     public bool IsBusy => Code == raw.SQLITE_BUSY;
 
     public bool IsMalformed => Code is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB;

@@ -133,7 +133,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         }
         catch (SqliteException error)
         {
-            result = error.Message.Replace(database + ": ", "", StringComparison.Ordinal);
+            result = error.Reason;
 
             // The schema names a collation, function, module or tokenizer that the application registers.
             needsApplication = !error.IsDamage

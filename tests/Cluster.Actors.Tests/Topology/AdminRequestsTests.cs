@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Actors.Topology;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Clocks;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Actors.Tests.Topology;
@@ -31,7 +32,7 @@ public sealed class AdminRequestsTests : IBatchOwner
     [InlineData(2, new[] { Refusal, Refusal }, Refusal)]
     [InlineData(2, new[] { Refusal, "" }, "OK")]
     [InlineData(2, new[] { Refusal }, "UNKNOWN outcome unknown, shard=meta term=? lsn=? (the new shards need 2 reachable nodes)")]
-    [InlineData(2, new[] { TopologyActor.MetaMoved, Refusal }, "UNKNOWN ")]
+    [InlineData(2, new[] { PeerErrors.MetaLeaderChanged, Refusal }, "UNKNOWN ")]
     [InlineData(1, new string[0], "UNKNOWN ")]
     [InlineData(0, new string[0], "TRYAGAIN the meta shard has no leader")]
     public void A_client_gets_a_refusal_only_if_every_copy_of_its_order_was_refused(int copies, string[] replies, string expected)

@@ -129,7 +129,7 @@ public sealed class RetainedHistoryTests
         Live(older, periods: 1);
         newer.Pass(200);
         Live(newer, periods: 1);
-        var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
+        var refusal = await Assert.ThrowsAsync<UncertainGenerationException>(() =>
             RestoreGeneration.AtAsync(store, [older.Place, newer.Place], older.TrueNow, [], ArchiveBench.Retries, default));
         Assert.Contains($"has jumped by {-error} s", refusal.Message, StringComparison.Ordinal);
     }
@@ -170,7 +170,7 @@ public sealed class RetainedHistoryTests
         var catalog = await ArchiveCatalog.ReadAsync(store, newer.Place, ArchiveBench.Retries);
         Assert.All(catalog.Objects, value => Assert.True(value.CreatedAt > moment));
         ArchiveRoot[] roots = [older.Place, newer.Place];
-        var refusal = await Assert.ThrowsAsync<RestoreFolderException>(() =>
+        var refusal = await Assert.ThrowsAsync<UncertainGenerationException>(() =>
             RestoreGeneration.AtAsync(store, roots, moment, [], ArchiveBench.Retries, default));
         Assert.Contains("generation 1 may have begun", refusal.Message, StringComparison.Ordinal);
         if (reachesBack || store.Clock is not null)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cluster.Shards.Topology.Placement;
 using Cluster.Shards.Topology.Reports;
+using Cluster.Shards.Wire;
 using Xunit;
 
 namespace Cluster.Shards.Tests.Topology;
@@ -76,7 +77,7 @@ public sealed class InterruptedDrainTests
             _shards[shard] = new Configuration(Lsn.None, [.. others.Prepend(leader).Select(id => new Member(id, 1))], []);
         var members = Report(ReportsOf(others, old), [leader], _content.Epoch);
         members.Settled.Review(_content);
-        Assert.StartsWith(AdminRules.Unconfirmed, Forget(members, Ids).Error, StringComparison.Ordinal);
+        Assert.StartsWith(PeerErrors.ReportsMissingPrefix, Forget(members, Ids).Error, StringComparison.Ordinal);
 
         Report(members, others[..1], _content.Epoch).Settled.Review(_content);
         Assert.NotNull(Forget(members, heard: []).Changed);
@@ -117,7 +118,7 @@ public sealed class InterruptedDrainTests
         };
         restarted.Settled.Take(_content, report with { Epoch = _content.Epoch - 1 });
         Assert.Equal(1, ReplicasShown(restarted, heard));
-        Assert.StartsWith(AdminRules.Unconfirmed, Forget(restarted, heard).Error, StringComparison.Ordinal);
+        Assert.StartsWith(PeerErrors.ReportsMissingPrefix, Forget(restarted, heard).Error, StringComparison.Ordinal);
         restarted.Settled.Take(_content, report);
         Assert.Equal((0, ""), (ReplicasShown(restarted, heard), Forget(restarted, heard).Error));
     }
@@ -132,7 +133,7 @@ public sealed class InterruptedDrainTests
         _content = _content.WithMoves([new PlacementMove(1, placement, MoveReason.Shrink)])!;
         Report(members, heard, _content.Epoch).Settled.Review(_content);
 
-        Assert.StartsWith(AdminRules.Unconfirmed, Forget(members, heard).Error, StringComparison.Ordinal);
+        Assert.StartsWith(PeerErrors.ReportsMissingPrefix, Forget(members, heard).Error, StringComparison.Ordinal);
         Assert.Equal(1, ReplicasShown(members, heard));
     }
 

@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Node.Import.Source;
 
 /// <summary>
@@ -37,7 +39,7 @@ internal sealed class DumpWindows(ImportLog log)
         // With samples, a collection with a few large elements would look small.
         channel.Write(names.Select(name => RespChannel.Encode(["MEMORY", "USAGE", name, "SAMPLES", 0])));
         var replies = names.ConvertAll(_ => channel.Input.Reply());
-        if (replies.Exists(reply => reply.IsError && reply.Text.Split(' ')[0] is "ERR" or "NOPERM"))
+        if (replies.Exists(reply => reply.Code is RedisCode.Err or RedisCode.NoPerm))
         {
             _knowsSizes = false;
             log.Say("the source refuses MEMORY USAGE, so its keys are read one at a time, which is slower");

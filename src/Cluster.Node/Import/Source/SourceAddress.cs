@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Source;
 
@@ -66,10 +67,12 @@ internal sealed class SourceAddress
         }
     }
 
-    public static Exception Refusal(string node, string error, string variable = PasswordVariable) => error.Split(' ')[0] switch
+    public static Exception Refusal(string node, string error, string variable = PasswordVariable) => RedisError.CodeOf(error) switch
     {
-        "LOADING" or "NOMASTERLINK" or "MASTERDOWN" or "BUSY" or "MOVED" or "ASK" or "CLUSTERDOWN" => new IOException(error),
-        "NOAUTH" or "WRONGPASS" => new ImportException($"{node} answers: {error} Put its password into the URL or {variable}"),
+        RedisCode.Loading or RedisCode.NoMasterLink or RedisCode.MasterDown or RedisCode.Busy or RedisCode.Moved or RedisCode.Ask
+            or RedisCode.ClusterDown => new IOException(error),
+        RedisCode.NoAuth or RedisCode.WrongPass =>
+            new ImportException($"{node} answers: {error} Put its password into the URL or {variable}"),
         _ => new ImportException($"{node} answers: {error}"),
     };
 

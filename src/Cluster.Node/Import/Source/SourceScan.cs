@@ -61,9 +61,11 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
     {
         using var channel = source.Connect(master.Address);
         // It may be the target under another name, and --flush would then empty the source.
-        if (channel.Ask("IMPORT.STATE", "", 0) is var state && (!state.IsError || state.Text.Split(' ')[0] is "MOVED" or "NOPERM"))
+        var state = channel.Ask("IMPORT.STATE", "", 0);
+        if (state.Code is RedisCode.None or RedisCode.Moved or RedisCode.NoPerm)
             throw new NodeRefusedException($"{master.Address} is a node of Cluster, not Redis. Between clusters, use `cluster export`");
-        if (state.Text.Split(' ')[0] is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING" or "BUSY") throw new IOException(state.Text);
+        if (state.Code is RedisCode.TryAgain or RedisCode.ClusterDown or RedisCode.Loading or RedisCode.Busy)
+            throw new IOException(state.Text);
         var slots = master.SlotSet();
         HasExactTimes &= channel.Ask("PEXPIRETIME", "").Text is not ['E', 'R', 'R', ..] and var probe && !probe.Contains("pexpiretime");
         foreach (long database in SelectEach(channel, master))

@@ -114,13 +114,12 @@ internal sealed class BatchWriter<TNote> : IDisposable where TNote : struct
             return;
         }
 
-        if (reply.Text.Split(' ', 2) is ["FENCED", var cause]) throw new ImportException(cause);
+        if (reply.Code == RedisCode.Fenced) throw new ImportException(RedisError.TextOf(reply.Text));
         if (end - first == 1)
         {
             string answer = $"the cluster answers: {reply.Text.TrimEnd('.')}";
-            bool lacksMemory = answer.Contains(": OOM ", StringComparison.Ordinal);
-            bool isOfStep = answer.Contains("' has failed: ", StringComparison.Ordinal);
-            throw isOfStep && !lacksMemory ? new ObstacleException(answer) : new ImportException(answer);
+            bool isObstacle = FixedWording.CodeInImportStep(reply.Text) is not (RedisCode.None or RedisCode.Oom);
+            throw isObstacle ? new ObstacleException(answer) : new ImportException(answer);
         }
 
         foreach (var (from, to) in (ReadOnlySpan<(int, int)>)[(first, (first + end) / 2), ((first + end) / 2, end)])

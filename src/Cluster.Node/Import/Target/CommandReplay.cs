@@ -4,6 +4,7 @@ using Cluster.Commands.Access;
 using Cluster.Commands.Streams;
 using Cluster.Commands.Strings;
 using Cluster.Commands.Table;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Target;
 
@@ -173,7 +174,7 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
         object[] words = WordsOf(arguments.From(1));
         if (arguments.Is(1, "LOAD"u8)) words = ["LOAD", "REPLACE", words[^1]];
         if (arguments.Is(1, "RESTORE"u8) && !arguments.Is(words.Length, "FLUSH"u8)) words = [.. words.Take(2), "REPLACE"];
-        lane.Claim.TryChangeFunctions("not found", words);
+        lane.Claim.TryChangeFunctions(FixedWording.IsMissingLibrary, words);
     }
 
     /// <summary>From release 5 on, Redis sends what a script has done. Earlier ones send the script, and later only its hash.</summary>

@@ -155,15 +155,14 @@ internal sealed class ImportClaim : IDisposable
 
     /// <summary>For a FUNCTION command that may be repeated. It cannot be a step, so the token is checked first.</summary>
     /// <returns>False if the cluster answers with the harmless error.</returns>
-    public bool TryChangeFunctions(string? harmless, params ReadOnlySpan<object> command)
+    public bool TryChangeFunctions(Func<string, bool>? harmless, params ReadOnlySpan<object> command)
     {
         lock (_lock) Store(Record);
         using var link = new TargetLink(Cluster);
         var reply = link.Try(["FUNCTION", .. command]);
-        return !reply.IsError || (harmless is not null && reply.Text.Contains(harmless, StringComparison.Ordinal)
-            && reply.Text.StartsWith("ERR Library", StringComparison.Ordinal)
-            ? false
-            : throw new ImportException($"the cluster refuses a library of functions: {reply.Text.TrimEnd('.')}"));
+        if (!reply.IsError) return true;
+        if (harmless?.Invoke(reply.Text) == true) return false;
+        throw new ImportException($"the cluster refuses a library of functions: {reply.Text.TrimEnd('.')}");
     }
 
     public void Dispose() => _record?.Dispose();

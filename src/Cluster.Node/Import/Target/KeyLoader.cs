@@ -1,4 +1,5 @@
 using Cluster.Commands.Execution;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Target;
 
@@ -83,7 +84,7 @@ internal sealed class KeyLoader : KeySink
     {
         if (_holds != 0) _lane.Claim.Own(ImportClaim.Functions);
         if (_options != StepOptions.KeepsExisting) _lane.Claim.TryChangeFunctions(harmless: null, "LOAD", "REPLACE", source);
-        else if (!_lane.Claim.TryChangeFunctions("already exists", "LOAD", source)) KeptLibraries++;
+        else if (!_lane.Claim.TryChangeFunctions(FixedWording.IsExistingLibrary, "LOAD", source)) KeptLibraries++;
     }
 
     private bool HasExpired(scoped in KeyHeader key) =>

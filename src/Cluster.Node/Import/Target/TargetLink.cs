@@ -69,7 +69,7 @@ internal sealed class TargetLink(TargetCluster cluster, RespChannel? channel = n
             {
                 if (!IsPassing(reply)) return reply;
                 Break(reply.Text);
-                if (reply.Text.Split(' ') is ["MOVED", _, var leader]) _redirect = leader;
+                if (RedisError.RedirectOf(reply.Text) is { } leader) _redirect = leader;
                 else cluster.PreferAnother();
             }
 
@@ -83,7 +83,8 @@ internal sealed class TargetLink(TargetCluster cluster, RespChannel? channel = n
     public void Dispose() => _channel?.Dispose();
 
     private static bool IsPassing(RespReply reply) => reply.IsError
-        && reply.Text.Split(' ')[0] is "MOVED" or "UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "LOADING" or "NOREPLICAS" or "BUSY";
+        && reply.Code is RedisCode.Moved or RedisCode.Unknown or RedisCode.TryAgain or RedisCode.ClusterDown or RedisCode.Loading
+            or RedisCode.NoReplicas or RedisCode.Busy;
 
     private void Break(string failure)
     {

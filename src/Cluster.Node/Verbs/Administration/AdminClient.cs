@@ -6,6 +6,7 @@ using System.Text.Json;
 using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Users;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -66,12 +67,12 @@ internal static class AdminClient
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new NodeRefusedException(
-                $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s. It may be starting, overloaded or unreachable");
+                $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s", "It may be starting, overloaded or unreachable");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException && !cancellation.IsCancellationRequested)
         {
-            throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}. "
-                + "--at takes an address from the ready line of a running node, with https:// for TLS");
+            throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}",
+                "--at takes an address from the ready line of a running node, with https:// for TLS");
         }
 
         Exception Refusal(string cause) => new NodeRefusedException($"the server at {node.Authority} {cause}");
@@ -170,12 +171,10 @@ internal static class AdminClient
             : string.IsNullOrEmpty(password) ? null : ["AUTH", password];
         // Other errors are harmless: the node may need no password, or may still be opening its shards.
         if (command is not null) answer = channel.Send(command).TrimStart('-');
-        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && offersSecret && SignsInWithSecret(channel)) return true;
-        bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
-        // Surrounding white space may be part of the password, or the line ending of the file it was read from.
-        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);
-        if (command is not null && answer.StartsWith("LOADING", StringComparison.Ordinal)) throw new NodeRefusedException(answer);
-        if (isWrong || answer.StartsWith("NOAUTH", StringComparison.Ordinal))
+        var code = RedisError.CodeOf(answer);
+        if (command is null && code == RedisCode.NoAuth && offersSecret && SignsInWithSecret(channel)) return true;
+        if (command is not null && code == RedisCode.Loading) throw new NodeRefusedException(answer);
+        if (code is RedisCode.WrongPass or RedisCode.NoAuth)
             throw new NodeRefusedException($"{answer} Set the environment variable {PasswordVariable} to "
                 + (command is [_, var name, _] ? $"the password of the user {name}" : "the client password (cluster.resp.password)"));
         return true;

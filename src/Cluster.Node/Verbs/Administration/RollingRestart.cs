@@ -154,7 +154,7 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
         }
         catch (Exception e) when (e is NodeRefusedException or ApiErrorException)
         {
-            return new(name) { Pending = e.Message.Split(". ")[0] };
+            return new(name) { Pending = e is NodeRefusedException refusal ? refusal.Cause : e.Message };
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         if (conflict is null && await target.TryCommitAsync(target.StepsBetween(left, wanted)) is { } refusal)
         {
             if (refusal.Error == BucketError.DuplicateKey && !isLastChance) return false;
-            conflict = TargetCollection.ReasonOf(refusal);
+            conflict = refusal.Cause;
         }
 
         job.Note(conflict is null ? EffectOf(wanted is not null, left is not null) : UndoEffect.Conflict, item, conflict);
@@ -163,6 +163,6 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         var effect = refusal is not null ? UndoEffect.Conflict
             : document.WouldHaveExpired ? UndoEffect.Expired
             : EffectOf(document.Wanted is not null, document.FoundVersion is not null);
-        job.Note(effect, target.Describe(document.Id), refusal is null ? null : TargetCollection.ReasonOf(refusal));
+        job.Note(effect, target.Describe(document.Id), refusal is null ? null : refusal.Cause);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
         foreach (var (found, index) in _dueIndexes)
         {
             if (await target.TryCommitAsync(target.StepsBetween(found, index)) is { } refusal)
-                review.NoteFailure(target.Describe($"index {index.Fields}"), TargetCollection.ReasonOf(refusal));
+                review.NoteFailure(target.Describe($"index {index.Fields}"), refusal.Cause);
         }
 
         var refused = await WriteAsync(past.InOrderOfRecords(_catalog).Where((_, position) => _isDue[position]));
@@ -130,7 +130,7 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
             await target.WriteAsync(some, StepOf, (one, refusal) =>
             {
                 if (refusal is null) Written++;
-                else refused.Add((one.Record, TargetCollection.ReasonOf(refusal)));
+                else refused.Add((one.Record, refusal.Cause));
             });
         }
 

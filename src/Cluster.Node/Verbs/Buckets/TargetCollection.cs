@@ -22,9 +22,6 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
     public static bool IsRefusal(BucketException e) =>
         e.Error is BucketError.DuplicateKey or BucketError.Conflict or BucketError.UnexpectedCount or BucketError.InvalidInput;
 
-    /// <summary>A failed step of a transaction is named by its number, which means nothing here.</summary>
-    public static string ReasonOf(BucketException e) => e.CommandIndex is null ? e.Message : e.Message.Split("): ", 2)[^1];
-
     /// <summary>Groups items so that each group fits into a request.</summary>
     public static IEnumerable<List<T>> InRequests<T>(IEnumerable<T> items, Func<T, int> bytesOf)
     {

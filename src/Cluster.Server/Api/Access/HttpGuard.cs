@@ -6,6 +6,7 @@ using Cluster.Server.Redis;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -50,7 +51,11 @@ internal sealed class HttpGuard
         }
 
         if (_settings.HttpRequireTls && !context.Request.IsHttps)
-            return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
+        {
+            context.Response.Headers[HttpErrorCode.Header] = HttpErrorCode.TlsRequired;
+            return context.ReplyAsync(Status403Forbidden, FixedWording.PlainHttpRefused + "\n");
+        }
+
         bool isBehind = _access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
         if (right != Right.Public && caller is null)

@@ -6,6 +6,7 @@ using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Api.Archive;
@@ -54,6 +55,9 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root)
     });
 
     /// <summary>The reply is sent outside the gate, so a client that does not read holds up nobody.</summary>
+    private static string AsQuery(GenerationChoice choice) =>
+        $"generation={choice.Generation}{(choice.TrustsStamps ? "&if-uncertain=stamped" : "")}";
+
     private async Task ReplyAsync(
         HttpContext context, SemaphoreSlim gate, Func<IObjectStore, List<ArchiveRoot>, CancellationToken, Task<object>> read)
     {
@@ -69,14 +73,13 @@ internal sealed class RestoreEndpoint(ArchiveTarget target, ArchiveRoot root)
         }
         catch (RestoreFolderException e)
         {
-            string advice = e.Message.Replace("--generation ", "generation=", StringComparison.Ordinal)
-                .Replace(" --if-uncertain ", "&if-uncertain=", StringComparison.Ordinal);
-            reply = (StatusCodes.Status409Conflict, new ApiError(advice));
+            string advice = e is UncertainGenerationException doubt ? doubt.Describe(AsQuery) : e.Message;
+            reply = (StatusCodes.Status409Conflict, new ApiError(advice, HttpErrorCode.Conflict));
         }
         catch (Exception e) when (e is NodeRefusedException or StorageException)
         {
             int status = e is NodeRefusedException ? StatusCodes.Status400BadRequest : StatusCodes.Status502BadGateway;
-            reply = (status, new ApiError(e.Message));
+            reply = (status, ApiError.Of(status, e.Message));
         }
         finally
         {

@@ -17,13 +17,13 @@ internal sealed record CommandReply(string Type, string? Text = null, CommandRep
 
     /// <exception cref="RequestRefusedException">It is an error.</exception>
     public CommandReply OrThrow() => Type != "error" ? this : throw new RequestRefusedException(
-        Text!.Split(' ')[0] switch
+        RedisError.CodeOf(Text) switch
         {
-            "NOPERM" => Status403Forbidden,
-            "ERR" or "WRONGTYPE" => Status400BadRequest,
+            RedisCode.NoPerm => Status403Forbidden,
+            RedisCode.Err or RedisCode.WrongType => Status400BadRequest,
             _ => Status503ServiceUnavailable,
         },
-        Text);
+        Text!);
 }
 
 /// <summary>Reads the replies of the console's commands in bounded memory, and gives them the form that a page shows.</summary>

@@ -38,16 +38,14 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         if (!bytes.StartsWith(cursor._header.AsSpan(..^SlotBytes)))
         {
             throw new ChangeFeedException(
-                "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again from a copy", false)
-            {
-                IsOfOtherHistory = true,
-            };
+                "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again from a copy",
+                FeedFailure.OtherHistory);
         }
 
         if (!bytes.StartsWith(cursor._header)) throw new FormatException($"the cursor is of another slot than '{slot}'");
         cursor.ReadPositions(bytes[HeaderBytes..^ChecksumBytes]);
         if (cursor.Positions.Keys.Last() >= map.Shards.Length)
-            throw new ChangeFeedException("this node does not know all shards of the cursor yet", isTransient: true);
+            throw new ChangeFeedException("this node does not know all shards of the cursor yet", FeedFailure.Unavailable);
         return cursor.HasAllKeysOf(map) ? cursor : throw new FormatException("expected a cursor of all shards, not the position of one");
     }
 

@@ -9,7 +9,9 @@ using Cluster.Server.Users;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Records;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -24,7 +26,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
     private readonly ArrayBufferWriter<byte> _lines = new();
     private bool _hasSent;
 
-    private ChangeFeed Changes => self.Backend?.Changes ?? throw new ChangeFeedException(self.Loading, isTransient: true);
+    private ChangeFeed Changes => self.Backend?.Changes ?? throw new ChangeFeedException(self.Loading, FeedFailure.Unavailable);
 
     private SlotClient Slots => new(self.Backend!.Router);
 
@@ -44,14 +46,13 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         await context.ReplyJsonAsync(new { confirmed = true }).ConfigureAwait(false);
     });
 
-    private static (int Status, string Code) KindOf(Exception error) => error switch
+    private static (int Status, string Code) KindOf(Exception error) => (error as ChangeFeedException)?.Code switch
     {
-        ChangeFeedException { IsTransient: true } => (Status503ServiceUnavailable, "unavailable"),
-        ChangeFeedException { IsOfOtherHistory: true } => (Status409Conflict, "other-history"),
-        ChangeFeedException when error.Message.Split(' ')[0] is "NOSLOT" => (Status409Conflict, "no-slot"),
-        ChangeFeedException when error.Message.Split(' ')[0] is "ERR" => (Status400BadRequest, "invalid"),
-        ChangeFeedException => (Status409Conflict, "gap"),
-        _ => (Status400BadRequest, "invalid"),
+        FeedFailure.Unavailable => (Status503ServiceUnavailable, HttpErrorCode.Unavailable),
+        FeedFailure.OtherHistory => (Status409Conflict, HttpErrorCode.OtherHistory),
+        FeedFailure.NoSlot => (Status409Conflict, HttpErrorCode.NoSlot),
+        FeedFailure.Gap => (Status409Conflict, HttpErrorCode.Gap),
+        _ => (Status400BadRequest, HttpErrorCode.Invalid),
     };
 
     /// <exception cref="ChangeFeedException">A shard has replied with an error.</exception>
@@ -59,7 +60,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
     {
         if (rows.Select(static row => row.Reply.Error).FirstOrDefault(static error => error is not null) is not { } failure)
             return rows.ToDictionary(static row => row.Shard, static row => row.Reply.Restart);
-        throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? SlotErrors.Moving : failure);
+        throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? PeerErrors.SlotsMoving : failure);
     }
 
     private async Task RunAsync(Func<Task> serve)
@@ -73,7 +74,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
             catch (Exception e) when (e is ChangeFeedException or FormatException)
             {
                 var (status, code) = KindOf(e);
-                string error = code == "no-slot"
+                string error = code == HttpErrorCode.NoSlot
                     ? $"not every shard has the slot '{_slot}': create it with `cluster slot create {_slot}`"
                     : e.Message;
                 _lines.Write(FeedJson.LineOf(new { error, code }));
@@ -114,7 +115,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         && context.TryNumber("stage", out long stage) && context.TryNumber("lsn", out long lsn) && context.TryNumber("term", out long term)
             ? PieceFrames.WriteAsync(
                 context, Changes.Elements.ReadAsync((int)shard, _slot, new((FeedStage)stage, lsn, term), context.RequestAborted))
-            : throw new ChangeFeedException("this node does not know that shard yet", isTransient: true);
+            : throw new ChangeFeedException("this node does not know that shard yet", FeedFailure.Unavailable);
 
     private FeedCursor Parse(string text) => FeedCursor.Parse(text.Trim(), Changes.Elements.Lineage, _slot, Slots.Map);
 

@@ -72,7 +72,7 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
     private static long NumberOf(ReadOnlyMemory<byte> text) => Utf8Parser.TryParse(text.Span, out long number, out _) ? number : 0;
 
     private static ChangeFeedException Unreadable(string command) => new(
-        $"{command} has brought data into the feed that this user could not read before: start again from a copy", isTransient: false);
+        $"{command} has brought data into the feed that this user could not read before: start again from a copy", FeedFailure.Gap);
 
     /// <summary>Drains between the segments, so that the line is never in memory whole.</summary>
     private async ValueTask WriteLongTextAsync(Utf8JsonWriter json, bool isText, ReadOnlyMemory<byte> bytes)

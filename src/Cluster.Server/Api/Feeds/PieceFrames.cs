@@ -27,7 +27,12 @@ internal static class PieceFrames
         }
         catch (ChangeFeedException e)
         {
-            var kind = (FeedStage)(e.IsTransient ? Transient : e.IsOfOtherHistory ? OtherHistory : Gap);
+            var kind = (FeedStage)(e.Code switch
+            {
+                FeedFailure.Unavailable => Transient,
+                FeedFailure.OtherHistory => OtherHistory,
+                _ => Gap,
+            });
             await WriteAsync(to, new FeedPiece(new(kind), Encoding.UTF8.GetBytes(e.Message)), aborted).ConfigureAwait(false);
         }
     }
@@ -46,8 +51,13 @@ internal static class PieceFrames
             if (header[0] >= Transient)
             {
                 string message = Encoding.UTF8.GetString(items);
-                if (ChangeFeedException.IsOfOlderNode(message)) throw ChangeFeedException.Of(message);
-                throw new ChangeFeedException(message, header[0] == Transient) { IsOfOtherHistory = header[0] == OtherHistory };
+                throw header[0] switch
+                {
+                    Transient => new ChangeFeedException(message, FeedFailure.Unavailable),
+                    OtherHistory => new ChangeFeedException(message, FeedFailure.OtherHistory),
+                    // This frame also carries a slot's refusal, which begins with its code.
+                    _ => ChangeFeedException.Of(message, otherwise: FeedFailure.Gap),
+                };
             }
 
             yield return new FeedPiece(new((FeedStage)header[0], NumberAt(5), NumberAt(13)), items, NumberAt(21));

@@ -83,7 +83,7 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
             {
                 cancellation.ThrowIfCancellationRequested();
-                throw new ChangeFeedException($"shard {shard} cannot be read from {node.Name}: {e.Message}", isTransient: true);
+                throw new ChangeFeedException($"shard {shard} cannot be read from {node.Name}: {e.Message}", FeedFailure.Unavailable);
             }
 
             yield return pieces.Current;

@@ -31,11 +31,8 @@ internal sealed class ClusterKeys(string address, Func<string, KeyConnection> co
                 foreach (var (index, reply) in node.Zip(Exchange(node.Key, database, [.. node.Select(index => commands[index])])))
                 {
                     replies[index] = reply;
-                    if (!reply.IsError) continue;
-                    string[] words = reply.Text.Split(' ');
-                    if (words[0] is "WRONGTYPE" or "MISCONF") continue;
-                    if (words is not ["MOVED", _, var leader]) throw KeyRecoveryException.Refused(reply);
-                    _nodeOfSlot[PlaceOf(index)] = leader;
+                    if (reply.Code is RedisCode.None or RedisCode.WrongType or RedisCode.Misconf) continue;
+                    _nodeOfSlot[PlaceOf(index)] = RedisError.RedirectOf(reply.Text) ?? throw KeyRecoveryException.Refused(reply);
                     open.Add(index);
                 }
             }

@@ -3,11 +3,16 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using ClusterConnections;
 
 namespace Cluster.Server.Http.Serving;
 
-internal sealed record ApiError(string Error)
+/// <param name="Error">For people. Its wording may change.</param>
+/// <param name="Code">For programs: one of <see cref="HttpErrorCode"/>.</param>
+internal sealed record ApiError(string Error, string? Code = null)
 {
+    public static ApiError Of(int status, string error) => new(error, HttpErrorCode.Of(status));
+
     /// <summary>The routes report errors as JSON. The guards and proxies report plain text.</summary>
     public static string TextOf(byte[] body)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 
 namespace Cluster.Server.Http.Serving;
@@ -29,13 +30,18 @@ internal static class HttpExchange
     public static bool TryNumber(string text, out long value) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 
-    public static Task ReplyAsync(this HttpContext context, int status, string text, string type = TextType) =>
-        context.ReplyAsync(status, Encoding.UTF8.GetBytes(text), type);
+    public static Task ReplyAsync(this HttpContext context, int status, string text, string type = TextType)
+    {
+        bool isPlainError = status >= StatusCodes.Status400BadRequest && type == TextType;
+        if (isPlainError) context.Response.Headers.TryAdd(HttpErrorCode.Header, HttpErrorCode.Of(status));
+        return context.ReplyAsync(status, Encoding.UTF8.GetBytes(text), type);
+    }
 
     public static Task ReplyJsonAsync(this HttpContext context, object document, int status = StatusCodes.Status200OK) =>
         context.ReplyAsync(status, JsonSerializer.SerializeToUtf8Bytes(document, ApiJson.Compact), JsonType);
 
-    public static Task FailAsync(this HttpContext context, int status, string error) => context.ReplyJsonAsync(new ApiError(error), status);
+    public static Task FailAsync(this HttpContext context, int status, string error) =>
+        context.ReplyJsonAsync(ApiError.Of(status, error), status);
 
     public static Task ReplyAsync(this HttpContext context, int status, ReadOnlyMemory<byte> body, string type)
     {

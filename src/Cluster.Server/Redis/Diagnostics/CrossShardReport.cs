@@ -2,6 +2,7 @@ using Cluster.Commands.Collections;
 using Cluster.Commands.Placement;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Diagnostics;
 
@@ -33,7 +34,7 @@ internal sealed class CrossShardReport(Action<CrossShardRefusals> log)
 
     /// <summary>For the errors of shards. Those about scripts have the code that Redis Cluster gives them.</summary>
     public static bool IsRefusal(ReadOnlySpan<byte> error) =>
-        error.StartsWith("CROSSSLOT "u8) || error.IndexOf("a non local key"u8) >= 0 || error.IndexOf("concerns all shards"u8) >= 0;
+        RedisError.CodeOf(error) == RedisCode.CrossSlot || FixedWording.IsScriptBeyondShard(error);
 
     /// <summary>Once a minute for each command, it returns what to give the client and its keys to. That logs them.</summary>
     public Action<ClientSession, SampleKey[]>? Count(string command, ShardMap map)

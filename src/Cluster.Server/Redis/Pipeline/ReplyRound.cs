@@ -4,6 +4,7 @@ using Cluster.Replication;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Waiting;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Pipeline;
 
@@ -182,7 +183,7 @@ internal sealed class ReplyRound(ConnectionLane lane) : IBatchOwner
         {
             if (!batch.Replies.HasError()) continue;
             for (int i = 0; i < batch.Count; i++)
-                if (batch.IsRefused(i) && !batch.ReplyBytes(i).StartsWith("ERR "u8)) return true;
+                if (batch.IsRefused(i) && RedisError.CodeOf(batch.ReplyBytes(i)) != RedisCode.Err) return true;
         }
 
         return false;

@@ -4,6 +4,7 @@ using System.Buffers.Text;
 using System.Text;
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Pipeline;
 
@@ -94,7 +95,7 @@ internal readonly struct ReplyWriter(ReplyRound round)
                 continue;
             }
 
-            if (batch.ReplyBytes(parts[i].Index).StartsWith("UNKNOWN "u8))
+            if (RedisError.CodeOf(batch.ReplyBytes(parts[i].Index)) == RedisCode.Unknown)
             {
                 WriteOne(ref output, batch, parts[i].Index);
                 return true;

@@ -1,4 +1,5 @@
 using Cluster.Shards.Batches.Sessions;
+using ClusterConnections;
 
 namespace Cluster.Shards.Batches.Routing;
 
@@ -37,7 +38,7 @@ internal sealed class CombinedBatch(WriteCombiner combiner, long createdAt) : IB
                 continue;
             }
 
-            isServed &= !batch.IsRefused(i) || batch.ReplyBytes(i).StartsWith("ERR "u8);
+            isServed &= !batch.IsRefused(i) || RedisError.CodeOf(batch.ReplyBytes(i)) == RedisCode.Err;
             _parts[i].Shard = batch.Shard;
             _parts[i].Replies.CopyReply(0, batch, i);
             _parts[i].Complete();

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Batches.Sessions;
+using Cluster.Shards.Wire;
+using ClusterConnections;
 
 namespace Cluster.Shards.Batches.Routing;
 
@@ -122,7 +124,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         await SendAsync(child, part).ConfigureAwait(false);
         for (int i = 0; i < batch.Count; i++)
         {
-            if (part.ReplyTo(i).Kind == ReplyKind.Error && part.ReplyBytes(i).SequenceEqual(ShardErrors.SessionOfParent))
+            if (part.ReplyTo(i).Kind == ReplyKind.Error && PeerErrors.CodeOf(part.ReplyBytes(i)) == PeerError.SessionOfParent)
                 batch.SetError(i, ShardErrors.SessionMoved);
             else batch.Replies.CopyReply(i, part, i);
         }
@@ -197,7 +199,8 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
     {
         if (parts.FirstOrDefault(static part => part.ReplyTo(0).Kind == ReplyKind.Error) is not { } failed) return false;
         if (batch[index].IsWrite
-            && parts.Any(static part => part.ReplyTo(0).Kind != ReplyKind.Error || part.ReplyBytes(0).StartsWith("UNKNOWN "u8)))
+            && parts.Any(static part =>
+                part.ReplyTo(0).Kind != ReplyKind.Error || RedisError.CodeOf(part.ReplyBytes(0)) == RedisCode.Unknown))
             batch.SetUnknown(index, failed.Shard, 0, 0);
         else batch.Replies.CopyReply(index, failed, 0);
         return true;

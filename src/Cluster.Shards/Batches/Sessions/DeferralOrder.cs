@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Shards.Batches.Sessions;
 
 /// <summary>
@@ -28,7 +30,7 @@ internal sealed class DeferralOrder
     {
         for (int i = 0; i < batch.Count && !batch.IsDeferred(i); i++)
         {
-            bool isRefused = batch.ReplyTo(i).Kind == ReplyKind.Error && batch.ReplyBytes(i).StartsWith("TRYAGAIN "u8);
+            bool isRefused = batch.ReplyTo(i).Kind == ReplyKind.Error && RedisError.CodeOf(batch.ReplyBytes(i)) == RedisCode.TryAgain;
             if (batch[i].IsWrite && !isRefused) return true;
         }
 

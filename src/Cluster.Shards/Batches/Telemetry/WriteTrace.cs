@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Text;
+using ClusterConnections;
 
 namespace Cluster.Shards.Batches.Telemetry;
 
@@ -25,7 +25,8 @@ internal sealed class WriteTrace
     private static readonly ActivitySource? Source = TelemetryListeners.Create(() => new ActivitySource(SourceName));
 
     /// <summary>A script may put anything into an error, even into its first word.</summary>
-    private static readonly string[] Failures = ["UNKNOWN", "TRYAGAIN", "CLUSTERDOWN", "NOREPLICAS", "MISCONF", "OOM"];
+    private static readonly RedisCode[] Failures =
+        [RedisCode.Unknown, RedisCode.TryAgain, RedisCode.ClusterDown, RedisCode.NoReplicas, RedisCode.Misconf, RedisCode.Oom];
 
     private static int s_unreported;
 
@@ -95,9 +96,8 @@ internal sealed class WriteTrace
         for (int i = 0; i < batch.Count; i++)
         {
             if (!batch.IsRefused(i)) continue;
-            foreach (string code in Failures)
-                if (batch.ReplyBytes(i).StartsWith(Encoding.ASCII.GetBytes(code + ' ')))
-                    _root.SetStatus(ActivityStatusCode.Error).SetTag("error.type", code);
+            var code = RedisError.CodeOf(batch.ReplyBytes(i));
+            if (Failures.Contains(code)) _root.SetStatus(ActivityStatusCode.Error).SetTag("error.type", RedisError.WordOf(code));
         }
 
         InPool(_root.SetEndTime(_stepBegan).Stop);

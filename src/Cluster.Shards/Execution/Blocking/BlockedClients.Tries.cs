@@ -4,6 +4,7 @@ using Cluster.Commands.Execution;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Waiting;
+using ClusterConnections;
 
 namespace Cluster.Shards.Execution.Blocking;
 
@@ -24,7 +25,8 @@ internal sealed partial class BlockedClients
     private static bool NeedsLastTry(BlockedCall call) =>
         IsOver(call) && call.EndedBy is WaitEnd.None or WaitEnd.Timeout && !call.HasFoundNothing;
 
-    private static bool IsUnknown(CommandBatch? failed) => failed is not null && failed.ReplyBytes(0).StartsWith("UNKNOWN "u8);
+    private static bool IsUnknown(CommandBatch? failed) =>
+        failed is not null && RedisError.CodeOf(failed.ReplyBytes(0)) == RedisCode.Unknown;
 
     private static void Retry(BlockedCall call, Queue<BlockedCall> queue)
     {
@@ -123,7 +125,7 @@ internal sealed partial class BlockedClients
     private bool IsOutage(CommandBatch batch)
     {
         if (batch.ReplyTo(0).Kind != ReplyKind.Error) return false;
-        if (!IsUnknown(batch)) return batch.ReplyBytes(0).StartsWith("TRYAGAIN "u8) || batch.ReplyBytes(0).StartsWith("CLUSTERDOWN "u8);
+        if (!IsUnknown(batch)) return RedisError.CodeOf(batch.ReplyBytes(0)) is RedisCode.TryAgain or RedisCode.ClusterDown;
         return batch.HasStamp && _clock.Now - batch.Progress.SubmittedAt >= services.Settings.WriteTimeout.TotalMicroseconds;
     }
 

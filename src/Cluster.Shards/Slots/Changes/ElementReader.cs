@@ -93,7 +93,7 @@ internal sealed class ElementReader
     }
 
     private static ChangeFeedException Undescribed(CommittedRecords records, Lsn lsn, string why) =>
-        new($"the write at LSN {lsn} of shard {records.Shard} {why}: start again from a copy", isTransient: false);
+        new($"the write at LSN {lsn} of shard {records.Shard} {why}: start again from a copy", FeedFailure.Gap);
 
     private static string ReasonFor(Outcome outcome) => outcome == Outcome.Unnoted
         ? "was made while the slot was lost or dropped, so the log lacks its elements"

@@ -3,6 +3,7 @@ using System.Text;
 using Cluster.Commands.Keys;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology.Reports;
+using ClusterConnections;
 
 namespace Cluster.Shards.Topology.Moves;
 
@@ -81,7 +82,7 @@ internal sealed class MoveCost
         foreach (var node in _nodes.Where(static node => node.Memory + (node.Shards * BusyBytes) > node.MemoryRoom))
             Line($"{node.Name} may lack memory if its new shards are all busy: that takes {SizeText(node.Shards * BusyBytes)} more");
         foreach (string warning in Warnings) Line(warning);
-        Line(Refusal.Length == 0 ? Fits : Refusal["ERR ".Length..]);
+        Line(Refusal.Length == 0 ? Fits : RedisError.TextOf(Refusal));
         return text.ToString();
 
         void Line(string line) => text.Append(CultureInfo.InvariantCulture, $"{line}\r\n");

@@ -29,8 +29,8 @@ internal sealed record MoveProgress(
         return new(map.Moves, state, map.Parents, map.Children, Math.Min(copied, total), total, layout.BytesPerSecond, layout.Cancellation);
     }
 
-    /// <summary>For callers who may not read keys. A reason names keys only after a semicolon.</summary>
-    public MoveProgress WithoutKeys() => this with { Reason = Reason.Split("; ")[0] };
+    /// <summary>For callers who may not read keys.</summary>
+    public MoveProgress WithoutKeys() => this with { Reason = CancellationReason.WithoutKeys(Reason) };
 
     /// <summary>One line for people.</summary>
     public override string ToString() => State switch

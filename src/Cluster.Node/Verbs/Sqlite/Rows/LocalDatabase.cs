@@ -110,9 +110,6 @@ internal sealed class LocalDatabase : IDisposable
         }
     }
 
-    /// <summary>SQLite's own words, without the path of this copy.</summary>
-    public string ReasonOf(SqliteException error) => error.Message[$"{_path}: ".Length..].ReplaceLineEndings(" ");
-
     public void Dispose()
     {
         foreach (var statement in _idle.Values) statement.Dispose();

@@ -107,7 +107,7 @@ internal sealed class RowWriter(LocalDatabase past, LocalDatabase copy, RunningD
         }
         catch (SqliteException e) when (RowRewrite.IsRefusal(e.Code))
         {
-            refusal = new(copy.ReasonOf(e));
+            refusal = new(e.Reason.ReplaceLineEndings(" "));
         }
 
         copy.Run(refusal is null ? "COMMIT" : "ROLLBACK");

@@ -1,4 +1,3 @@
-using System.Globalization;
 using static ClusterConnections.HostAndPort;
 
 namespace ClusterConnections;
@@ -20,7 +19,5 @@ internal static class RecommendedConnection
     public static string ForStackExchange(IEnumerable<string> addresses) =>
         string.Join(',', addresses.Select(InUrl).Append(StackExchangeOptions));
 
-    /// <summary>0 for a node that has not announced its address yet.</summary>
-    private static int PortOf(string address) =>
-        int.TryParse(address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture, out int port) ? port : 0;
+    private static int PortOf(string address) => Parse(address).Port;
 }

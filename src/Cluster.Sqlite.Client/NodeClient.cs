@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Security;
 using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
@@ -28,8 +27,6 @@ internal sealed class NodeClient(ConnectionSettings settings)
         field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
 
     public NodeRing Ring => _nodes;
-
-    public SslClientAuthenticationOptions TlsFor(Uri node) => _trust.OptionsFor(node.IdnHost);
 
     public SocketsHttpHandler NewHandler() => new()
     {

@@ -81,9 +81,14 @@ public sealed class LocalReadTests(TestNode node)
         Assert.Equal((0L, true), Read(db));
         Assert.Equal((checks + 1, pipelines), (relay.Checks, relay.Pipelines));
 
+        // HttpClient repeats a question whose connection has closed.
         relay.DropReply("/replica?state=true HTTP/");
         Assert.Equal((0L, true), Read(db));
-        Assert.Equal((checks + 2, pipelines + 1), (relay.Checks, relay.Pipelines));
+        Assert.Equal((checks + 3, pipelines), (relay.Checks, relay.Pipelines));
+
+        relay.DropAllReplies("/replica?state=true HTTP/");
+        Assert.Equal((0L, true), Read(db));
+        Assert.Equal(pipelines + 1, relay.Pipelines);
     }
 
     [Fact]

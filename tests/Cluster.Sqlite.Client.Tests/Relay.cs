@@ -60,6 +60,8 @@ internal sealed class Relay : IDisposable
 
     public void DropReply(string requestText) => _cut = new(requestText, IsDelivered: true);
 
+    public void DropAllReplies(string requestText) => _cut = new(requestText, IsDelivered: true, IsLasting: true);
+
     public void DropPresence() => _presence!.Dispose();
 
     public void DropEverything() => _isDead = true;
@@ -115,7 +117,7 @@ internal sealed class Relay : IDisposable
             }
 
             if (_cut is not { } cut || !request.Contains(cut.Text, StringComparison.Ordinal)) return !_isDead;
-            _cut = null;
+            if (!cut.IsLasting) _cut = null;
             return dropsReply = cut.IsDelivered;
         }, request => _isSilent ? "" : request));
         if (_isFrozen) await _disposed.Task;
@@ -127,5 +129,5 @@ internal sealed class Relay : IDisposable
         }
     }
 
-    private sealed record Cut(string Text, bool IsDelivered);
+    private sealed record Cut(string Text, bool IsDelivered, bool IsLasting = false);
 }

@@ -104,7 +104,8 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         string? error = await ConfirmAsync(shard, slot, Lsn.None).WaitAsync(cancellation).ConfigureAwait(false);
         if (error is null || SlotErrors.IsSealed(error) || cell.Leadership.Leader is not null) return;
         throw new ChangeFeedException(
-            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})", FeedFailure.Unavailable);
+            $"this node reaches no leader of shard {shard}, so it may lack changes: continue on another node ({error})",
+            FeedFailure.Unavailable);
     }
 
     /// <summary>A quarter of the idle limit, because a sign that is due may wait as long again for the end of a read.</summary>

@@ -45,7 +45,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     {
         var (origin, hasElements) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
         if (hasElements && position.Lsn < origin)
-            throw new ChangeFeedException($"the slot was created after the cursor in shard {shard}: start again from a copy", FeedFailure.Gap);
+            throw new ChangeFeedException(
+                $"the slot was created after the cursor in shard {shard}: start again from a copy", FeedFailure.Gap);
         var reader = new ElementReader { TakesEdits = !hasElements };
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
         {

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Cluster.Archive.Layout;
 
 /// <summary>Hash slots of a shard, both ends included.</summary>
@@ -48,56 +46,59 @@ internal sealed record ArchiveInfo
     internal static Guid? RestoredFrom(IReadOnlyDictionary<string, string> settings) =>
         Guid.TryParse(settings.GetValueOrDefault(RestoredFromKey), out var cluster) ? cluster : null;
 
-    public byte[] Encode() => SealedJson.Seal(Format, History is null ? SealedJson.Version : MovedVersion, writer =>
+    public byte[] Encode() => SealedJson.Seal(new Stored
     {
-        writer.WriteNumber("sequence", Sequence);
-        writer.WriteString("cluster", ClusterId);
-        writer.WriteNumber("generation", Generation);
-        writer.WriteNumber("shards", ShardCount);
-        writer.WriteNumber("createdAt", CreatedAt);
-        writer.WriteStartArray("hashSlots");
-        foreach (var slots in HashSlots)
-        {
-            writer.WriteStartArray();
-            writer.WriteNumberValue(slots.From);
-            writer.WriteNumberValue(slots.To);
-            writer.WriteNumberValue(slots.Shard);
-            writer.WriteEndArray();
-        }
-
-        writer.WriteEndArray();
-        writer.WriteStartObject("settings");
-        foreach (var (key, value) in Settings.OrderBy(static pair => pair.Key, StringComparer.Ordinal))
-            writer.WriteString(key, value);
-        writer.WriteEndObject();
-        History?.Write(writer, "map");
+        Format = Format,
+        Version = History is null ? SealedJson.Version : MovedVersion,
+        Sequence = Sequence,
+        Cluster = ClusterId,
+        Generation = Generation,
+        Shards = ShardCount,
+        CreatedAt = CreatedAt,
+        HashSlots = [.. HashSlots.Select(static slots => new[] { slots.From, slots.To, slots.Shard })],
+        Settings = new SortedDictionary<string, string>(Settings.ToDictionary(), StringComparer.Ordinal),
+        Map = History?.ToRows(),
     });
 
-    public static ArchiveInfo Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, MovedVersion, name, root =>
+    public static ArchiveInfo Decode(ReadOnlySpan<byte> bytes, string name)
     {
-        var slots = new List<ArchivedHashSlots>();
-        foreach (var entry in root.GetProperty("hashSlots").EnumerateArray())
-            slots.Add(entry.GetArrayLength() == 3
-                ? new ArchivedHashSlots(entry[0].GetInt32(), entry[1].GetInt32(), entry[2].GetInt32())
-                : throw new FormatException(
-                "a hash slot range must have three values"));
-        var settings = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var setting in root.GetProperty("settings").EnumerateObject())
-            settings[setting.Name] = setting.Value.GetString() ?? throw new FormatException("a setting must be a string");
-        var info = new ArchiveInfo
-        {
-            Sequence = root.GetProperty("sequence").GetInt64(),
-            ClusterId = root.GetProperty("cluster").GetGuid(),
-            Generation = root.GetProperty("generation").GetInt64(),
-            ShardCount = root.GetProperty("shards").GetInt32(),
-            CreatedAt = root.GetProperty("createdAt").GetInt64(),
-            HashSlots = slots,
-            Settings = settings,
-            History = root.GetProperty("version").GetInt32() == MovedVersion ? MoveHistory.Read(root.GetProperty("map")) : null,
-        };
-        if (info.History is { } history && history.Shards.Count != info.ShardCount)
+        var info = SealedJson.Open<Stored, ArchiveInfo>(bytes, Format, MovedVersion, name, Of);
+        return info.Name == name && info.ShardCount > 0
+            ? info
+            : throw new ArchiveException(name, $"it was written as {info.Name} and then copied or renamed");
+    }
+
+    private static ArchiveInfo Of(Stored stored)
+    {
+        var history = stored.Version == MovedVersion ? MoveHistory.FromRows(StoredJson.Present(stored.Map)) : null;
+        if (history is not null && history.Shards.Count != stored.Shards)
             throw new FormatException("the map must have every shard");
-        return info.Name == name && info.ShardCount > 0 ? info : throw new ArchiveException(name,
-            $"it was written as {info.Name} and then copied or renamed");
-    });
+        return new()
+        {
+            Sequence = stored.Sequence,
+            ClusterId = stored.Cluster,
+            Generation = stored.Generation,
+            ShardCount = stored.Shards,
+            CreatedAt = stored.CreatedAt,
+            HashSlots = [.. stored.HashSlots.Select(ToHashSlots)],
+            Settings = stored.Settings.ToDictionary(static setting => setting.Key, static setting => StoredJson.Present(setting.Value)),
+            History = history,
+        };
+    }
+
+    private static ArchivedHashSlots ToHashSlots(int[] row) => row is [var from, var to, var shard]
+        ? new(from, to, shard)
+        : throw new FormatException("a hash slot range must have three values");
+
+    private sealed record Stored : SealedDocument
+    {
+        public required long Sequence { get; init; }
+        public required Guid Cluster { get; init; }
+        public required long Generation { get; init; }
+        public required int Shards { get; init; }
+        public required long CreatedAt { get; init; }
+        public required int[][] HashSlots { get; init; }
+        public required IReadOnlyDictionary<string, string> Settings { get; init; }
+        public int[][]? Map { get; init; }
+    }
 }

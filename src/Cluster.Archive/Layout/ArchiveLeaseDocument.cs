@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Cluster.Archive.Layout;
 
@@ -42,73 +42,63 @@ internal sealed record ArchiveLeaseDocument
 
     public string Name => ArchiveNames.Lease(Node);
 
-    public byte[] Encode() => SealedJson.Seal(Format, writer =>
+    public byte[] Encode() => SealedJson.Seal(new Stored
     {
-        writer.WriteString("node", Node);
-        writer.WriteString("process", Process);
-        writer.WriteNumber("renewal", Renewal);
-        writer.WriteNumber("durationMs", DurationMs);
-        writer.WriteNumber("renewedAt", RenewedAt);
-        writer.WriteStartArray("heads");
-        foreach (var head in Heads)
-        {
-            writer.WriteStartArray();
-            writer.WriteNumberValue(head.Shard);
-            writer.WriteNumberValue(head.Lsn.Value);
-            SealedJson.WriteDigest(writer, head.Digest);
-            if (head.Branch > 0)
-                writer.WriteNumberValue(head.Branch);
-            writer.WriteEndArray();
-        }
-
-        writer.WriteEndArray();
-        if (Rests.Count > 0)
-            WriteRests(writer);
-        if (Checks is null)
-            return;
-        writer.WriteStartObject("checks");
-        Checks.Write(writer);
-        writer.WriteEndObject();
+        Format = Format,
+        Version = SealedJson.Version,
+        Node = Node,
+        Process = Process,
+        Renewal = Renewal,
+        DurationMs = DurationMs,
+        RenewedAt = RenewedAt,
+        Heads = [.. Heads.Select(RowOf)],
+        Rests = Rests.Count == 0 ? null : [.. Rests.Select(RowOf)],
+        Checks = Checks?.ToStored(),
     });
 
-    public static ArchiveLeaseDocument Decode(ReadOnlySpan<byte> bytes, string name) => SealedJson.Open(bytes, Format, name, root =>
+    public static ArchiveLeaseDocument Decode(ReadOnlySpan<byte> bytes, string name)
     {
-        var heads = new List<ArchiveHead>();
-        foreach (var entry in root.GetProperty("heads").EnumerateArray())
-            heads.Add(entry.GetArrayLength() is 3 or 4
-                ? new ArchiveHead(entry[0].GetInt32(), new Lsn(entry[1].GetInt64()), SealedJson.ReadDigest(entry[2]))
-                    { Branch = entry.GetArrayLength() == 4 ? entry[3].GetUInt16() : 0 }
-                : throw new FormatException("a head must have three or four values"));
-        var lease = new ArchiveLeaseDocument
+        var lease = SealedJson.Open(bytes, Format, SealedJson.Version, name, static (Stored stored) => new ArchiveLeaseDocument
         {
-            Node = root.GetProperty("node").GetGuid(),
-            Process = root.GetProperty("process").GetGuid(),
-            Renewal = root.GetProperty("renewal").GetInt64(),
-            DurationMs = root.GetProperty("durationMs").GetInt64(),
-            RenewedAt = root.GetProperty("renewedAt").GetInt64(),
-            Heads = heads,
-            Rests = root.TryGetProperty("rests", out var rests) ? [.. rests.EnumerateArray().Select(ReadRest)] : [],
-            Checks = root.TryGetProperty("checks", out var checks) ? CheckNotes.Read(checks) : null,
-        };
+            Node = stored.Node,
+            Process = stored.Process,
+            Renewal = stored.Renewal,
+            DurationMs = stored.DurationMs,
+            RenewedAt = stored.RenewedAt,
+            Heads = [.. stored.Heads.Select(ToHead)],
+            Rests = [.. (stored.Rests ?? []).Select(ToRest)],
+            Checks = stored.Checks is null ? null : CheckNotes.Of(stored.Checks),
+        });
         return lease.Name == name ? lease : throw new ArchiveException(name, $"it was written as {lease.Name} and then copied or renamed");
-    });
+    }
 
-    private static ArchiveRest ReadRest(JsonElement entry) => entry.GetArrayLength() == 5
-        ? new(entry[0].GetInt32(), new Term(entry[2].GetInt64()), new Lsn(entry[3].GetInt64()), entry[4].GetInt64())
-            { Branch = entry[1].GetUInt16() }
+    private static JsonArray RowOf(ArchiveHead head) => head.Branch > 0
+        ? new(head.Shard, head.Lsn.Value, StoredJson.TextOf(head.Digest), head.Branch)
+        : new(head.Shard, head.Lsn.Value, StoredJson.TextOf(head.Digest));
+
+    private static long[] RowOf(ArchiveRest rest) => [rest.Shard, rest.Branch, rest.Term.Value, rest.Last.Value, rest.Through];
+
+    private static ArchiveHead ToHead(JsonArray row) => row switch
+    {
+        [{ } shard, { } lsn, { } digest] => new((int)shard, new Lsn((long)lsn), StoredJson.DigestOf(digest)),
+        [{ } shard, { } lsn, { } digest, { } branch] =>
+            new((int)shard, new Lsn((long)lsn), StoredJson.DigestOf(digest)) { Branch = (ushort)branch },
+        _ => throw new FormatException("a head must have three or four values"),
+    };
+
+    private static ArchiveRest ToRest(long[] row) => row is [var shard, var branch, var term, var last, var through]
+        ? new(checked((int)shard), new Term(term), new Lsn(last), through) { Branch = checked((ushort)branch) }
         : throw new FormatException("a rest must have five values");
 
-    private void WriteRests(Utf8JsonWriter writer)
+    private sealed record Stored : SealedDocument
     {
-        writer.WriteStartArray("rests");
-        foreach (var rest in Rests)
-        {
-            writer.WriteStartArray();
-            foreach (var value in (ReadOnlySpan<long>)[rest.Shard, rest.Branch, rest.Term.Value, rest.Last.Value, rest.Through])
-                writer.WriteNumberValue(value);
-            writer.WriteEndArray();
-        }
-
-        writer.WriteEndArray();
+        public required Guid Node { get; init; }
+        public required Guid Process { get; init; }
+        public required long Renewal { get; init; }
+        public required long DurationMs { get; init; }
+        public required long RenewedAt { get; init; }
+        public required JsonArray[] Heads { get; init; }
+        public long[][]? Rests { get; init; }
+        public CheckNotes.Stored? Checks { get; init; }
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 
 namespace Cluster.Archive.Layout;
 
@@ -20,36 +19,20 @@ internal sealed record CheckNotes
     /// <summary>The objects that a check has found damaged, by their names below the root.</summary>
     public IReadOnlyList<string> Damaged { get; init; } = [];
 
-    public static CheckNotes Read(JsonElement notes) => new()
+    public static CheckNotes Of(Stored stored) => new()
     {
-        VerifiedAt = notes.GetProperty("verified").EnumerateArray().Select(ReadTime).DistinctBy(static entry => entry.Key)
-            .ToImmutableSortedDictionary(),
-        TestedAt = notes.GetProperty("testedAt").GetInt64(),
-        RestoredAt = notes.GetProperty("restoredAt").GetInt64(),
-        Damaged = [.. notes.GetProperty("damaged").EnumerateArray().Select(static name => name.GetString()).OfType<string>()],
+        VerifiedAt = stored.Verified.Select(ToTime).DistinctBy(static entry => entry.Key).ToImmutableSortedDictionary(),
+        TestedAt = stored.TestedAt,
+        RestoredAt = stored.RestoredAt,
+        Damaged = [.. stored.Damaged.OfType<string>()],
     };
 
-    public void Write(Utf8JsonWriter writer)
-    {
-        writer.WriteStartArray("verified");
-        foreach (var (shard, time) in VerifiedAt)
-        {
-            writer.WriteStartArray();
-            writer.WriteNumberValue(shard);
-            writer.WriteNumberValue(time);
-            writer.WriteEndArray();
-        }
+    public Stored ToStored() =>
+        new([.. VerifiedAt.Select(static entry => new[] { entry.Key, entry.Value })], TestedAt, RestoredAt, [.. Damaged]);
 
-        writer.WriteEndArray();
-        writer.WriteNumber("testedAt", TestedAt);
-        writer.WriteNumber("restoredAt", RestoredAt);
-        writer.WriteStartArray("damaged");
-        foreach (var name in Damaged)
-            writer.WriteStringValue(name);
-        writer.WriteEndArray();
-    }
-
-    private static KeyValuePair<int, long> ReadTime(JsonElement entry) => entry.GetArrayLength() == 2
-        ? new(entry[0].GetInt32(), entry[1].GetInt64())
+    private static KeyValuePair<int, long> ToTime(long[] row) => row is [var shard, var time]
+        ? new(checked((int)shard), time)
         : throw new FormatException("a verification must have two values");
+
+    internal sealed record Stored(long[][] Verified, long TestedAt, long RestoredAt, string?[] Damaged);
 }

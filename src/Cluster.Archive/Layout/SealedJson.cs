@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Cluster.Archive.Layout;
 
@@ -16,71 +16,48 @@ internal static class SealedJson
     /// <summary>A snapshot of tens of thousands of parts stays below it.</summary>
     public const int BytesMax = 64 << 20;
 
-    public const string OtherVersion = "this program does not support its format version";
-
     private const int SealBytes = 65;
 
-    private static readonly JsonReaderOptions Strict = new() { MaxDepth = 8 };
-
-    public static byte[] Seal(string format, Action<Utf8JsonWriter> fields) => Seal(format, Version, fields);
-
-    public static byte[] Seal(string format, int version, Action<Utf8JsonWriter> fields)
+    public static byte[] Seal<T>(T document)
+        where T : SealedDocument
     {
-        var text = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(text))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("format", format);
-            writer.WriteNumber("version", version);
-            fields(writer);
-            writer.WriteEndObject();
-        }
-
-        text.Write("\n"u8);
-        return [.. text.WrittenSpan, .. Encoding.ASCII.GetBytes(Convert.ToHexStringLower(SHA256.HashData(text.WrittenSpan))), (byte)'\n'];
+        byte[] line = [.. JsonSerializer.SerializeToUtf8Bytes(document, StoredJson.Options), (byte)'\n'];
+        return [.. line, .. Encoding.ASCII.GetBytes(HashOf(line)), (byte)'\n'];
     }
 
-    /// <summary>
-    /// Verifies and parses a document. A field that <paramref name="read"/> finds missing or invalid also counts as damage.
-    /// </summary>
-    public static T Open<T>(ReadOnlySpan<byte> bytes, string format, string name, Func<JsonElement, T> read) =>
-        Open(bytes, format, Version, name, read);
-
-    public static T Open<T>(ReadOnlySpan<byte> bytes, string format, int versionMax, string name, Func<JsonElement, T> read)
+    /// <summary>Verifies and parses a document. A field that <paramref name="convert"/> finds invalid also counts as damage.</summary>
+    public static T Open<TStored, T>(ReadOnlySpan<byte> bytes, string format, int versionMax, string name, Func<TStored, T> convert)
     {
         if (bytes.Length <= SealBytes || bytes[^1] != '\n' || bytes[^(SealBytes + 1)] != '\n')
             throw new ArchiveException(name, "the document is truncated or malformed");
-        var text = bytes[..^SealBytes];
-        if (!Encoding.ASCII.GetString(bytes[^SealBytes..^1]).Equals(Convert.ToHexStringLower(SHA256.HashData(text)),
-            StringComparison.Ordinal))
+        var line = bytes[..^SealBytes];
+        if (Encoding.ASCII.GetString(bytes[^SealBytes..^1]) != HashOf(line))
             throw new ArchiveException(name, "SHA-256 mismatch: the document was modified");
         try
         {
-            var reader = new Utf8JsonReader(text, Strict);
-            using var document = JsonDocument.ParseValue(ref reader);
-            var root = document.RootElement;
-            if (root.GetProperty("format").GetString() != format)
+            // The version comes first, because another one may have other fields.
+            var head = StoredJson.Read<SealedDocument>(line);
+            if (head.Format != format)
                 throw new ArchiveException(name, $"its format is not {format}");
-            if (root.GetProperty("version").GetInt32() is var version && (version < Version || version > versionMax))
-                throw new ArchiveException(name, OtherVersion);
-            return read(root);
+            if (head.Version < Version || head.Version > versionMax)
+                throw new ArchiveException(name, "this program does not support its format version") { IsOfOtherVersion = true };
+            return convert(StoredJson.Read<TStored>(line));
         }
-        catch (Exception error)
-            when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or OverflowException)
+        catch (Exception error) when (StoredJson.IsMalformed(error))
         {
             throw new ArchiveException(name, $"invalid {format} document: {error.Message}", error);
         }
     }
 
-    public static void WriteDigest(Utf8JsonWriter writer, ulong digest) =>
-        writer.WriteStringValue(digest.ToString("x16", System.Globalization.CultureInfo.InvariantCulture));
+    private static string HashOf(ReadOnlySpan<byte> line) => Convert.ToHexStringLower(SHA256.HashData(line));
+}
 
-    public static ulong ReadDigest(JsonElement element)
-    {
-        var text = element.GetString();
-        return text is { Length: 16 }
-            ? ulong.Parse(text, System.Globalization.NumberStyles.AllowHexSpecifier, System.Globalization.CultureInfo.InvariantCulture)
-            : throw new FormatException(
-            "a digest must have 16 digits");
-    }
+/// <summary>The first two fields of every metadata object.</summary>
+internal record SealedDocument
+{
+    [JsonPropertyOrder(-2)]
+    public required string Format { get; init; }
+
+    [JsonPropertyOrder(-1)]
+    public required int Version { get; init; }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Cluster.Archive.Moves;
 
 /// <summary>The values are those of the topology, and part of the format.</summary>
@@ -56,9 +54,9 @@ internal sealed class MoveHistory(IReadOnlyList<ArchivedShard> shards)
     public ArchivedShard this[int shard] => shards[shard];
 
     /// <exception cref="FormatException">It is no list of shards.</exception>
-    public static MoveHistory Read(JsonElement list)
+    public static MoveHistory FromRows(int[][] rows)
     {
-        List<ArchivedShard> shards = [.. list.EnumerateArray().Select(ReadShard)];
+        List<ArchivedShard> shards = [.. rows.Select(ToShard)];
         return shards.Exists(static shard => shard.Life == ArchivedLife.Serving)
             ? new(shards)
             : throw new FormatException("no shard serves");
@@ -81,23 +79,15 @@ internal sealed class MoveHistory(IReadOnlyList<ArchivedShard> shards)
         ? shard with { Life = ArchivedLife.Serving, LeftIn = 0 }
         : shard with { Life = ArchivedLife.Gone, LeftIn = shard.BornIn > move ? shard.BornIn : shard.LeftIn })]);
 
-    public void Write(Utf8JsonWriter writer, string name)
-    {
-        writer.WriteStartArray(name);
-        foreach (var (whole, spread, first, last, life, bornIn, leftIn) in shards)
-        {
-            writer.WriteStartArray();
-            foreach (var value in (ReadOnlySpan<int>)[whole, spread, first, last, (int)life, bornIn, leftIn])
-                writer.WriteNumberValue(value);
-            writer.WriteEndArray();
-        }
+    /// <summary>The stored form.</summary>
+    public int[][] ToRows() => [.. shards.Select(RowOf)];
 
-        writer.WriteEndArray();
-    }
+    private static int[] RowOf(ArchivedShard shard) =>
+        [shard.Whole, shard.Spread, shard.First, shard.Last, (int)shard.Life, shard.BornIn, shard.LeftIn];
 
-    private static ArchivedShard ReadShard(JsonElement entry) =>
-        entry.EnumerateArray().Select(static value => (int)value.GetUInt16()).ToArray()
-            is [var whole, var spread, var first, <= LastHashSlot and var last, <= (int)ArchivedLife.Gone and var life, var born, var left]
+    private static ArchivedShard ToShard(int[] row) =>
+        row is [var whole, var spread, var first, <= LastHashSlot and var last, <= (int)ArchivedLife.Gone and var life, var born, var left]
+        && Array.TrueForAll(row, static value => value is >= 0 and <= ushort.MaxValue)
             ? new(whole, spread, first, last, (ArchivedLife)life, born, left)
             : throw new FormatException("a shard of the map must have seven values in their ranges");
 

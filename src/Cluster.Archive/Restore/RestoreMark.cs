@@ -72,11 +72,9 @@ internal sealed record RestoreMark
             return null;
         try
         {
-            using var document = JsonDocument.Parse(content);
-            return Parse(document.RootElement);
+            return Of(StoredJson.Read<Stored>(content));
         }
-        catch (Exception error)
-            when (error is JsonException or KeyNotFoundException or FormatException or InvalidOperationException or ArgumentException)
+        catch (Exception error) when (StoredJson.IsMalformed(error))
         {
             throw new StateFileException(path, error.Message);
         }
@@ -106,88 +104,73 @@ internal sealed record RestoreMark
 
     private byte[] Encode()
     {
-        using var stream = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(stream))
+        var stored = new Stored
         {
-            writer.WriteStartObject();
-            writer.WriteString("prefix", Root.Prefix);
-            writer.WriteString("cluster", Root.Cluster);
-            writer.WriteNumber("generation", Root.Generation);
-            writer.WriteString("request", Request);
-            writer.WriteBoolean("keepExpired", KeepExpired);
-            writer.WriteNumber("moment", Moment);
-            if (Branches.Values.Any(static branch => branch > 0))
-            {
-                writer.WritePropertyName("branches");
-                JsonSerializer.Serialize(writer, Branches);
-            }
-
-            writer.WriteString("phase", Phase.ToString());
-            writer.WriteString("newCluster", Cluster.Cluster);
-            writer.WriteString("newNode", Cluster.Node);
-            writer.WriteNumber("shardCount", Cluster.ShardCount);
-            Cluster.History?.Write(writer, "map");
-            writer.WriteStartObject("settings");
-            foreach (var (key, value) in Cluster.Settings)
-                writer.WriteString(key, value);
-            writer.WriteEndObject();
-            writer.WriteStartArray("lacking");
-            foreach (var finding in Lacking)
-            {
-                writer.WriteStartObject();
-                writer.WriteString("kind", finding.Kind.ToString());
-                writer.WriteString("name", finding.Name);
-                writer.WriteString("text", finding.Text);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
-            writer.WriteStartArray("shards");
-            foreach (var (shard, last) in Shards)
-            {
-                writer.WriteStartArray();
-                writer.WriteNumberValue(shard);
-                writer.WriteNumberValue(last.Value);
-                writer.WriteNumberValue(MomentOf(shard));
-                writer.WriteEndArray();
-            }
-
-            writer.WriteEndArray();
-            writer.WriteEndObject();
-        }
-
-        return stream.ToArray();
+            Prefix = Root.Prefix,
+            Cluster = Root.Cluster,
+            Generation = Root.Generation,
+            Request = Request,
+            KeepExpired = KeepExpired,
+            Moment = Moment,
+            Branches = Branches.Values.Any(static branch => branch > 0) ? Branches : null,
+            Phase = Phase.ToString(),
+            NewCluster = Cluster.Cluster,
+            NewNode = Cluster.Node,
+            ShardCount = Cluster.ShardCount,
+            Map = Cluster.History?.ToRows(),
+            Settings = Cluster.Settings,
+            Lacking = [.. Lacking.Select(static finding => new StoredFinding(finding.Kind.ToString(), finding.Name, finding.Text))],
+            Shards = [.. Shards.Select(shard => new[] { shard.Key, shard.Value.Value, MomentOf(shard.Key) })],
+        };
+        return JsonSerializer.SerializeToUtf8Bytes(stored, StoredJson.Options);
     }
 
-    private static RestoreMark Parse(JsonElement root) => new()
+    private static RestoreMark Of(Stored stored)
     {
-        Root = new ArchiveRoot(Text(root, "prefix"), root.GetProperty("cluster").GetGuid(), root.GetProperty("generation").GetInt64()),
-        Request = Text(root, "request"),
-        KeepExpired = root.GetProperty("keepExpired").GetBoolean(),
-        Moment = root.GetProperty("moment").GetInt64(),
-        Branches = root.TryGetProperty("branches", out var branches) ? branches.Deserialize<Dictionary<int, int>>()! : [],
-        Phase = Enum.Parse<RestorePhase>(Text(root, "phase")),
-        Cluster = new RestoredCluster(
-            root.GetProperty("newCluster").GetGuid(),
-            root.GetProperty("newNode").GetGuid(),
-            root.GetProperty("shardCount").GetInt32(),
-            root.GetProperty("settings").EnumerateObject()
-                .ToDictionary(static item => item.Name, static item => item.Value.GetString() ?? "", StringComparer.Ordinal))
+        // A row has the shard, its last LSN and, except in the oldest files, its moment.
+        if (!Array.TrueForAll(stored.Shards, static row => row is { Length: >= 2 }))
+            throw new FormatException("a shard must have its last LSN");
+        return new()
         {
-            History = root.TryGetProperty("map", out var map) ? MoveHistory.Read(map) : null,
-        },
-        Shards = root.GetProperty("shards").EnumerateArray()
-            .ToDictionary(static item => item[0].GetInt32(), static item => new Lsn(item[1].GetInt64())),
-        Moments = root.GetProperty("shards").EnumerateArray().Where(static item => item.GetArrayLength() > 2)
-            .ToDictionary(static item => item[0].GetInt32(), static item => item[2].GetInt64()),
-        Lacking = root.TryGetProperty("lacking", out var lacking) ? [.. lacking.EnumerateArray().Select(ParseFinding)] : [],
-    };
+            Root = new ArchiveRoot(stored.Prefix, stored.Cluster, stored.Generation),
+            Request = stored.Request,
+            KeepExpired = stored.KeepExpired,
+            Moment = stored.Moment,
+            Branches = stored.Branches ?? new Dictionary<int, int>(),
+            Phase = Enum.Parse<RestorePhase>(stored.Phase),
+            Cluster = new RestoredCluster(stored.NewCluster, stored.NewNode, stored.ShardCount, stored.Settings)
+            {
+                History = stored.Map is null ? null : MoveHistory.FromRows(stored.Map),
+            },
+            Shards = stored.Shards.ToDictionary(static row => checked((int)row[0]), static row => new Lsn(row[1])),
+            Moments = stored.Shards.Where(static row => row.Length > 2).ToDictionary(static row => (int)row[0], static row => row[2]),
+            Lacking = [.. (stored.Lacking ?? []).Select(StoredJson.Present).Select(ToFinding)],
+        };
+    }
 
-    private static ArchiveFinding ParseFinding(JsonElement item) =>
-        new(Enum.Parse<ArchiveFindingKind>(Text(item, "kind")), Text(item, "name"), Text(item, "text"));
+    private static ArchiveFinding ToFinding(StoredFinding stored) =>
+        new(Enum.Parse<ArchiveFindingKind>(stored.Kind), stored.Name, stored.Text);
 
-    private static string Text(JsonElement root, string name) => root.GetProperty(name).GetString() ?? throw new FormatException(
-        $"{name} must be a string");
+    private sealed record StoredFinding(string Kind, string Name, string Text);
+
+    private sealed record Stored
+    {
+        public required string Prefix { get; init; }
+        public required Guid Cluster { get; init; }
+        public required long Generation { get; init; }
+        public required string Request { get; init; }
+        public required bool KeepExpired { get; init; }
+        public required long Moment { get; init; }
+        public IReadOnlyDictionary<int, int>? Branches { get; init; }
+        public required string Phase { get; init; }
+        public required Guid NewCluster { get; init; }
+        public required Guid NewNode { get; init; }
+        public required int ShardCount { get; init; }
+        public int[][]? Map { get; init; }
+        public required IReadOnlyDictionary<string, string> Settings { get; init; }
+        public StoredFinding[]? Lacking { get; init; }
+        public required long[][] Shards { get; init; }
+    }
 }
 
 /// <summary>A data folder holds an unfinished restore. The message says what to do.</summary>

@@ -61,8 +61,8 @@ internal sealed class StoreSettings
     public Func<Stream, string, CancellationToken, Task<Stream>> Secure { get => field ?? SecureAsync; init; }
 
     public static DnsEndPoint ParseEndpoint(string text, string path = Path) =>
-        text.LastIndexOf(':') is > 0 and var colon && ushort.TryParse(text.AsSpan(colon + 1), out ushort port) && !text.Contains('/')
-            ? new DnsEndPoint(text[..colon].Trim('[', ']'), port)
+        HostAndPort.TryParse(text, out var address) && address.Host.Length > 0
+            ? new DnsEndPoint(address.Host, address.Port)
             : throw new ConfigurationException($"{path}.endpoints: '{text}' is not HOST:PORT");
 
     public async Task<DnsEndPoint> EndpointAsync(uint turn, CancellationToken cancellation) => _endpoints.Length > 0

@@ -225,11 +225,11 @@ internal sealed class ExportTarget : IDisposable
     /// <summary>It follows from the address, so a target that has lost its data gets the same slot again, and leaves none behind.</summary>
     private string SlotName()
     {
-        int colon = _name.LastIndexOf(':');
-        bool isLocal = _name[..colon] == "localhost" || (IPAddress.TryParse(_name[..colon], out var ip) && IPAddress.IsLoopback(ip));
-        string host = (isLocal ? Environment.MachineName : _name[..colon]).ToLowerInvariant();
+        var (name, port) = HostAndPort.Parse(_name);
+        bool isLocal = name == "localhost" || (IPAddress.TryParse(name, out var ip) && IPAddress.IsLoopback(ip));
+        string host = (isLocal ? Environment.MachineName : name).ToLowerInvariant();
         string start = string.Concat(host.Take(SlotHostCharsMax).Select(static c => char.IsAsciiLetterOrDigit(c) ? c : '-'));
-        return $"export-{start}-{_name[(colon + 1)..]}-{Crc32.HashToUInt32(Encoding.UTF8.GetBytes(host)):x8}";
+        return $"export-{start}-{port}-{Crc32.HashToUInt32(Encoding.UTF8.GetBytes(host)):x8}";
     }
 
     private ImportException Refused(string error) =>

@@ -1,6 +1,7 @@
 using Cluster.Server.Api.Keys;
 using Cluster.Server.Start;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 using static ClusterConnections.HostAndPort;
 using static ClusterConnections.RecommendedConnection;
 
@@ -21,12 +22,12 @@ internal sealed class StartGuide(StartFolder folder)
     public IEnumerable<string> Lines(NodeEntry node)
     {
         if (!folder.IsMember) return ForLoopback([(node.Resp, node.Http)]);
-        int colon = node.Resp.LastIndexOf(':');
+        var (host, port) = HostAndPort.Parse(node.Resp);
         // A restored cluster, or one from loopback, has only the users that it had.
         string user = folder.JoinedPin is null && !File.Exists(folder.FirstFile) ? "USER" : KeepFolder.Administrator;
         string[] connection =
         [
-            $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {node.Resp[..colon]} -p {node.Resp[(colon + 1)..]} "
+            $"connect: redis-cli --tls --cacert {ShellWord.Of(folder.AuthorityFile)} -h {host} -p {port} "
                 + $"--user {user} --askpass",
             $".NET: {ForClient([(node.Resp, node.Http)])},OTHER-NODES;User=USER;Password=PASSWORD;"
                 + "Authority=authority.pem",

@@ -1,3 +1,4 @@
+using Cluster.Node.Verbs;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Launching;
@@ -12,11 +13,8 @@ internal sealed class StopWait(TimeSpan patience)
 
     /// <exception cref="SettingsException">The variable is no duration.</exception>
     public static StopWait OfEnvironment() => new(Environment.GetEnvironmentVariable(Variable)?.Trim() is [_, ..] text
-        ? Parse(text) ?? throw new SettingsException($"{Variable}: expected a duration such as 10m, got '{text}'")
+        ? DurationOption.Parse(text) ?? throw new SettingsException($"{Variable}: expected a duration such as 10m, got '{text}'")
         : TimeSpan.Zero);
-
-    /// <summary>A number alone means seconds, as it does to supervisors.</summary>
-    public static TimeSpan? Parse(string text) => Quantities.Duration(text is [.., >= '0' and <= '9'] ? text + "s" : text);
 
     /// <summary>Completes when the node is to stop. It serves until then.</summary>
     /// <param name="ended">The node stops for another reason.</param>

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Akka.Actor;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs;
 
@@ -28,14 +29,14 @@ internal static class NodeProbe
 
     private static async Task<bool> AnswersAsync(string address, CancellationToken cancellation)
     {
-        int colon = address.LastIndexOf(':');
-        if (colon <= 0 || !int.TryParse(address.AsSpan(colon + 1), out int port) || port is <= 0 or > 65535) return false;
+        var (host, port) = HostAndPort.Parse(address);
+        if (host.Length == 0 || port == 0) return false;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         patience.CancelAfter(Patience);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(address[..colon].Trim('[', ']'), port, patience.Token).ConfigureAwait(false);
+            await client.ConnectAsync(host, port, patience.Token).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is SocketException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))

@@ -21,18 +21,16 @@ internal static class AgeHeader
         foreach (var stanza in stanzas)
         {
             text.Append(StanzaStart).AppendJoin(' ', stanza.Arguments).Append('\n');
-            var body = new byte[AgeBase64.EncodedChars(stanza.Body.Length)];
-            AgeBase64.Encode(stanza.Body, body);
+            var body = AgeBase64.Encode(stanza.Body);
 
             // The last line is shorter than the others, so a full one is followed by an empty one.
             for (var at = 0; at <= body.Length; at += BodyColumns)
-                text.Append(Encoding.ASCII.GetString(body.AsSpan(at, Math.Min(BodyColumns, body.Length - at)))).Append('\n');
+                text.Append(body.AsSpan(at, Math.Min(BodyColumns, body.Length - at))).Append('\n');
         }
 
         text.Append(End);
-        var mac = new byte[AgeBase64.EncodedChars(MacBytes)];
-        AgeBase64.Encode(Mac(fileKey, Encoding.ASCII.GetBytes(text.ToString())), mac);
-        return Encoding.ASCII.GetBytes(text.Append(' ').Append(Encoding.ASCII.GetString(mac)).Append('\n').ToString());
+        var mac = AgeBase64.Encode(Mac(fileKey, Encoding.ASCII.GetBytes(text.ToString())));
+        return Encoding.ASCII.GetBytes(text.Append(' ').Append(mac).Append('\n').ToString());
     }
 
     /// <param name="text">From the first byte through the three dashes.</param>

@@ -37,11 +37,9 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
         }
 
         var end = Ascii(_lineStart);
-        Span<byte> mac = stackalloc byte[AgeHeader.MacBytes + 1];
-        if (end.Length != AgeHeader.End.Length + 1 + AgeBase64.EncodedChars(AgeHeader.MacBytes) || end[AgeHeader.End.Length] != ' '
-            || AgeBase64.Decode(end[(AgeHeader.End.Length + 1)..], mac) != AgeHeader.MacBytes)
+        if (end[AgeHeader.End.Length..] is not [(byte)' ', .. var text] || AgeBase64.Decode(text) is not { Length: AgeHeader.MacBytes } mac)
             throw Error("the header's MAC is malformed");
-        mac[..AgeHeader.MacBytes].CopyTo(Mac);
+        mac.AsSpan().CopyTo(Mac);
         if (Stanzas.Count == 0)
             throw Error("the header has no recipient stanza");
         foreach (var stanza in Stanzas)
@@ -62,14 +60,12 @@ internal sealed class AgeHeaderParser(Func<int> nextByte)
         }
 
         var body = new MemoryStream();
-        Span<byte> decoded = stackalloc byte[AgeHeader.BodyColumns * 3 / 4];
         while (true)
         {
             var text = Line();
-            var count = text.Length <= AgeHeader.BodyColumns ? AgeBase64.Decode(text, decoded) : -1;
-            if (count < 0)
+            if (text.Length > AgeHeader.BodyColumns || AgeBase64.Decode(text) is not { } decoded)
                 throw Error("a stanza has an invalid body");
-            body.Write(decoded[..count]);
+            body.Write(decoded);
             if (text.Length < AgeHeader.BodyColumns)
                 break;
         }

@@ -58,20 +58,15 @@ internal static class X25519Wrap
         using (var cipher = new ChaCha20Poly1305(key))
             cipher.Encrypt(nonce, fileKey, body.AsSpan(0, FileKeyBytes), body.AsSpan(FileKeyBytes));
         CryptographicOperations.ZeroMemory(key);
-        var text = new byte[AgeBase64.EncodedChars(share.Length)];
-        AgeBase64.Encode(share, text);
-        return new AgeStanza([type, Encoding.ASCII.GetString(text)], body);
+        return new AgeStanza([type, AgeBase64.Encode(share)], body);
     }
 
     /// <summary>Checks the form of a stanza that <see cref="Seal"/> should have made.</summary>
-    public static byte[] ShareOf(AgeStanza stanza, int bytes)
-    {
-        var share = new byte[bytes];
-        return stanza is { Arguments: [_, var text], Body.Length: FileKeyBytes + TagBytes }
-            && text.Length == AgeBase64.EncodedChars(bytes) && AgeBase64.Decode(Encoding.ASCII.GetBytes(text), share) == bytes
+    public static byte[] ShareOf(AgeStanza stanza, int bytes) =>
+        stanza is { Arguments: [_, var text], Body.Length: FileKeyBytes + TagBytes }
+        && AgeBase64.Decode(text) is { } share && share.Length == bytes
             ? share
             : throw new AgeException(AgeProblem.Header, $"an {stanza.Arguments[0]} stanza is malformed");
-    }
 
     /// <summary>Erases the key.</summary>
     public static byte[]? TryOpen(AgeStanza stanza, byte[] key, byte[] nonce)

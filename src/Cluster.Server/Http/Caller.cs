@@ -1,4 +1,4 @@
-using System.Text;
+using Cluster.Commands.Access;
 using Cluster.Server.Users;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -21,7 +21,7 @@ internal sealed record Caller(User User, Func<bool> IsValid)
     /// <summary>`~* +@all` gives it no right on this port.</summary>
     public bool NeedsGrants { get; init; }
 
-    public string Name => IsAnonymous ? AnonymousName : Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(User.Rules.Name));
+    public string Name => IsAnonymous ? AnonymousName : AclText.ToUnicode(User.Rules.Name);
 
     /// <summary>For a route that needs more than <see cref="Right.Public"/>.</summary>
     public static Caller Of(HttpContext context) => context.Features.GetRequiredFeature<Caller>();

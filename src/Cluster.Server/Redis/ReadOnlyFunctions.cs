@@ -3,6 +3,7 @@ using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Threads;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis;
 
@@ -54,31 +55,11 @@ internal sealed class ReadOnlyFunctions(RespServices services) : IBatchOwner
         _hasFailed = true;
     }
 
-    private static HashSet<string>? NamesIn(ReadOnlySpan<byte> reply) => Read(ref reply) is not object?[] libraries ? null : libraries
-        .SelectMany(library => (object?[])Field(library, "functions")!)
-        .Where(function => ((object?[])Field(function, "flags")!).Contains("no-writes"))
-        .Select(function => (string)Field(function, "name")!)
+    private static HashSet<string>? NamesIn(ReadOnlySpan<byte> reply) => new RespReplyReader().Take(ref reply)?.Items?
+        .SelectMany(library => Field(library, "functions").Items!)
+        .Where(function => Field(function, "flags").Items!.Exists(flag => flag.Text == "no-writes"))
+        .Select(function => Field(function, "name").Text)
         .ToHashSet(StringComparer.OrdinalIgnoreCase);
 
-    private static object? Field(object? map, string name) => ((object?[])map!).Chunk(2).First(pair => name.Equals(pair[0]))[1];
-
-    /// <summary>One value of RESP2, as an array, a string or null.</summary>
-    private static object? Read(ref ReadOnlySpan<byte> rest)
-    {
-        byte type = rest[0];
-        var line = rest[1..rest.IndexOf((byte)'\r')];
-        rest = rest[(line.Length + 3)..];
-        if (type is not ((byte)'*' or (byte)'$')) return Encoding.Latin1.GetString(line);
-        if (!StrictInteger.TryParse(line, out long length) || length < 0) return null;
-        if (type == '$')
-        {
-            string text = Encoding.Latin1.GetString(rest[..(int)length]);
-            rest = rest[((int)length + 2)..];
-            return text;
-        }
-
-        object?[] items = new object?[length];
-        for (int i = 0; i < items.Length; i++) items[i] = Read(ref rest);
-        return items;
-    }
+    private static RespReply Field(RespReply map, string name) => map.Items!.Chunk(2).First(pair => pair[0].Text == name)[1];
 }

@@ -2,6 +2,7 @@ using Cluster.Actors.Archive;
 using Cluster.Archive.Retention;
 using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
+using Cluster.Platform.Files;
 using Cluster.Server.Settings.Table;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
@@ -120,7 +121,7 @@ internal sealed record ArchiveTarget
         string file = reader.Text(key);
         try
         {
-            return file.Length == 0 ? [] : AgeKeyFile.ParseIdentities(File.ReadAllText(file));
+            return file.Length == 0 ? [] : AgeKeyFile.ParseIdentities(TextFile.Read(file));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or AgeException)
         {

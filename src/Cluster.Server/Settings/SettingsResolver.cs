@@ -1,6 +1,7 @@
 using Cluster.Actors.Peers.Security;
 using Cluster.Actors.Remoting;
 using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Replication;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Status;
@@ -159,7 +160,7 @@ internal static class SettingsResolver
             }
 
             if (text.Length > 0) throw new SettingsException($"{textKey} and {fileKey} are both set: remove one");
-            var secrets = new SharedSecrets(File.ReadAllText(file));
+            var secrets = new SharedSecrets(TextFile.Read(file));
             return secrets.AreNeeded ? secrets : throw new SettingsException($"{fileKey}: there is no secret in {file}");
         }
         catch (FormatException tooShort)

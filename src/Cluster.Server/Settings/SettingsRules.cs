@@ -28,12 +28,12 @@ internal static partial class SettingsRules
             + $"got {settings.FreeBytesHigh} bytes");
         Require(settings.ReadDatabases is null || settings.SeedNodes.Length > 0,
             "cluster.role", "= reader needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
-        Require(settings.BootstrapExpect <= 1 || settings.SeedNodes.Length > 0,
-            "cluster.bootstrap-expect", $"= {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
+        Require(settings.BootstrapExpect <= 1 || settings.SeedNodes.Length > 0, "cluster.bootstrap-expect",
+            $"= {settings.BootstrapExpect} needs akka.cluster.seed-nodes, so that the nodes can find each other");
         Require(settings.BootstrapExpect > 0 || settings.SeedNodes.Length > 0,
             "cluster.bootstrap-expect", "= 0 needs akka.cluster.seed-nodes, so that the node can find the cluster to join");
-        Require(settings.Identity == Identity.Cluster || settings.Routing == Routing.Forward,
-            "cluster.identity", "= standalone needs cluster.routing = forward, because the clients of a single server do not follow -MOVED");
+        Require(settings.Identity == Identity.Cluster || settings.Routing == Routing.Forward, "cluster.identity",
+            "= standalone needs cluster.routing = forward, because the clients of a single server do not follow -MOVED");
         Require(settings.Get(RespSection.SentinelPort) == 0 || settings.Routing == Routing.Forward,
             "cluster.sentinel.port", "needs cluster.routing = forward, because Sentinel clients do not follow -MOVED");
         string masterName = settings.Get(RespSection.SentinelMasterName);
@@ -58,8 +58,8 @@ internal static partial class SettingsRules
         Expect(match.Groups["ssl"].Success == encrypted,
             "akka.cluster.seed-nodes", $"'{seed}': remoting is {(encrypted ? "encrypted" : "not encrypted")}, so addresses must begin with "
             + $"{(encrypted ? "akka.ssl.tcp" : "akka.tcp")} on all nodes");
-        Expect(match.Groups["system"].Value == name,
-            "akka.cluster.seed-nodes", $"'{seed}' refers to a cluster named '{match.Groups["system"].Value}', but cluster.name is '{name}'");
+        Expect(match.Groups["system"].Value == name, "akka.cluster.seed-nodes",
+            $"'{seed}' refers to a cluster named '{match.Groups["system"].Value}', but cluster.name is '{name}'");
     }
 
     private static void CheckEndpoint(string key, string host) => Expect(host.Length > 0, key, "expected an address, got ''");

@@ -9,6 +9,7 @@ using Cluster.Server.Api.Joining;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using ClusterConnections;
 
 namespace Cluster.Server.Start;
 
@@ -68,13 +69,9 @@ internal static class Joining
         throw new NodeRefusedException($"no node of the token has admitted this one ({string.Join("; ", failures)}). {NewToken}");
     }
 
-    private static Uri UrlOf(string address)
-    {
-        int colon = address.LastIndexOf(':');
-        return colon > 0 && ushort.TryParse(address.AsSpan(colon + 1), out ushort port)
-            ? new UriBuilder(Uri.UriSchemeHttps, address[..colon].Trim('[', ']'), port).Uri
-            : throw new UriFormatException("it is no address");
-    }
+    private static Uri UrlOf(string text) => HostAndPort.TryParse(text, out var address) && address.Host.Length > 0
+        ? new UriBuilder(Uri.UriSchemeHttps, address.Host, address.Port).Uri
+        : throw new UriFormatException("it is no address");
 
     private static async Task<NodeAuthority> FetchAuthorityAsync(Uri node, JoinToken token)
     {

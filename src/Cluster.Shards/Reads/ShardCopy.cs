@@ -72,10 +72,12 @@ internal sealed class ShardCopy(ReplicaContext source, LocalShardOptions options
     public void Send(KeyRange range, bool isRepeated, Action<FeedPiece> send, CancellationToken cancellation)
     {
         if (!source.Store.Memory.HasRoom(source.Store.KeyBytes))
-            throw new ChangeFeedException($"this node lacks {source.Store.KeyBytes} bytes of memory to copy shard {options.Shard}", FeedFailure.Unavailable);
+            throw new ChangeFeedException(
+                $"this node lacks {source.Store.KeyBytes} bytes of memory to copy shard {options.Shard}", FeedFailure.Unavailable);
         var (bytes, last, term) = (_lease!.Bytes, _lease.Manifest.Last, _lease.Manifest.LastTerm);
         if (options.Environment.Space?.CanSpare(bytes) == false)
-            throw new ChangeFeedException($"this node lacks {bytes} bytes of disk space to copy shard {options.Shard}", FeedFailure.Unavailable);
+            throw new ChangeFeedException(
+                $"this node lacks {bytes} bytes of disk space to copy shard {options.Shard}", FeedFailure.Unavailable);
         try
         {
             using var store = Install(cancellation);

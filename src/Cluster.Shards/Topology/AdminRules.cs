@@ -92,7 +92,8 @@ internal static class AdminRules
                 if (members.Settled.Contains(content, shard)) continue;
                 if (members[shard].Leader is { } leader && isHere(leader) && members.IsCurrent(leader, content.Epoch)
                     && members.IsKnownIn(shard, content.Epoch)) continue;
-                return ($"{PeerErrors.ReportsMissingPrefix} that {node.Name} is empty: no current report from a leader of shard {ShardId.TextOf(shard)} "
+                return ($"{PeerErrors.ReportsMissingPrefix} that {node.Name} is empty: "
+                    + $"no current report from a leader of shard {ShardId.TextOf(shard)} "
                     + "and a majority of its voters. Start the nodes that CLUSTER PLACEMENT lists as unreachable, then try again", null);
             }
 

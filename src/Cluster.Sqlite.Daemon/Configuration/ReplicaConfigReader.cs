@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cluster.ObjectStores.Stores;
+using Cluster.Platform.Files;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Sqlite.Daemon.Configuration;
@@ -140,7 +141,7 @@ internal static class ReplicaConfigReader
         {
             bool isFile = value is ['/' or '~' or '.', ..] || File.Exists(value);
             if (isFile && !File.Exists(SqliteConfig.ExpandPath(value))) throw section.Error(key, $"{value} does not exist");
-            string text = isFile ? File.ReadAllText(SqliteConfig.ExpandPath(value)) : value;
+            string text = isFile ? TextFile.Read(SqliteConfig.ExpandPath(value)) : value;
             string[] keys = [.. text.Split(['\r', '\n'], StringSplitOptions.TrimEntries).Where(line => line is not ("" or ['#', ..]))];
             return keys.Length > 0 ? keys : throw section.Error(key, $"{value} holds no key");
         });

@@ -2,9 +2,11 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Cluster.Platform;
+using Cluster.Platform.Files;
 using Cluster.Server.Logging;
 using Cluster.Server.Settings;
 using Cluster.Sqlite.Replication;
+using ClusterConnections;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 using static Cluster.Sqlite.SqliteReplicatorOptions;
@@ -18,7 +20,7 @@ internal static partial class SqliteConfigReader
     {
         path = SqliteConfig.ExpandPath(path);
         if (!File.Exists(path)) throw new SettingsException($"config file not found: {path}");
-        return Read(path, File.ReadAllText(path), expandVariables ? Environment.GetEnvironmentVariable : null);
+        return Read(path, TextFile.Read(path), expandVariables ? Environment.GetEnvironmentVariable : null);
     }
 
     /// <summary>Without <paramref name="environment"/>, variables are not expanded.</summary>
@@ -175,10 +177,9 @@ internal static partial class SqliteConfigReader
 
     private static IPEndPoint? AddressOf(string text)
     {
-        int colon = text.LastIndexOf(':');
-        if (colon < 0 || !ushort.TryParse(text[(colon + 1)..], CultureInfo.InvariantCulture, out ushort port)) return null;
-        if (text[..colon] is "" or "localhost") return new IPEndPoint(IPAddress.Loopback, port);
-        return IPAddress.TryParse(text[..colon], out var address) ? new IPEndPoint(address, port) : null;
+        if (!HostAndPort.TryParse(text, out var address)) return null;
+        if (address.Host is "" or "localhost") return new IPEndPoint(IPAddress.Loopback, address.Port);
+        return IPAddress.TryParse(address.Host, out var ip) ? new IPEndPoint(ip, address.Port) : null;
     }
 
     private static UnixFileMode? ModeOf(string text) => OctalMode().IsMatch(text) ? (UnixFileMode)Convert.ToInt32(text[^3..], 8) : null;

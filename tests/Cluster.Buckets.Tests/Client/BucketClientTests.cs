@@ -1,6 +1,7 @@
 using System.Net;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
+using Cluster.Buckets.Writes;
 
 namespace Cluster.Buckets.Tests.Client;
 
@@ -14,6 +15,27 @@ public class BucketClientTests : BucketTest
         await using var older = BucketClient.Connect("127.0.0.1:1", "b", new() { Handler = noRoute });
         Assert.Empty(await missing.DistinctAsync("n"));
         await Assert.ThrowsAsync<BucketException>(() => older.DistinctAsync("n"));
+    }
+
+    [Fact]
+    public async Task A_missing_bucket_is_recognised_by_its_detail_whatever_the_message_says()
+    {
+        using var reworded = new NotFound("there is nothing", ",\"detail\":\"NoBucket\"");
+        await using var missing = BucketClient.Connect("127.0.0.1:1", "b", new() { Handler = reworded });
+        Assert.Empty(await missing.DistinctAsync("n"));
+    }
+
+    [Theory]
+    [InlineData("{command: 'update', filter: {}, update: {$later: {n: 1}}}")]
+    [InlineData("{command: 'delete', filter: {n: {$later: 1}}}")]
+    [InlineData("{command: 'delete', filter: {}, later: 1}")]
+    public void What_a_node_lacks_has_a_detail_on_HTTP_and_the_wording_that_older_clients_test(string step)
+    {
+        var transaction = BsonDocument.Parse($"{{commands: [{step}]}}");
+        var refusal = Fails(BucketError.InvalidInput, () => Open().Write(BucketCommands.ParseWrite("transaction", transaction)));
+        Assert.Equal("UnknownName", ErrorReply.ForHttp(refusal)["detail"].AsString);
+        Assert.False(ErrorReply.Of(refusal).Contains("detail"));
+        Assert.StartsWith("unknown ", refusal.Cause);
     }
 
     [Fact]
@@ -52,12 +74,12 @@ public class BucketClientTests : BucketTest
             BucketCommands.ParseWrite("replace", BsonDocument.Parse($"{{id: 1, document: {{}}, upsert: true, loadedId: {loadedId}}}")));
     }
 
-    private sealed class NotFound(string message) : HttpMessageHandler
+    private sealed class NotFound(string message, string moreFields = "") : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             Task.FromResult(new HttpResponseMessage(HttpStatusCode.NotFound)
             {
-                Content = new StringContent($$"""{"error":"{{message}}","code":"NotFound"}""" + "\n"),
+                Content = new StringContent($$"""{"error":"{{message}}","code":"NotFound"{{moreFields}}}""" + "\n"),
             });
     }
 }

@@ -18,6 +18,11 @@ public sealed class TextFileTests
         Assert.Contains("not valid UTF-8", Assert.Throws<SettingsException>(() => ConfigLayer.FromFile(path)).Message);
         File.WriteAllText(path, "user app on >grün", Encoding.Latin1);
         Assert.Contains("not valid UTF-8", new AclFile(path, new AccessControl([])).Load());
+        File.WriteAllText(path, "a-secret-that-is-long-and-grün", Encoding.Latin1);
+        var refusal = Assert.Throws<SettingsException>(() => SettingsLoader.Load([], [$"cluster.secret-file={path}"], null));
+        Assert.Contains("not valid UTF-8", refusal.Message);
+        File.WriteAllText(path, "dbs: [{ path: /data/grün.db }]", Encoding.Latin1);
+        Assert.Contains("not valid UTF-8", Assert.Throws<IOException>(() => SqliteConfigReader.ReadFile(path, false)).Message);
     }
 
     [Theory]

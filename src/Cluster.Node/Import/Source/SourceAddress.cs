@@ -33,7 +33,7 @@ internal sealed class SourceAddress
         if (_url.AbsolutePath is not ("" or "/" or "/0"))
             throw new NodeRefusedException(
                 $"leave out {_url.AbsolutePath}: all databases move{(isTarget ? "" : ", unless --only-db names some")}");
-        _password = Environment.GetEnvironmentVariable(Own(PasswordVariable))?.TrimEnd('\r', '\n');
+        _password = AdminClient.PasswordIn(Environment.GetEnvironmentVariable(Own(PasswordVariable)));
         string[] given = end == start ? [] : [.. url[start..(end - 1)].Split(':', 2).Select(Uri.UnescapeDataString)];
         if (given.Length == 2 || (given.Length == 1 && _password is { Length: > 0 })) _user = given[0];
         if (given is [_, not ""] || (given.Length == 1 && _user is null)) _password = given[^1];
@@ -49,8 +49,8 @@ internal sealed class SourceAddress
         try
         {
             using var limit = new CancellationTokenSource(ConnectTime);
-            string host = node[..node.LastIndexOf(':')];
-            socket.ConnectAsync(host, int.Parse(node.AsSpan(host.Length + 1)), limit.Token).AsTask().GetAwaiter().GetResult();
+            var (host, port) = HostAndPort.Parse(node);
+            socket.ConnectAsync(host, port, limit.Token).AsTask().GetAwaiter().GetResult();
             var plain = new NetworkStream(socket, ownsSocket: true) { ReadTimeout = (int)ConnectTime.TotalMilliseconds };
             var channel = new RespChannel(_url.Scheme is "rediss" or "valkeys" ? Secure(plain, host) : plain);
             var reply = _user is { Length: > 0 } ? channel.Ask("AUTH", _user, _password ?? "")

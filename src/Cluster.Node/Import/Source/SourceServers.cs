@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Security.Cryptography;
 using System.Text;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Source;
 
@@ -142,7 +143,7 @@ internal sealed class SourceServers(SourceAddress address, ImportLog log) : IDis
     private string[] AddressesOf(string[] node) => node[1].Split(',') switch
     {
         [[':', ..], ..] => [address.Seed],
-        [var place, not "" and var name, ..] => [name + place[place.LastIndexOf(':')..].Split('@')[0], place.Split('@')[0]],
+        [var place, not "" and var name, ..] => [$"{name}:{HostAndPort.Parse(place.Split('@')[0]).Port}", place.Split('@')[0]],
         var parts => [parts[0].Split('@')[0]],
     };
 

@@ -23,6 +23,9 @@ internal static class AdminClient
     public const string SecretVariable = "CLUSTER_SECRET", UserVariable = "CLUSTER_USER", PasswordVariable = "CLUSTER_PASSWORD";
     public const string TlsScheme = "tls://";
 
+    /// <summary>A variable that was filled from a file has that file's line ending, which is no part of the password.</summary>
+    public static string? PasswordIn(string? variable) => variable?.TrimEnd('\r', '\n');
+
     /// <param name="address">The value of --at: HOST:PORT or a URL, of either port.</param>
     public static Uri UrlOf(string address)
     {
@@ -129,18 +132,17 @@ internal static class AdminClient
     private static async Task<RespChannel?> TryOpenRespAsync(string address, string option, CancellationToken cancellation)
     {
         string place = address.StartsWith(TlsScheme, StringComparison.Ordinal) ? address[TlsScheme.Length..] : address;
-        int colon = place.LastIndexOf(':');
-        if (colon <= 0 || place.Contains('/') || !ushort.TryParse(place.AsSpan(colon + 1), out ushort port))
+        if (!HostAndPort.TryParse(place, out var parsed) || parsed.Host.Length == 0)
             throw new NodeRefusedException(
                 $"{option}: expected HOST:PORT or tls://HOST:PORT (see resp= in a node's ready line), got '{address}'");
         RespChannel? channel = null;
         try
         {
-            string host = place[..colon].Trim('[', ']');
+            var (host, port) = parsed;
             channel = new(await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, cancellation).ConfigureAwait(false));
             var (user, password) = SecretFor(host, port) is { } secret
                 ? (User.SecretName, secret)
-                : (Environment.GetEnvironmentVariable(UserVariable), Environment.GetEnvironmentVariable(PasswordVariable));
+                : (Environment.GetEnvironmentVariable(UserVariable), PasswordIn(Environment.GetEnvironmentVariable(PasswordVariable)));
             // Another host may be mistyped, and the target of another option may be another cluster.
             bool offersSecret = option == "--at" && SettingsRules.IsLoopback(host);
             var signingIn = Task.Run(() => TrySignIn(channel, user, password, offersSecret), cancellation);

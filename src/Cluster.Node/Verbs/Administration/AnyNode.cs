@@ -28,7 +28,8 @@ internal sealed class AnyNode(string first) : IDisposable
         {
             var reply = await TryAsync(command, cancellation).ConfigureAwait(false);
             if (!reply.IsError) return reply.Text;
-            if (reply.Code is not (RedisCode.TryAgain or RedisCode.Loading or RedisCode.Unknown)) throw new NodeRefusedException(reply.Text);
+            if (reply.Code is not (RedisCode.TryAgain or RedisCode.Loading or RedisCode.Unknown))
+                throw new NodeRefusedException(reply.Text);
             if (TimeProvider.System.GetElapsedTime(since) > Patience) throw new TimeoutException(RedisError.TextOf(reply.Text));
             Dispose();
             _at = (_at + 1) % _addresses.Count;

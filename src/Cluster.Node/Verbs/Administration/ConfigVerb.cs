@@ -62,7 +62,7 @@ internal static class ConfigVerb
             if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
                 throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
             var roll = parsed.GetValue(restart)
-                ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = parsed.GetValue(timeout) }
+                ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) }
                 : null;
             if (roll is not null)
             {

@@ -27,7 +27,7 @@ internal sealed class CredentialsHandler(HttpMessageHandler inner, Func<string, 
             _wasChallenged = true;
         }
 
-        foreach (string? pair in pairs.Distinct())
+        foreach (string? pair in pairs)
         {
             request.RequestUri = url; // Credentials never follow a redirect.
             // Basic carries any characters. A bearer token does not.
@@ -50,9 +50,9 @@ internal sealed class CredentialsHandler(HttpMessageHandler inner, Func<string, 
     private string?[] Pairs(Uri url)
     {
         if (variable(AdminClient.SecretVariable) is { Length: > 0 } secret) return [":" + secret.Trim()];
-        if (variable(AdminClient.PasswordVariable) is not { Length: > 0 } password) return [SecretFor(url) is { } own ? ":" + own : null];
-        string? user = variable(AdminClient.UserVariable);
-        // White space may be the line ending of a file. A user without HTTP rights can still use a port that needs no credentials.
-        return [$"{user}:{password}", $"{user}:{password.Trim()}", null];
+        string? password = AdminClient.PasswordIn(variable(AdminClient.PasswordVariable));
+        if (string.IsNullOrEmpty(password)) return [SecretFor(url) is { } own ? ":" + own : null];
+        // A user without HTTP rights can still use a port that needs no credentials.
+        return [$"{variable(AdminClient.UserVariable)}:{password}", null];
     }
 }

@@ -6,9 +6,11 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
+using Cluster.Platform.Files;
 using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -82,12 +84,10 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
     public string AddressOf(bool isClientPort)
     {
         string address = isClientPort ? Client ?? Http : Http;
-        int colon = address.LastIndexOf(':');
-        string host = address[..colon].Contains(':') ? $"[{address[..colon]}]" : address[..colon];
-        return $"{(address == Client ? AdminClient.TlsScheme : "https://")}{host}{address[colon..]}";
+        return $"{(address == Client ? AdminClient.TlsScheme : "https://")}{HostAndPort.InUrl(address)}";
     }
 
-    public string ReadSecret() => SharedSecrets.WordsOf(File.ReadAllText(SecretFile)).FirstOrDefault("");
+    public string ReadSecret() => SharedSecrets.WordsOf(TextFile.Read(SecretFile)).FirstOrDefault("");
 
     public X509Certificate2Collection ReadRoots() => new NodeAuthority(File.ReadAllText(AuthorityFile), key: null).Roots();
 

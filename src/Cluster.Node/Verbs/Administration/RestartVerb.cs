@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Cluster.Node.Launching;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -14,22 +13,15 @@ internal static class RestartVerb
             + "command line again, so it takes new settings, files and programs.") { nodes, http, timeout };
         command.SetAction((parsed, cancellation) =>
         {
-            var roll = new RollingRestart(parsed.GetValue(http)!, parsed.InvocationConfiguration) { Patience = parsed.GetValue(timeout) };
+            var roll = new RollingRestart(parsed.GetValue(http)!, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) };
             return roll.RunAsync(parsed.GetValue(nodes) is [_, ..] named ? named : null, cancellation);
         });
         return command;
     }
 
-    public static Option<TimeSpan> Timeout() => new("--timeout")
-    {
-        Description = "How long each restart may wait for its turn, and then for the node's return.",
-        HelpName = "DURATION",
-        DefaultValueFactory = _ => RollingRestart.UsualPatience,
-        CustomParser = result =>
+    public static DurationOption Timeout() =>
+        new("--timeout", "How long each restart may wait for its turn, and then for the node's return.", RollingRestart.UsualPatience)
         {
-            if (StopWait.Parse(result.Tokens[0].Value.Trim()) is { Ticks: > 0 } duration) return duration;
-            result.AddError($"--timeout: expected a duration such as 10m, got '{result.Tokens[0].Value}'");
-            return default;
-        },
-    };
+            Min = TimeSpan.FromMilliseconds(1),
+        };
 }

@@ -67,13 +67,13 @@ internal static class SlotVerb
             Description = "Records that the slot may retain before it is invalidated.",
             HelpName = "N",
         };
-        var idle = new Option<long?>("--max-idle") { Description = "Idle seconds before the slot is invalidated.", HelpName = "N" };
+        var idle = new DurationOption("--max-idle", "Idle time before the slot is invalidated; 0: the default limit.", TimeSpan.Zero);
         var command = new Command("create", "Creates a slot, which retains records across leader changes. "
             + "Safe to repeat.") { name, node, shard, kind, from, bytes, records, idle };
         command.SetAction((parsed, cancellation) => ChangeAsync(
             parsed, HttpMethod.Post, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation,
             ("shard", parsed.GetValue(shard)), ("kind", parsed.GetValue(kind)), ("from", parsed.GetValue(from)),
-            ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", parsed.GetValue(idle))));
+            ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", idle.ReadSeconds(parsed))));
         return command;
     }
 
@@ -112,17 +112,13 @@ internal static class SlotVerb
             Description = "Records that a slot may retain before it is invalidated; 0: no limit.",
             HelpName = "N",
         };
-        var idle = new Option<long>("--max-idle")
-        {
-            Description = "Idle seconds before a slot is invalidated; 0: no limit.",
-            HelpName = "N",
-        };
+        var idle = new DurationOption("--max-idle", "Idle time before a slot is invalidated; 0: no limit.", TimeSpan.Zero);
         var command = new Command("limits", "Sets the default limits of slots on all nodes. "
             + "They persist across restarts and override cluster.slots.") { node, bytes, records, idle };
         command.SetAction((parsed, cancellation) => SettingsAsync(
             parsed, HttpMethod.Put, parsed.GetValue(node)!,
             string.Create(CultureInfo.InvariantCulture,
-                $"maxBytes={parsed.GetValue(bytes)}&maxRecords={parsed.GetValue(records)}&maxIdle={parsed.GetValue(idle)}"),
+                $"maxBytes={parsed.GetValue(bytes)}&maxRecords={parsed.GetValue(records)}&maxIdle={idle.ReadSeconds(parsed)}"),
                     withHistory: false, cancellation));
         return command;
     }

@@ -15,21 +15,17 @@ internal static class TokenVerb
     public static Command Create()
     {
         var http = SharedOptions.Http();
-        var lifetime = new Option<string>("--ttl")
+        var lifetime = new DurationOption("--ttl", "How long the token lasts, such as 10m or 7d.", JoinEndpoint.LifetimeDefault)
         {
-            Description = "How long the token lasts, such as 10m or 7d.",
-            HelpName = "DURATION",
-            DefaultValueFactory = _ => Quantities.TextOf(JoinEndpoint.LifetimeDefault),
+            Min = TimeSpan.FromSeconds(1),
         };
         var command = new Command("token", "Makes a token for `cluster start --join`. Until it expires, whoever has it can get all data.")
             { lifetime, http };
         command.SetAction(async (parsed, cancellation) =>
         {
-            string typed = parsed.GetValue(lifetime)!.Trim();
-            if (typed is not [.., >= 'a' and <= 'z'] || Quantities.Duration(typed) is not { TotalSeconds: >= 1 } time)
-                throw new NodeRefusedException($"--ttl: expected at least a second, with a unit such as s, m, h or d, got '{typed}'");
+            long seconds = lifetime.ReadSeconds(parsed);
             var made = await AdminClient.AskAsync<TokenDocument>(
-                AdminClient.RootOf(parsed.GetValue(http)!), HttpMethod.Post, $"{JoinEndpoint.TokenPath}?seconds={(long)time.TotalSeconds}",
+                AdminClient.RootOf(parsed.GetValue(http)!), HttpMethod.Post, $"{JoinEndpoint.TokenPath}?seconds={seconds}",
                 Patience, cancellation, NoTokens).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(made.Token);
             parsed.InvocationConfiguration.Error.WriteLine($"any number of nodes can join with it until {made.ExpiresAt:u}");

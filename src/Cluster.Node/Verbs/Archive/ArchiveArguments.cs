@@ -3,6 +3,7 @@ using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
+using Cluster.Platform.Files;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
@@ -163,7 +164,7 @@ internal sealed class ArchiveArguments
         {
             try
             {
-                identities.AddRange(AgeKeyFile.ParseIdentities(File.ReadAllText(file)));
+                identities.AddRange(AgeKeyFile.ParseIdentities(TextFile.Read(file)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or AgeException)
             {

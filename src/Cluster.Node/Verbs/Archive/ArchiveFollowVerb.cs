@@ -28,11 +28,9 @@ internal static class ArchiveFollowVerb
             HelpName = "DIR",
             Required = true,
         };
-        var interval = new Option<double>("--interval")
+        var interval = new DurationOption("--interval", "The time between polls of the archive.", IntervalDefault)
         {
-            Description = "Seconds between polls of the archive.",
-            HelpName = "S",
-            DefaultValueFactory = _ => IntervalDefault.TotalSeconds,
+            Min = TimeSpan.FromMilliseconds(100), Max = TimeSpan.FromDays(1),
         };
         var once = new Option<bool>("--once")
         {
@@ -43,8 +41,7 @@ internal static class ArchiveFollowVerb
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
-            double seconds = parsed.GetValue(interval);
-            if (seconds is not (>= 0.1 and <= 86400)) throw new NodeRefusedException("--interval: expected 0.1 to 86400 seconds");
+            var pause = interval.Read(parsed);
             return source.RunAsync(parsed, "run the same command again to resume", cancellation, async (archive, token) =>
             {
                 using var writers = new WriterPool();
@@ -54,7 +51,7 @@ internal static class ArchiveFollowVerb
                 bool isComplete = true;
                 try
                 {
-                    isComplete = await FollowAsync(standby, TimeSpan.FromSeconds(seconds), parsed.GetValue(once),
+                    isComplete = await FollowAsync(standby, pause, parsed.GetValue(once),
                         parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error, token).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException) when (token.IsCancellationRequested && !parsed.GetValue(once))

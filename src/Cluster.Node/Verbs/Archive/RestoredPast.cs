@@ -1,6 +1,6 @@
-using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
+using Cluster.Commands.Access;
 using Cluster.Server.Api.ClusterConfig;
 using Cluster.Server.Redis.Shared;
 using Cluster.Shards.Contracts;
@@ -39,7 +39,7 @@ internal static class RestoredPast
                 : Words(then, arePasswords: false) == Words(later, arePasswords: false) ? "has its earlier passwords"
                 : Words(then, arePasswords: true) == Words(later, arePasswords: true) ? "has its earlier rules"
                 : "has its earlier passwords and rules";
-            yield return $"the user {Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(name))} {difference}";
+            yield return $"the user {AclText.ToUnicode(name)} {difference}";
         }
 
         var (old, last) = (restored.Config ?? StoredSettings.None, newest.Config ?? StoredSettings.None);

@@ -23,7 +23,7 @@ internal sealed class MigrationTarget(Store store, string source)
             Name = name,
             Tls = address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal),
             User = Environment.GetEnvironmentVariable(AdminClient.UserVariable) is { Length: > 0 } user ? user : null,
-            Password = Environment.GetEnvironmentVariable(AdminClient.PasswordVariable)?.TrimEnd('\r', '\n'),
+            Password = AdminClient.PasswordIn(Environment.GetEnvironmentVariable(AdminClient.PasswordVariable)),
             Timeout = TimeSpan.FromMinutes(1),
         };
         try

@@ -23,7 +23,7 @@ internal sealed class SqlDatabase
         {
             (_driver, var settings, Name) = Parse(engine, connection.Trim());
             if (engine != Sqlite && Environment.GetEnvironmentVariable(PasswordVariable) is { Length: > 0 } password)
-                settings["Password"] = password.TrimEnd('\r', '\n');
+                settings["Password"] = AdminClient.PasswordIn(password);
             (_connection, _cancellation) = (settings.ConnectionString, cancellation);
         }
         catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException)

@@ -16,12 +16,9 @@ internal sealed class RotateVerb
 
     private readonly Option<string> _http = SharedOptions.Http();
 
-    private readonly Option<string> _timeout = new("--timeout")
-    {
-        Description = "How long to wait for the nodes. After that the exit code is 1, and they go on without the command.",
-        HelpName = "DURATION",
-        DefaultValueFactory = _ => "1m",
-    };
+    private readonly DurationOption _timeout = new(
+        "--timeout", "How long to wait for the nodes. After that the exit code is 1, and they go on without the command.",
+        TimeSpan.FromMinutes(1));
 
     public static Command Create() => new("rotate", "Replaces a key on all nodes while they run. It cannot shut out somebody who uses the "
         + "old secret meanwhile (docs/operations/security.md).")
@@ -118,9 +115,7 @@ internal sealed class RotateVerb
     private async Task<KeysDocument?> FollowAsync(
         KeysClient client, ParseResult parsed, RotationRequest request, CancellationToken cancellation)
     {
-        string typed = parsed.GetValue(_timeout)!.Trim();
-        if (typed is not [.., >= 'a' and <= 'z'] || Quantities.Duration(typed) is not { } limit)
-            throw new NodeRefusedException($"--timeout: expected a time with a unit, such as 30s or 10m, got '{typed}'");
+        var limit = _timeout.Read(parsed);
         var errors = parsed.InvocationConfiguration.Error;
         var keys = await client.OrderAsync(request).ConfigureAwait(false);
         long begin = TimeProvider.System.GetTimestamp();

@@ -55,9 +55,10 @@ internal static class ControlVerbs
         var (socket, timeout) = AddSocketOptions(command, ControlApi.DefaultTimeoutSeconds);
         command.SetAction(async parsed =>
         {
-            var body = new ControlRequest(SqliteConfig.ExpandPath(parsed.GetValue(path)!), parsed.GetValue(timeout));
+            int seconds = (int)timeout.ReadSeconds(parsed);
+            var body = new ControlRequest(SqliteConfig.ExpandPath(parsed.GetValue(path)!), seconds);
             body = addFields?.Invoke(parsed, body) ?? body;
-            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, body, parsed.GetValue(timeout)).ConfigureAwait(false);
+            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, body, seconds).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(GoJson.Format(reply, indented: true));
         });
         return command;
@@ -70,14 +71,15 @@ internal static class ControlVerbs
         var (socket, timeout) = AddSocketOptions(command, 10);
         command.SetAction(async parsed =>
         {
-            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, null, parsed.GetValue(timeout)).ConfigureAwait(false);
+            int seconds = (int)timeout.ReadSeconds(parsed);
+            var reply = await SendAsync(parsed.GetValue(socket)!, command.Name, null, seconds).ConfigureAwait(false);
             parsed.InvocationConfiguration.Output.WriteLine(
                 parsed.GetValue(json) ? GoJson.Format(reply, indented: true) : describe(reply.Deserialize<T>(GoJson.Options)!));
         });
         return command;
     }
 
-    private static (Option<string> Socket, Option<int> Timeout) AddSocketOptions(Command command, int seconds)
+    private static (Option<string> Socket, DurationOption Timeout) AddSocketOptions(Command command, int seconds)
     {
         var socket = new Option<string>("--socket")
         {
@@ -85,14 +87,9 @@ internal static class ControlVerbs
             HelpName = "PATH",
             DefaultValueFactory = _ => SqliteConfig.DefaultSocketPath,
         };
-        var timeout = new Option<int>("--timeout") { Description = "In seconds.", DefaultValueFactory = _ => seconds };
-        timeout.CustomParser = result =>
+        var timeout = new DurationOption("--timeout", "How long to wait for the replicator.", TimeSpan.FromSeconds(seconds))
         {
-            string text = result.Tokens[0].Value;
-            if (GoDuration.TryParse(text, out var duration) || GoDuration.TryParse(text + "s", out duration))
-                return (int)Math.Ceiling(duration.TotalSeconds);
-            result.AddError($"-timeout: expected seconds or a duration such as 2m, got '{text}'.");
-            return 0;
+            Min = TimeSpan.FromMilliseconds(1), Max = TimeSpan.FromSeconds(ControlApi.TimeoutSecondsMax),
         };
         command.Add(socket);
         command.Add(timeout);
@@ -101,8 +98,6 @@ internal static class ControlVerbs
 
     private static async Task<JsonObject> SendAsync(string path, string route, ControlRequest? body, int seconds)
     {
-        if (seconds is < 1 or > ControlApi.TimeoutSecondsMax)
-            throw new SettingsException($"-timeout: expected 1 to {ControlApi.TimeoutSecondsMax} seconds, got {seconds}");
         path = SqliteConfig.ExpandPath(path);
         using var client = ControlSocket.CreateClient(path);
         client.Timeout = TimeSpan.FromSeconds(body is null ? seconds : seconds + GraceSeconds);

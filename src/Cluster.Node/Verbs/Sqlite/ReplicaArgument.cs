@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Platform.Files;
 using Cluster.Server.Sqlite;
 using Cluster.Sqlite;
 
@@ -44,6 +45,6 @@ internal sealed class ReplicaArgument
 
         // The value is not quoted, because it may be the key itself.
         if (!File.Exists(file)) throw new SettingsException("-identity: no such file");
-        return ReplicaStore.Open(replica with { AgeRecipients = [], AgeIdentities = [File.ReadAllText(file), .. replica.AgeIdentities] });
+        return ReplicaStore.Open(replica with { AgeRecipients = [], AgeIdentities = [TextFile.Read(file), .. replica.AgeIdentities] });
     }
 }

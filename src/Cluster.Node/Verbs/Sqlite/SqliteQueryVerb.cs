@@ -20,10 +20,7 @@ internal static class SqliteQueryVerb
             Description = "Does not download a file of Litestream 0.5.16 or later to verify it. Damage can then give wrong results.",
         };
         var follow = new Option<bool>("-f", "--follow") { Description = "Runs the SQL again for each new state, until interrupted." };
-        var interval = new Option<string>("--follow-interval")
-        {
-            Description = "How often -f polls the replica. Default: 1s.", HelpName = "DURATION",
-        };
+        var interval = StateOptions.FollowInterval();
         var command = new Command("query", "Queries a replica at its latest state, a TXID or a time, without a restore.");
         var (state, source) = (new StateOptions(command, "Queries", IfCompacted.Nearest), new ReplicaArgument(command));
         command.Add(sql);
@@ -34,7 +31,7 @@ internal static class SqliteQueryVerb
             bool follows = parsed.GetValue(follow);
             if (follows && (at.TxId is not null || at.Timestamp is not null))
                 throw new SettingsException("-f cannot be combined with -txid or -timestamp");
-            using var timer = new PeriodicTimer(StateOptions.ReadInterval(parsed, interval) ?? TimeSpan.FromSeconds(1));
+            using var timer = new PeriodicTimer(interval.Read(parsed));
             var options = new SqliteBackupOptions
             {
                 TxId = at.TxId, Timestamp = at.Timestamp, Warning = at.Warning, AllowUncheckedPages = parsed.GetValue(trust),

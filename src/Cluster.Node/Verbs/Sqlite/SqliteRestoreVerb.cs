@@ -14,7 +14,8 @@ internal sealed class SqliteRestoreVerb
     private readonly Command _command = new("restore", "Restores a database to its latest state, a TXID or a time.");
     private readonly ReplicaArgument _source;
     private readonly StateOptions _state;
-    private readonly Option<string> _output, _integrity, _parallelism, _interval;
+    private readonly Option<string> _output, _integrity, _parallelism;
+    private readonly DurationOption _interval = StateOptions.FollowInterval();
     private readonly Option<bool> _dryRun, _follow, _ifMissing, _ifReplica;
 
     private SqliteRestoreVerb()
@@ -27,7 +28,7 @@ internal sealed class SqliteRestoreVerb
         _ifMissing = Add<bool>("--if-db-not-exists", "Succeeds without restoring if the output exists.");
         _ifReplica = Add<bool>("--if-replica-exists", "Succeeds without restoring if the replica is empty.");
         _follow = Add<bool>("-f", "Keeps the output current as a read-only copy, until interrupted.");
-        _interval = Add<string>("--follow-interval", "How often -f polls the replica. Default: 1s.", "DURATION");
+        _command.Add(_interval);
         _output.Aliases.Add("--output");
         _follow.Aliases.Add("--follow");
         _source = new ReplicaArgument(_command);
@@ -122,7 +123,7 @@ internal sealed class SqliteRestoreVerb
         using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
         options = options with { Progress = (done, total) => progress.Show("restore", done, total) };
         var follow = new SqliteFollowOptions { Restore = options, Applied = id => Print($"{path} is at TXID {id}") };
-        follow = follow with { Interval = StateOptions.ReadInterval(parsed, _interval) ?? follow.Interval };
+        follow = follow with { Interval = _interval.Read(parsed) };
         if (parsed.GetValue(_follow))
             await SqliteRestore.FollowAsync(store, path, follow, cancellation).ConfigureAwait(false);
         else if (await SqliteRestore.RestoreAsync(store, path, options, cancellation).ConfigureAwait(false) is { } plan)

@@ -55,8 +55,10 @@ internal sealed partial class StateOptions
         ? parse(text.Trim()) ?? throw new SettingsException($"{option.Name[1..]}: expected {expected}, got '{text}'")
         : null;
 
-    public static TimeSpan? ReadInterval(ParseResult parsed, Option<string> option) =>
-        Read(parsed, option, ParseInterval, "a duration from 1ms to 24h");
+    public static DurationOption FollowInterval() => new("--follow-interval", "How often -f polls the replica.", TimeSpan.FromSeconds(1))
+    {
+        Min = TimeSpan.FromMilliseconds(1), Max = TimeSpan.FromDays(1),
+    };
 
     public SqliteRestoreOptions Parse(ParseResult parsed)
     {
@@ -78,9 +80,6 @@ internal sealed partial class StateOptions
             return options with { IsExact = asksExact || (_rule == IfCompacted.FailUnlessNearest && !asksNearest) };
         return asksExact || asksNearest ? throw new SettingsException($"{(asksExact ? "-exact" : "-nearest")} needs -timestamp") : options;
     }
-
-    private static TimeSpan? ParseInterval(string text) =>
-        GoDuration.TryParse(text, out var interval) && interval is { TotalMilliseconds: >= 1, TotalHours: <= 24 } ? interval : null;
 
     private static TxId? ParseTxId(string text) => TxId.TryParse(text, out var id) && !id.IsZero ? id : null;
 

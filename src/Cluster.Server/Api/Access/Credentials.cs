@@ -19,10 +19,9 @@ internal sealed class Credentials(
     /// <inheritdoc cref="AccessControl.IsBehind"/>
     public bool AreUsersBehind => access.IsBehind;
 
-    /// <summary>The request has a password that <see cref="AccessControl.MayPostpone"/>, and not only a token.</summary>
-    public static bool ShowsFinalPassword(HttpContext context) => BasicPair(context) is var (_, password)
-        ? AccessControl.MayPostpone(password)
-        : Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
+    /// <summary>The request has a password, and not only a token.</summary>
+    public static bool ShowsPassword(HttpContext context) =>
+        BasicPair(context) is not null || Shown(context, "Bearer")?.Contains(':', StringComparison.Ordinal) == true;
 
     /// <summary>What follows that scheme in the Authorization header, or null.</summary>
     public static string? Shown(HttpContext context, string scheme) =>

@@ -61,7 +61,7 @@ internal sealed class HttpGuard
         if (right != Right.Public && caller is null)
         {
             // Clients give up at a 401, and the cluster may well know this user.
-            return isBehind && Credentials.ShowsFinalPassword(context) && HttpRoute.Of(context) is { } route
+            return isBehind && Credentials.ShowsPassword(context) && HttpRoute.Of(context) is { } route
                 ? route.Postpone(context, AccessControl.BehindText)
                 : ChallengeAsync(context);
         }

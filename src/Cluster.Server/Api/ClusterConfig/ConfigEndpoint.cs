@@ -1,4 +1,4 @@
-using System.Text;
+using Cluster.Commands.Access;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
@@ -23,12 +23,11 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
 
     public HttpRoute[] Routes() => [new(HttpRoute.Get, Path, Replying(GetAsync), Right.View)];
 
-    private static string Unicode(string latin1) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(latin1));
-
     private static ConfigDocument.UserRow RowOf(UserRules user)
     {
         var words = user.ToString().Split(' ').Skip(2 + user.Flags.Length + user.PasswordHashes.Length);
-        return new(Unicode(user.Name), user.IsOn, !user.NeedsNoPassword, user.PasswordHashes.Length, Unicode(string.Join(' ', words)));
+        return new(AclText.ToUnicode(user.Name), user.IsOn, !user.NeedsNoPassword, user.PasswordHashes.Length,
+            AclText.ToUnicode(string.Join(' ', words)));
     }
 
     private async Task<object> GetAsync(ConsoleRequest request)

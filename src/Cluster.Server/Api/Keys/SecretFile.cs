@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Cluster.Actors.Peers.Security;
+using Cluster.Platform.Files;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Microsoft.Extensions.Logging;
@@ -67,7 +68,7 @@ internal sealed class SecretFile : KeyFiles, IDisposable
     private static string NameOf(string text, string keyedBy) =>
         Convert.ToHexString(SharedSecrets.Prove(Encoding.UTF8.GetBytes(keyedBy), Encoding.UTF8.GetBytes(text)), 0, IdBytes);
 
-    private string[] Read() => SharedSecrets.WordsOf(File.ReadAllText(_settings.SecretFile));
+    private string[] Read() => SharedSecrets.WordsOf(TextFile.Read(_settings.SecretFile));
 
     /// <summary>Returns why it has failed, or null.</summary>
     private string? Reload()
@@ -75,7 +76,7 @@ internal sealed class SecretFile : KeyFiles, IDisposable
         using var onlyOne = _reloading.EnterScope();
         try
         {
-            string text = File.ReadAllText(_settings.SecretFile);
+            string text = TextFile.Read(_settings.SecretFile);
             if (!new SharedSecrets(text).AreNeeded) throw new FormatException("there is no secret in it");
             _settings.Secret.Replace(text);
             _changed();

@@ -84,13 +84,6 @@ internal sealed class AccessControl
         }
     }
 
-    /// <summary>False for a password with white space around it. The command line tries that trimmed only if it is called wrong.</summary>
-    public static bool MayPostpone(ReadOnlySpan<byte> password)
-    {
-        string text = Encoding.UTF8.GetString(password);
-        return text == text.Trim();
-    }
-
     /// <summary>What the user would be if the cluster did not keep it.</summary>
     public UserRules? Unshared(string name)
     {

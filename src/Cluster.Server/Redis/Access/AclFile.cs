@@ -1,4 +1,4 @@
-using System.Text;
+using Cluster.Commands.Access;
 using Cluster.Platform.Files;
 using Cluster.Server.Users;
 
@@ -25,13 +25,9 @@ internal sealed class AclFile(string path, AccessControl access)
             string text;
             try
             {
-                using var file = TextFile.Open(path);
-                if (file.BaseStream.Length > BytesMax) return $"{path}: the file has more than {BytesMax} bytes";
-                text = file.ReadToEnd();
-            }
-            catch (DecoderFallbackException)
-            {
-                return $"{path}: {TextFile.NotUtf8}";
+                using var file = File.OpenRead(path);
+                if (file.Length > BytesMax) return $"{path}: the file has more than {BytesMax} bytes";
+                text = TextFile.Read(file);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -53,8 +49,7 @@ internal sealed class AclFile(string path, AccessControl access)
 
     private string? ReadLine(string line, Dictionary<string, UserRules> users)
     {
-        // Names and rules have one character for each byte that a client sends.
-        string[] words = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(line)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+        string[] words = AclText.FromUnicode(line).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         if (line.StartsWith('\0') || line is [_, '\0', ..]) return "the file is neither UTF-8 nor UTF-16 with a byte order mark";
         if (words is [] or [['#', ..], ..]) return null;
         if (line.Any(letter => char.IsWhiteSpace(letter) && !char.IsAscii(letter)))

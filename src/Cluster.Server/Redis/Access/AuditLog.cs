@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Cluster.Commands.Access;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
@@ -48,7 +49,7 @@ internal sealed class AuditLog(ILogger log)
         for (int i = 0; i < Math.Min(arguments.Count, WordsMax); i++)
             words.Add(i > 2 && MayBeSecret(named.Name, arguments, i) ? Redacted : TextOf(arguments[i]));
         if (arguments.Count > WordsMax) words.Add($"({arguments.Count - WordsMax} more)");
-        string user = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(session.User.Rules.Name));
+        string user = AclText.ToUnicode(session.User.Rules.Name);
         log.LogInformation("user {User} at {Client}: {Action}", Printable(user), session.Remote, string.Join(' ', words));
     }
 

@@ -4,6 +4,7 @@ using Cluster.Commands.Protocol;
 using Cluster.Server.Settings;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -102,7 +103,7 @@ internal static class ClusterCommands
 
     private static void Node(ref RespOutput output, NodeView node)
     {
-        var (host, port) = Split(node.Resp);
+        var (host, port) = HostAndPort.Parse(node.Resp);
         output.ArrayHeader(3);
         output.Bulk(host);
         output.Integer(port);
@@ -125,7 +126,7 @@ internal static class ClusterCommands
             string flags = (node.Id == services.NodeId ? "myself," : "") + (follows ? "slave" : "master") + (gone ? ",fail" : "");
             var followed = ranges.Where(range => follows && range.Shard.Replicas.Any(replica => replica.Node == node.Id));
             string primary = followed.Select(range => range.Shard.Leader).FirstOrDefault() is { } leader ? NodeIdText(leader) : "-";
-            string bus = node.Remote[(node.Remote.LastIndexOf(':') + 1)..];
+            int bus = HostAndPort.Parse(node.Remote.Split('@')[^1]).Port;
             text.Append(CultureInfo.InvariantCulture,
                 $"{NodeIdText(node.Id)} {node.Resp}@{bus} {flags} {primary} 0 0 {topology.Epoch} {(gone ? "disconnected" : "connected")}");
             foreach (var (shard, first, last) in ranges)
@@ -168,12 +169,4 @@ internal static class ClusterCommands
     ];
 
     private static NodeView? Leader(TopologyView topology, ShardView shard) => shard.Leader is { } leader ? topology.Find(leader) : null;
-
-    public static (string Host, int Port) Split(string endpoint)
-    {
-        int colon = endpoint.LastIndexOf(':');
-        return colon > 0 && int.TryParse(endpoint.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port)
-            ? (endpoint[..colon], port)
-            : (endpoint, 0);
-    }
 }

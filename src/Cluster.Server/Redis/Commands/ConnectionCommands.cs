@@ -130,7 +130,7 @@ internal static class ConnectionCommands
         }
 
         access.Log.Add("auth", "toplevel", arguments[0], name, router.Session);
-        router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName) && AccessControl.MayPostpone(password);
+        router.Session.WasSignInPostponed = isBehind && !Ascii.Equals(name, User.SecretName);
         if (router.Session.WasSignInPostponed) router.Fail("LOADING " + AccessControl.BehindText);
         else router.Fail("WRONGPASS invalid username-password pair or user is disabled."u8);
         return false;

@@ -10,6 +10,7 @@ using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Settings;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Status;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -238,7 +239,7 @@ internal static class InfoCommand
                 Line("process_id", Environment.ProcessId);
                 Line("run_id", ClusterCommands.NodeIdText(services.NodeId));
                 Line("arch_bits", IntPtr.Size * 8);
-                Line("tcp_port", ClusterCommands.Split(router.Session.Local).Port);
+                Line("tcp_port", HostAndPort.Parse(router.Session.Local).Port);
                 Line("server_time_usec", (TimeProvider.System.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
                 var uptime = TimeProvider.System.GetUtcNow() - services.StartedAt;
                 Line("uptime_in_seconds", (long)uptime.TotalSeconds);

@@ -1,6 +1,7 @@
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -54,7 +55,7 @@ internal static class RoleReplies
         output.ArrayHeader(readers.Length);
         foreach (var reader in readers)
         {
-            var (host, port) = ClusterCommands.Split(reader.Resp);
+            var (host, port) = HostAndPort.Parse(reader.Resp);
             output.ArrayHeader(3);
             output.Bulk(host);
             output.Bulk(port);
@@ -71,7 +72,7 @@ internal static class RoleReplies
             line("role", "master");
             foreach (var (index, reader) in view.Readers.Where(view.IsInService).Index())
             {
-                var (ip, listening) = ClusterCommands.Split(reader.Resp);
+                var (ip, listening) = HostAndPort.Parse(reader.Resp);
                 line($"slave{index}", $"ip={ip},port={listening},state=online,offset={OffsetOf(view, reader)},lag=0");
             }
 
@@ -90,8 +91,8 @@ internal static class RoleReplies
     }
 
     /// <summary>A replica always names a primary. Any voter will do while there is no leader.</summary>
-    public static (string Host, int Port) PrimaryOf(TopologyView view) =>
-        ClusterCommands.Split((view.Primary ?? view.Nodes.First(static node => !node.IsReader)).Resp);
+    public static HostAndPort PrimaryOf(TopologyView view) =>
+        HostAndPort.Parse((view.Primary ?? view.Nodes.First(static node => !node.IsReader)).Resp);
 
     /// <summary>A voter forwards what its own copies cannot serve.</summary>
     private static bool IsInService(TopologyView view, NodeView node) => !node.IsReader || view.IsInService(node);

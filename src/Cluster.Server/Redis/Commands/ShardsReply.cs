@@ -1,6 +1,7 @@
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -29,7 +30,7 @@ internal static class ShardsReply
 
     private static void Node(ref RespOutput output, NodeView node, ReplicaStatus replica, bool leads)
     {
-        var (host, port) = ClusterCommands.Split(node.Resp);
+        var (host, port) = HostAndPort.Parse(node.Resp);
         output.MapHeader(7);
         output.Bulk("id");
         output.Bulk(ClusterCommands.NodeIdText(node.Id));

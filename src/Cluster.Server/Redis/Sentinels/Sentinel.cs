@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Server.Redis.Commands;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Sentinels;
 
@@ -35,7 +36,7 @@ internal sealed class Sentinel(string masterName, ITopologyView topology)
     public void AnnounceChange()
     {
         if (Master is not { } master || Interlocked.Exchange(ref _announced, master) is not { } old || old.Resp == master.Resp) return;
-        var (from, to) = (ClusterCommands.Split(old.Resp), ClusterCommands.Split(master.Resp));
+        var (from, to) = (HostAndPort.Parse(old.Resp), HostAndPort.Parse(master.Resp));
         byte[] message = Encoding.UTF8.GetBytes($"{masterName} {from.Host} {from.Port} {to.Host} {to.Port}");
         Events.Publish(TopicKind.Channel, "+switch-master"u8, message, out _);
     }

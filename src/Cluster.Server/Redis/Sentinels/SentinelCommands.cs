@@ -3,6 +3,7 @@ using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Redis.Sentinels;
 
@@ -86,7 +87,7 @@ internal static class SentinelCommands
             return;
         }
 
-        var (host, port) = ClusterCommands.Split(node.Resp);
+        var (host, port) = HostAndPort.Parse(node.Resp);
         output.ArrayHeader(2);
         output.Bulk(host);
         output.Bulk(port);
@@ -94,7 +95,7 @@ internal static class SentinelCommands
 
     private static void DescribeMaster(ref RespOutput output, RespServices services, NodeView master)
     {
-        var (view, (host, port)) = (services.Topology.Current, ClusterCommands.Split(master.Resp));
+        var (view, (host, port)) = (services.Topology.Current, HostAndPort.Parse(master.Resp));
         WriteFields(ref output,
             "name", services.Sentinel!.MasterName, "ip", host, "port", $"{port}", "runid", ClusterCommands.NodeIdText(master.Id),
             "flags", "master", "role-reported", "master", "config-epoch", $"{view.Epoch}", "num-slaves", $"{view.Readers.Count()}",
@@ -114,7 +115,7 @@ internal static class SentinelCommands
         output.ArrayHeader(replicas.Length);
         foreach (var reader in replicas)
         {
-            var ((host, port), primary) = (ClusterCommands.Split(reader.Resp), RoleReplies.PrimaryOf(view));
+            var ((host, port), primary) = (HostAndPort.Parse(reader.Resp), RoleReplies.PrimaryOf(view));
             bool serves = view.IsInService(reader);
             WriteFields(ref output,
                 "name", reader.Resp, "ip", host, "port", $"{port}", "runid", ClusterCommands.NodeIdText(reader.Id),
@@ -128,15 +129,15 @@ internal static class SentinelCommands
     private static void ListOthers(ref RespOutput output, CommandRouter router)
     {
         var (view, self) = (router.Services.Topology.Current, router.Services.NodeId);
-        int dataPort = ClusterCommands.Split(view.Find(self)?.Resp ?? "").Port;
-        var others = view.Nodes.Where(node => node.Id != self && ClusterCommands.Split(node.Resp).Port == dataPort).ToList();
-        int port = ClusterCommands.Split(router.Session.Local).Port;
+        int dataPort = HostAndPort.Parse(view.Find(self)?.Resp ?? "").Port;
+        var others = view.Nodes.Where(node => node.Id != self && HostAndPort.Parse(node.Resp).Port == dataPort).ToList();
+        int port = HostAndPort.Parse(router.Session.Local).Port;
         output.ArrayHeader(others.Count);
         foreach (var node in others)
         {
             string id = ClusterCommands.NodeIdText(node.Id);
             WriteFields(ref output,
-                "name", id, "ip", ClusterCommands.Split(node.Resp).Host, "port", $"{port}", "runid", id,
+                "name", id, "ip", HostAndPort.Parse(node.Resp).Host, "port", $"{port}", "runid", id,
                 "flags", node.Status is NodeStatus.Unreachable or NodeStatus.Down ? "s_down,sentinel,disconnected" : "sentinel");
         }
     }

@@ -1,4 +1,4 @@
-using System.Text;
+using Cluster.Commands.Access;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
@@ -24,7 +24,7 @@ internal static class FirstUsers
         var users = new Dictionary<string, UserRules>();
         foreach (var (index, line) in listed.Index())
         {
-            string[] words = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(line)).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            string[] words = AclText.FromUnicode(line).Split(' ', StringSplitOptions.RemoveEmptyEntries);
             var user = words is ["user", _, ..] ? UserEditor.Parse(string.Join(' ', words)) : null;
             // The line may hold a password, so it is not quoted.
             if (user is null || !users.TryAdd(user.Name, user))

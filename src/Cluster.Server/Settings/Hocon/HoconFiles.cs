@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using Cluster.Platform.Files;
 
@@ -23,13 +22,9 @@ internal sealed partial class HoconFiles(string main)
         string text;
         try
         {
-            using var reader = TextFile.Open(path);
-            if (!reader.BaseStream.CanSeek) Pipe = path;
-            text = reader.ReadToEnd();
-        }
-        catch (DecoderFallbackException)
-        {
-            throw new SettingsException($"{path}: {TextFile.NotUtf8}");
+            using var file = File.OpenRead(path);
+            if (!file.CanSeek) Pipe = path;
+            text = TextFile.Read(file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
         {

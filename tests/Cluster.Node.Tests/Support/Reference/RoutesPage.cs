@@ -9,6 +9,10 @@ internal static class RoutesPage
         var page = new ReferencePage("HTTP routes", """
             Every node serves these on its HTTP port. `GET /api/openapi.json` also has the parameters' meanings and the schemas, in
             OpenAPI 3.1. [Security](../operations/security.md#rights-on-http) lists the rules that give the rights.
+
+            Test an error by its code, because its message may change. The code is the field `code` of a reply in JSON, and the header
+            `Cluster-Error` of one in plain text. It is `invalid`, `denied`, `tls-required`, `not-found`, `conflict` or `unavailable`.
+            SQL, documents and feeds have their own codes. A change of a slot lists each shard's error, whose first word is its code.
             """);
         var operations = from path in openApi["paths"]!.AsObject()
                          from method in path.Value!.AsObject()

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Node.Verbs;
 
 namespace Cluster.Node.Tests.Support.Reference;
 
@@ -39,7 +40,7 @@ internal static class VerbsPage
 
     /// <summary>Only numbers: a text, such as an address, may depend on the machine.</summary>
     private static string DefaultOf(Option option) =>
-        option.HasDefaultValue && (option.ValueType == typeof(int) || option.ValueType == typeof(double))
+        option.HasDefaultValue && (option.ValueType == typeof(int) || option is DurationOption)
             ? FormattableString.Invariant($" Default: {option.GetDefaultValue()}.")
             : "";
 

@@ -21,6 +21,11 @@ public sealed class PlainTextCredentialTests
         Assert.Equal(sent, string.Join(' ', recorder.Schemes));
     }
 
+    [Theory]
+    [InlineData("p\r\n", "p")]
+    [InlineData(" p \n", " p ")]
+    public void A_password_loses_only_its_line_ending(string variable, string sent) => Assert.Equal(sent, AdminClient.PasswordIn(variable));
+
     [Fact]
     public async Task The_search_for_the_client_port_shows_no_password_to_an_HTTP_port()
     {

@@ -176,13 +176,16 @@ public sealed class RouteRightsTests
         Assert.Empty(await SurprisesAsync("new:p", [Probe, Public], 401, [Required]));
     }
 
-    [Fact]
-    public async Task While_the_users_may_be_outdated_a_password_with_a_line_ending_is_challenged_so_that_verbs_try_it_without()
+    [Theory]
+    [InlineData(false, "tls-required")]
+    [InlineData(true, "denied")]
+    public async Task A_refusal_in_plain_text_has_its_code_in_a_header(bool isHttps, string code)
     {
-        _resp.Access.Set("default", [">p"]);
-        _resp.Access.IsBehind = true;
-        Assert.Empty(await SurprisesAsync(":p\n", [Probe, Public], 401, [Required]));
-        Assert.Empty(await SurprisesAsync("new: p", [Probe, Public], 401, [Required]));
+        string[] definitions = [$"cluster.secret={Secret}", Required, "cluster.http.require-tls=on", "cluster.tls.certificate=node.pem"];
+        var serve = _api.Build(SettingsLoader.Load([], definitions, null).Settings, [.. _routes]);
+        var context = new DefaultHttpContext { Request = { Method = "GET", Path = "/api/status", IsHttps = isHttps } };
+        await serve(context);
+        Assert.Equal(code, context.Response.Headers["Cluster-Error"]);
     }
 
     /// <summary>Tries every method of every row. Returns those that answer otherwise than expected, or name no right.</summary>

@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Cluster.Platform;
 using Cluster.TestSupport;
 using Xunit;
@@ -81,9 +82,7 @@ public sealed class StoredJsonTests
     /// <summary>The name of an object is its path below the generation's folder.</summary>
     private static byte[] Rewrite((string Name, byte[] Bytes) file)
     {
-        string[] parts = file.Name.Split('/', '\\');
-        int first = Array.FindLastIndex(parts, part => part.StartsWith("gen", StringComparison.Ordinal)) + 1;
-        string name = string.Join('/', parts[(first > 0 ? first : parts.Length - 2)..]);
+        string name = Regex.Replace(file.Name.Replace('\\', '/'), "^(.*[0-9a-f]{32}/[0-9a-f]{16}|archive-lease-checks)/", "");
         switch (ArchiveNames.KindOf(name))
         {
             case ArchiveNameKind.Lease:

@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
 using Cluster.Platform.Files;
+using Cluster.Server.Control.Keys;
 using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;

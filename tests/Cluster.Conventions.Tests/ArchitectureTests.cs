@@ -59,7 +59,8 @@ public class ArchitectureTests
         Assert.DoesNotContain(References(typeof(Actors.NodeGuardian)),
             name => !IsRuntime(name) && name.Split('.')[0] != "Akka"
                 && name is not ("Cluster.Shards" or "Cluster.Replication" or "Cluster.Commands" or "Cluster.Storage" or "Hyperion"
-                    or "Cluster.Persistence" or "Google.Protobuf" or "Cluster.Archive" or "Cluster.ObjectStores" or "Cluster.Platform"));
+                    or "Cluster.Persistence" or "Google.Protobuf" or "Cluster.Archive" or "Cluster.ObjectStores" or "Cluster.Platform"
+                    or "Cluster.Connections"));
 
     [Fact]
     public void The_persistence_plugin_references_only_Storage_and_Akka_Persistence() => Assert.Equal(

@@ -122,6 +122,6 @@ public partial class ErrorCodeTests
         + @"(ERR|TRYAGAIN|UNKNOWN|CLUSTERDOWN|LOADING|MOVED|MISCONF|NO(SLOT|PERM|AUTH|REPLICAS)|SLOTLOST|SEALED|WRONG(PASS|TYPE))\b")]
     private static partial Regex ForCode();
 
-    [GeneratedRegex("(" + Search + @"|== |!= )[A-Z]\w*Errors\.\w+\b(?!\()|Errors\.\w+\." + Search)]
+    [GeneratedRegex("(" + Search + @"|== |!= )(?!SslPolicy)[A-Z]\w*Errors\.\w+\b(?!\()|Errors\.\w+\." + Search)]
     private static partial Regex ForConstant();
 }

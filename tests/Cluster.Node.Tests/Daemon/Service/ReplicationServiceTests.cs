@@ -216,7 +216,7 @@ public sealed class ReplicationServiceTests : IAsyncLifetime
     [Theory]
     [InlineData("ltx file://@/none", "does not exist")]
     [InlineData("register -socket @/s -replica s3//b @/a.db", "not 's3//'")]
-    [InlineData("list -socket @/s -timeout soon", "expected seconds")]
+    [InlineData("list -socket @/s -timeout soon", "expected a duration")]
     [InlineData("replicate @/a.db", "must specify a replica URL")]
     [InlineData("replicate -confg @/c.yml", "Did you mean `--config`?")]
     [InlineData("replicate -config @/none.yml", "config file not found")]

@@ -26,7 +26,8 @@ export function shardsPage(_, signal) {
   live.watch(signal, overview => {
     if (order) order.hidden = Boolean(overview.move);
     patch(top, moveProgress(overview), adviceList(overview), dataShards(overview));
-    patch(bottom, metaShard(overview), eventList(overview.events.filter(({ text }) => /^(move|shards?) /.test(text)), overview.node));
+    const ofShards = overview.events.filter(({ kind }) => kind === 'leader' || kind === 'move');
+    patch(bottom, metaShard(overview), eventList(ofShards, overview.node));
   });
   return [heading('Shards', 'Which keys each shard has, and which nodes hold it.'), top, order, bottom];
 }

@@ -6,7 +6,7 @@ namespace Cluster.Buckets;
 /// <param name="Examined">The documents that were read and tested.</param>
 public sealed record QueryPlan(string Kind, IReadOnlyList<string> Indexes, bool SortsInMemory, long Examined, long Returned)
 {
-    /// <summary>The store has only found candidates, which the client has loaded to test or sort them.</summary>
+    /// <summary>The store has only found candidates, which the client has loaded to test, sort or group them.</summary>
     [JsonIgnore]
     public bool RunsInClient { get; init; }
 

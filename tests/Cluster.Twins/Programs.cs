@@ -29,6 +29,7 @@ internal static class Programs
         new("documents.costs", 2, DocumentCosts.RunAsync),
         new("documents.json", 2, JsonProgram.RunAsync),
         new("documents.shop", 1, ShopProgram.RunAsync),
+        new("documents.invoices", 2, InvoicesProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),
         new("documents.pairs", 2, PairsProgram.RunAsync),
     ];

@@ -23,7 +23,7 @@ internal enum JsonForm
 /// <summary>Writes BSON bytes as JSON on one line.</summary>
 internal static class JsonText
 {
-    private const int DecimalBias = 6176;
+    public const int DecimalBias = 6176;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = new ReadableEncoder() };
     private static readonly JsonWriterSettings Relaxed = new() { OutputMode = JsonOutputMode.RelaxedExtendedJson };

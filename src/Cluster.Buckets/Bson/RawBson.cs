@@ -31,18 +31,21 @@ internal static class RawBson
         }
     }
 
-    public static BsonDocument Decode(byte[] bson)
-    {
-        using var reader = new BsonBinaryReader(new ByteBufferStream(new ByteArrayBuffer(bson, isReadOnly: true)));
-        return BsonDocumentSerializer.Instance.Deserialize(BsonDeserializationContext.CreateRoot(reader));
-    }
+    public static BsonDocument Decode(byte[] bson) => DecodeFields(RawValue.Document(bson));
 
     public static BsonValue Decode(RawValue value) => value.Type switch
     {
         BsonType.Int32 => BitConverter.ToInt32(value.Bytes),
         BsonType.ObjectId => new ObjectId(value.Bytes.ToArray()),
         BsonType.String => Encoding.UTF8.GetString(value.Text),
-        _ => Decode(OnlyId(value))[0],
+        BsonType.Int64 => BitConverter.ToInt64(value.Bytes),
+        BsonType.Double => new BsonDouble(BitConverter.ToDouble(value.Bytes)), // The implicit conversion would lose the sign of -0.
+        BsonType.Decimal128 => Decimal128.FromIEEEBits(BitConverter.ToUInt64(value.Bytes[8..]), BitConverter.ToUInt64(value.Bytes)),
+        BsonType.Boolean => value.Bytes[0] != 0,
+        BsonType.Null => BsonNull.Value,
+        BsonType.Document => DecodeFields(value),
+        BsonType.Array => DecodeElements(value),
+        _ => DecodeByLibrary(value),
     };
 
     public static RawValue IdOf(ReadOnlySpan<byte> bson) => RawValue.Document(bson).Field("_id"u8);
@@ -71,6 +74,26 @@ internal static class RawBson
         CheckSize(bson.Length);
         if (bson.Length < 5 || BinaryPrimitives.ReadInt32LittleEndian(bson) != bson.Length) throw RawValue.Malformed();
         ValidateContainer(RawValue.Document(bson), 1);
+    }
+
+    private static BsonValue DecodeByLibrary(RawValue value)
+    {
+        using var reader = new BsonBinaryReader(new ByteBufferStream(new ByteArrayBuffer(OnlyId(value), isReadOnly: true)));
+        return BsonDocumentSerializer.Instance.Deserialize(BsonDeserializationContext.CreateRoot(reader))[0];
+    }
+
+    private static BsonDocument DecodeFields(RawValue document)
+    {
+        var fields = new BsonDocument();
+        foreach (var field in document) fields.Add(Encoding.UTF8.GetString(field.Name), Decode(field));
+        return fields;
+    }
+
+    private static BsonArray DecodeElements(RawValue array)
+    {
+        var elements = new BsonArray();
+        foreach (var element in array) elements.Add(Decode(element));
+        return elements;
     }
 
     private static void ValidateContainer(RawValue container, int depth)

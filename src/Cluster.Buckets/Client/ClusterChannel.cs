@@ -85,7 +85,7 @@ internal sealed class ClusterChannel : IBucketChannel
             if (!await cuts.TryAgainAsync(cancellation).ConfigureAwait(false)) throw cut;
 
             // A node also breaks off when it refuses a query after its first documents. A command with one line gives the reason.
-            var query = new BsonDocument(arguments.Where(own => own.Name != "versions"));
+            var query = new BsonDocument(arguments.Where(own => own.Name is not ("versions" or DocumentGroups.Argument)));
             if (command == "find") (await SendAsync("explain", query, isWrite: false, cancellation).ConfigureAwait(false))?.Dispose();
         }
     }

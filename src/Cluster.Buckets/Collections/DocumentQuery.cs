@@ -2,7 +2,6 @@ using System.Linq.Expressions;
 using System.Text.Json.Serialization.Metadata;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
-using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
@@ -14,44 +13,58 @@ namespace Cluster.Buckets;
 /// </summary>
 public class DocumentQuery<T> where T : class
 {
-    private readonly QuerySteps _steps;
-
     internal DocumentQuery(CollectionHandle handle, QuerySteps steps)
     {
         Handle = handle;
-        _steps = steps;
+        Steps = steps;
     }
 
     internal CollectionHandle Handle { get; }
 
+    internal QuerySteps Steps { get; }
+
     private StoredMember Root => Handle.Form.Root;
 
-    public DocumentQuery<T> Where(Expression<Func<T, bool>> filter) => new(Handle, _steps.Where(filter));
+    public DocumentQuery<T> Where(Expression<Func<T, bool>> filter) => new(Handle, Steps.Where(filter));
 
     /// <summary>Objects with equal keys come in the order of their insertion. A query without a sort has no particular order.</summary>
-    public DocumentQuery<T> OrderBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, false, isFirst: true));
+    public DocumentQuery<T> OrderBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, Steps.Sort(key, false, isFirst: true));
 
-    public DocumentQuery<T> OrderByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, true, isFirst: true));
+    public DocumentQuery<T> OrderByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, Steps.Sort(key, true, isFirst: true));
 
-    public DocumentQuery<T> ThenBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, false, isFirst: false));
+    public DocumentQuery<T> ThenBy<TKey>(Expression<Func<T, TKey>> key) => new(Handle, Steps.Sort(key, false, isFirst: false));
 
-    public DocumentQuery<T> ThenByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, _steps.Sort(key, true, isFirst: false));
+    public DocumentQuery<T> ThenByDescending<TKey>(Expression<Func<T, TKey>> key) => new(Handle, Steps.Sort(key, true, isFirst: false));
 
-    public DocumentQuery<T> Skip(int count) => new(Handle, _steps.Skip(count));
+    public DocumentQuery<T> Skip(int count) => new(Handle, Steps.Skip(count));
 
-    public DocumentQuery<T> Take(int count) => new(Handle, _steps.Take(count));
+    public DocumentQuery<T> Take(int count) => new(Handle, Steps.Take(count));
+
+    /// <summary>The selector may have any code. If it reads only stored members, the store sends no others.</summary>
+    public ResultQuery<TResult> Select<TResult>(Expression<Func<T, TResult>> selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        return new(new SelectedResults<T, TResult>(Handle, Steps, selector));
+    }
+
+    /// <param name="key">One value, or an anonymous object of several.</param>
+    public GroupedQuery<TKey, T> GroupBy<TKey>(Expression<Func<T, TKey>> key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return new(this, key);
+    }
 
     /// <summary>Streams the matches of one committed state. The collection may be written meanwhile.</summary>
-    public IAsyncEnumerable<T> AsAsyncEnumerable() => Select(_steps).ReadAsync(Handle, CancellationToken.None).Cast<T>();
+    public IAsyncEnumerable<T> AsAsyncEnumerable() => Translate(Steps).ReadAsync(Handle, CancellationToken.None).Cast<T>();
 
-    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) => FindAllAsync(Select(_steps), cancellation);
+    public Task<List<T>> ToListAsync(CancellationToken cancellation = default) => FindAllAsync(Translate(Steps), cancellation);
 
-    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) => FindOneAsync(Select(_steps.Take(1)), cancellation);
+    public Task<T?> FirstOrDefaultAsync(CancellationToken cancellation = default) => FindOneAsync(Translate(Steps.Take(1)), cancellation);
 
     public async Task<long> CountAsync(CancellationToken cancellation = default)
     {
-        var selection = Select(_steps with { Order = [] });
-        if (selection.RunsInClient) return await CountInClientAsync(selection, cancellation).ConfigureAwait(false);
+        var selection = Translate(Steps with { Order = [] });
+        if (selection.RunsInClient) return await selection.CountInClientAsync(Handle, cancellation).ConfigureAwait(false);
         byte[]? reply = await Handle.ReadOneAsync("count", Arguments(selection), cancellation).ConfigureAwait(false);
         return reply is null ? 0 : RawBson.Decode(reply)["count"].ToInt64();
     }
@@ -63,12 +76,12 @@ public class DocumentQuery<T> where T : class
     public async Task<List<TValue>> DistinctAsync<TValue>(Expression<Func<T, TValue>> member, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(member);
-        if (_steps.IsCut) throw BucketException.Invalid("DistinctAsync cannot follow Skip or Take");
+        if (Steps.IsCut) throw BucketException.Invalid("DistinctAsync cannot follow Skip or Take");
         var place = new Places(member, Root).Locate(member.Body);
         if (place.Kind != JsonTypeInfoKind.None || place.HasOwnConverter || place.Type != typeof(TValue)
             || (TypedComputation.NameOf(place.Type) is null && place.ValueType != typeof(TimeOnly)))
             throw ExpressionValues.Refuse(member.Body, "expected a member with a number, a string, a date or another single value");
-        var selection = Select(_steps with { Order = [] });
+        var selection = Translate(Steps with { Order = [] });
         if (selection.RunsInClient || !PlainMembers.IsPlain(place))
         {
             var read = ObjectLambda.Compile(member);
@@ -88,16 +101,8 @@ public class DocumentQuery<T> where T : class
     }
 
     /// <summary>Runs the query. Reports which index has answered it, and whether the client had to decide.</summary>
-    public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default)
-    {
-        var selection = Select(_steps);
-        var plan = await Handle.ReadOneAsync("explain", Arguments(selection), cancellation).ConfigureAwait(false) is { } reply
-            ? Replies.Decode<QueryPlan>(reply)
-            : new QueryPlan("scan", [], false, 0, 0);
-        return selection.RunsInClient
-            ? plan with { RunsInClient = true, Returned = await CountInClientAsync(selection, cancellation).ConfigureAwait(false) }
-            : plan;
-    }
+    public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation = default) =>
+        await Translate(Steps).ExplainAsync(Handle, cancellation).ConfigureAwait(false);
 
     /// <summary>Changes the named members of every match, in one transaction. Returns the number of matches.</summary>
     public async Task<long> UpdateAllAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default) =>
@@ -107,7 +112,7 @@ public class DocumentQuery<T> where T : class
     /// <exception cref="BucketException">UnknownOutcome with a DocumentId: the document was changed, but does not load.</exception>
     public async Task<T?> UpdateFirstAsync(Action<UpdateBuilder<T>> update, CancellationToken cancellation = default)
     {
-        var write = Update("find-and-modify", update, _steps.Take(1), expect: null);
+        var write = Update("find-and-modify", update, Steps.Take(1), expect: null);
         write.Arguments.Add("new", true);
         var reply = await write.RunAsync(Handle.Channel, cancellation).ConfigureAwait(false);
         return reply["document"] is BsonDocument document ? CollectionWrite.AfterCommit(() => Load(RawBson.Encode(document))) : null;
@@ -117,11 +122,11 @@ public class DocumentQuery<T> where T : class
     public async Task<long> DeleteAllAsync(CancellationToken cancellation = default) =>
         (await Delete(expect: null).RunAsync(Handle.Channel, cancellation).ConfigureAwait(false))["deleted"].ToInt64();
 
-    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) => Update("update", update, _steps, expect);
+    internal CollectionWrite Update(Action<UpdateBuilder<T>> update, long? expect) => Update("update", update, Steps, expect);
 
     internal CollectionWrite Delete(long? expect)
     {
-        var selection = Select(_steps);
+        var selection = Translate(Steps);
         return selection.RunsInClient
             ? Handle.Write("delete", []) with { Decided = new SelectedWrite(Handle, selection, update: null, expect) }
             : Handle.Write("delete", Arguments(selection).Add("expect", expect));
@@ -137,7 +142,7 @@ public class DocumentQuery<T> where T : class
 
     private static BsonDocument Arguments(Selection selection) => CommandArguments.Query(selection.Candidates);
 
-    private Selection Select(QuerySteps steps) => steps.Translate(Handle.Form);
+    private Selection Translate(QuerySteps steps) => steps.Translate(Handle.Form);
 
     private async Task<T?> FindOneAsync(Selection selection, CancellationToken cancellation) =>
         (await FindAllAsync(selection, cancellation).ConfigureAwait(false)).FirstOrDefault();
@@ -146,9 +151,6 @@ public class DocumentQuery<T> where T : class
         ? await Selection.WholeAsync(() => selection.ReadAsync(Handle, cancellation).Cast<T>().ToListAsync(cancellation))
             .ConfigureAwait(false)
         : (await Handle.FindAllAsync(Arguments(selection), cancellation).ConfigureAwait(false)).ConvertAll(Load);
-
-    private Task<long> CountInClientAsync(Selection selection, CancellationToken cancellation) =>
-        Selection.WholeAsync(() => selection.ReadAsync(Handle, cancellation).LongCountAsync(cancellation));
 
     private CollectionWrite Update(string command, Action<UpdateBuilder<T>> fill, QuerySteps steps, long? expect)
     {
@@ -159,8 +161,7 @@ public class DocumentQuery<T> where T : class
             fill(new UpdateBuilder<T>(update));
             return update.Close();
         });
-        if (change.ElementCount == 0) throw BucketException.Invalid("the update names no member");
-        var selection = Select(steps);
+        var selection = Translate(steps);
         if (selection.RunsInClient || update.NeedsObjects)
         {
             var inClient = new ObjectUpdate(Handle.Form, update, change);

@@ -13,7 +13,7 @@ internal sealed class ObjectUpdate(ObjectForm form, TypedUpdate steps, BsonDocum
 
     private Filter CastChecks => field ??= new FilterParser().Parse(_conditions);
 
-    private DocumentUpdate Change => field ??= new(update, default) { Takeovers = new(_conditions) };
+    private DocumentUpdate Change => field ??= new(update, default, steps.ElementsInClient()) { Takeovers = new(_conditions) };
 
     /// <summary>Returns the document to store.</summary>
     public BsonDocument Apply(BsonDocument stored, bool isFirst)

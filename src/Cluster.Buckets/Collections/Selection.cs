@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cluster.Buckets.Client;
+using Cluster.Buckets.Commands;
 
 namespace Cluster.Buckets.Collections;
 
@@ -42,6 +43,22 @@ internal sealed record Selection(BucketQuery Candidates)
     public IAsyncEnumerable<object> ReadAsync(CollectionHandle collection, CancellationToken cancellation) => Pick(
         collection.ReadAsync("find", CommandArguments.Query(Candidates), cancellation).Select(collection.Form.Read), static own => own,
         cancellation);
+
+    /// <summary>The same matches without those fields, unless the client needs whole objects to find them.</summary>
+    public Selection Without(string[]? fields) =>
+        RunsInClient || fields is null or [] ? this : this with { Candidates = Candidates with { Omit = fields } };
+
+    public Task<long> CountInClientAsync(CollectionHandle collection, CancellationToken cancellation) =>
+        WholeAsync(() => ReadAsync(collection, cancellation).LongCountAsync(cancellation));
+
+    public async Task<QueryPlan> ExplainAsync(CollectionHandle collection, CancellationToken cancellation)
+    {
+        byte[]? reply = await collection.ReadOneAsync("explain", CommandArguments.Query(Candidates), cancellation).ConfigureAwait(false);
+        var plan = reply is null ? new QueryPlan("scan", [], false, 0, 0) : Replies.Decode<QueryPlan>(reply);
+        return RunsInClient
+            ? plan with { RunsInClient = true, Returned = await CountInClientAsync(collection, cancellation).ConfigureAwait(false) }
+            : plan;
+    }
 
     /// <summary>The matches among the candidates. It takes no further candidate once it has them all.</summary>
     public async IAsyncEnumerable<T> Pick<T>(

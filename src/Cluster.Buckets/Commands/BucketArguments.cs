@@ -7,6 +7,8 @@ internal sealed class BucketArguments(BsonDocument values)
 {
     private readonly List<string> _known = [];
 
+    public bool Has(string name) => values.Contains(name);
+
     public BsonValue Required(string name) => Optional(name) ?? throw BucketException.Invalid(
         name == "filter" ? "\"filter\" is required; {} matches every document" : $"\"{name}\" is required");
 

@@ -43,6 +43,10 @@ internal static class BucketCommands
     {
         switch (name)
         {
+            case "find" when arguments.Has(DocumentGroups.Argument):
+                var grouped = new CompiledQuery(arguments.Query(needsFilter: false)) { IsByInsertion = true };
+                var groups = new DocumentGroups(arguments.Document(DocumentGroups.Argument));
+                return (bucket, cancellation) => groups.Of(bucket.Run<byte[]>(grouped, cancellation));
             case "find":
                 var compiled = new CompiledQuery(arguments.Query(needsFilter: false));
                 if (!arguments.Flag("versions")) return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);

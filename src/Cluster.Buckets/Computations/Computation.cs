@@ -19,7 +19,9 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
 
     private delegate object? Node(Scope scope);
 
-    public BsonValue Of(BsonValue document) => Scalars.Store(_root(new Scope { document }));
+    public BsonValue Of(BsonValue document) => Scalars.Store(ValueOf(document));
+
+    public object? ValueOf(BsonValue document) => _root(new Scope { document });
 
     private static Node Compile(BsonValue program, FilterParser filters, int variables, int depth)
     {
@@ -40,6 +42,7 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
                 scope => stored(scope) is { } found and not BsonNull ? found : throw BucketException.Invalid(reason.Value),
             ("ContainsKey", [var map, BsonString key]) when Part(map) is var entries =>
                 scope => (entries(scope) as BsonDocument)?.Contains(key.Value),
+            ("Entries", [var map]) when Part(map) is var entries => scope => EntriesOf(entries(scope) as BsonDocument),
             ("load", [BsonString type, var value]) when Part(value) is var stored => scope => Scalars.Load(type.Value, stored(scope)),
             ("enum", [BsonDocument names, var value]) when Part(value) is var stored => scope => Scalars.NumberOf(stored(scope), names),
             ("matches", [BsonDocument filter]) when Riders.In(filter, Riders.Fits).FirstOrDefault() is { } rider =>
@@ -90,6 +93,9 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
         bool isOther = stored is BsonDocument fields && !kinds.Contains(fields.GetValue(marker, BsonNull.Value));
         return isOther ? throw BucketException.Invalid(reason.Value) : stored;
     };
+
+    private static object?[]? EntriesOf(BsonDocument? map) =>
+        map?.Select(entry => new BsonArray { ExactConverters.UnescapeKey(entry.Name), entry.Value }).ToArray<object?>();
 
     private static Node Fits(Node value, BsonValue shape) => scope => value(scope) is BsonValue stored && Shapes.Fits(stored, shape);
 

@@ -27,7 +27,9 @@ internal static class Scalars
                 (nameof(Object), _) => true,
                 (nameof(String), BsonString text) => text.Value,
                 (nameof(Int32), BsonInt32 number) => number.Value,
-                (nameof(Double), BsonDouble number) => number.Value,
+                (nameof(Int64), BsonValue number and (BsonInt32 or BsonInt64)) => number.ToInt64(),
+                (nameof(Double), BsonValue number and (BsonInt32 or BsonDouble)) => number.ToDouble(),
+                (nameof(Decimal), BsonDecimal128 number) when TryConvert(number.Value, out decimal same) => same,
                 (nameof(Boolean), BsonBoolean flag) => flag.Value,
                 (nameof(DateTime), BsonDocument time) => StoredTime.Compared(time),
                 (nameof(DateTime), BsonInt64 ticks) => new DateTime(ticks.Value),
@@ -51,7 +53,8 @@ internal static class Scalars
     public static BsonValue Store(object? value) => value switch
     {
         null => BsonNull.Value,
-        float number => double.Parse(number.ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture),
+        float number => Store(double.Parse(number.ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)),
+        double number => new BsonDouble(number),
         ulong number => (decimal)number,
         char or Guid => $"{value}",
         DateTime time => new BsonDateTime(DateTime.SpecifyKind(time, DateTimeKind.Utc)),
@@ -78,6 +81,17 @@ internal static class Scalars
         nameof(Decimal) => value is float or double ? System.Convert.ToDecimal(value, CultureInfo.InvariantCulture) : Cast<decimal>(value),
         _ => throw BucketException.Invalid($"a number does not convert to {type}"),
     };
+
+    /// <summary>False unless a decimal has the same digits and the same scale.</summary>
+    private static bool TryConvert(Decimal128 stored, out decimal number)
+    {
+        // From the highest bit: the sign, 14 bits of a biased exponent, and 113 of the coefficient.
+        ulong high = stored.GetIEEEHighBits(), low = stored.GetIEEELowBits();
+        int scale = JsonText.DecimalBias - (int)((high >> 49) & 0x3FFF);
+        bool fits = ((high >> 32) & 0x1FFFF) == 0 && scale is >= 0 and <= 28;
+        number = fits ? new decimal((int)low, (int)(low >> 32), (int)high, isNegative: high >> 63 == 1, (byte)scale) : 0;
+        return fits;
+    }
 
     private static object Cast<T>(object value)
         where T : INumberBase<T> => value switch

@@ -30,6 +30,9 @@ internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
     /// <summary>Set if only the different values of this field are wanted, so that matches may be left out which repeat one.</summary>
     public FieldPath? DistinctField { get; init; }
 
+    /// <summary>Without a sort, the matches come in the order of their insertion, whichever index finds them.</summary>
+    public bool IsByInsertion { get; init; }
+
     /// <summary>The memory for the keys of a sort without an index.</summary>
     public long SortBytesMax { get; init; } = 1L << 30;
 

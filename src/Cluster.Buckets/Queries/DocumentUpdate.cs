@@ -18,14 +18,15 @@ internal sealed class DocumentUpdate
     private readonly List<(FieldPath Path, Computation Value)> _defaults;
     private readonly UpdateExpressions _expressions;
 
-    public DocumentUpdate(BsonDocument update, DateTimeOffset now)
+    /// <param name="ownElements">By path, what a client runs in place of the steps on elements.</param>
+    public DocumentUpdate(BsonDocument update, DateTimeOffset now, Dictionary<string, ElementUpdate>? ownElements = null)
     {
         if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected an operator such as $set");
         var filters = new FilterParser();
         _expressions = new UpdateExpressions(now, filters);
         _defaults = [.. JsonInput.AsDocument(update.GetValue(Defaults, new BsonDocument()), Defaults)
             .Select(field => (FieldPath.Parse(field.Name), new Computation(field.Value, filters)))];
-        foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults)))
+        foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults or ElementUpdate.Operator)))
         {
             var (name, fields) = element.Name is ['$', ..] ? (element.Name, element.Value) : ("$set", new BsonDocument(element));
             if (!UpdateOperator.Names.Contains(name))
@@ -36,6 +37,13 @@ internal sealed class DocumentUpdate
                 _steps.Add(new(name, path,
                     name == "$set" ? _expressions.Compile(field.Value) : new UpdateOperator(name, path, filters).Compile(field.Value)));
             }
+        }
+
+        foreach (var list in JsonInput.AsDocument(update.GetValue(ElementUpdate.Operator, new BsonDocument()), ElementUpdate.Operator))
+        {
+            var path = FieldPath.Parse(list.Name);
+            var elements = ownElements?[list.Name] ?? ElementUpdate.Parse(list.Value, filters, now);
+            _steps.Add(new(ElementUpdate.Operator, path, document => elements.Apply(document, path)));
         }
 
         if (update.TryGetValue("$unset", out var unset))

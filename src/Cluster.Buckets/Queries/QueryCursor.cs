@@ -64,7 +64,7 @@ internal sealed class QueryCursor : IDisposable
         }
     }
 
-    private bool SortsInMemory => _query.Sort.Length > 0 && _scans is not [{ Direction: not 0 }];
+    private bool SortsInMemory => _query.Sort is [] ? _query.IsByInsertion && _scans is not [] : _scans is not [{ Direction: not 0 }];
 
     /// <summary>Refuses "age desc" if no document has a field of that name, while one has "age".</summary>
     public static void CheckDirections(IPageReader pages, Catalog catalog, OrderedField[] fields, CancellationToken cancellation)

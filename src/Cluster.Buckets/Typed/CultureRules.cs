@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using MongoDB.Bson;
 
 namespace Cluster.Buckets.Typed;
 
@@ -16,6 +17,16 @@ internal static class CultureRules
         string invariant = isUpper ? all.ToUpperInvariant() : all.ToLowerInvariant();
         return [.. Enumerable.Range(0, all.Length).Where(at => own[at] != invariant[at]).Select(at => (all[at], own[at]))];
     });
+
+    /// <summary>Whether a program compares by a culture. Only the client is sure to have it, and in the application's version.</summary>
+    public static bool AreIn(BsonValue program) => program switch
+    {
+        BsonArray and [BsonString { Value: "culture" }, BsonString name, BsonInt32 options] => name.Value != TextRules.ByCodePoints.Name
+            && (CompareOptions)options.Value is not (CompareOptions.Ordinal or CompareOptions.OrdinalIgnoreCase),
+        BsonArray parts => parts.Any(AreIn),
+        BsonDocument fields => fields.Values.Any(AreIn),
+        _ => false,
+    };
 
     /// <summary>The rules that the last arguments of a string's method name; null if the method is ordinal without any.</summary>
     /// <param name="arguments">The values of its StringComparison, CultureInfo and Boolean parameters.</param>

@@ -44,7 +44,7 @@ internal static partial class ExactConverters
     [GeneratedRegex("%(2[45E]|00)")]
     private static partial Regex Escaped();
 
-    private static string UnescapeKey(string field) =>
+    public static string UnescapeKey(string field) =>
         Escaped().Replace(field, found => $"{(char)Convert.ToInt32(found.Groups[1].Value, 16)}");
 
     /// <summary>The serializer would replace half a character by U+FFFD.</summary>

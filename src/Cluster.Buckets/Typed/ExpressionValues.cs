@@ -21,12 +21,14 @@ internal static class ExpressionValues
                 || (IsOfFramework(type) && name is "NewGuid" or "CreateVersion7" or "GenerateNewId" or "GetRandomFileName")));
 
     /// <summary>Compiling takes longer than most queries do, so only what needs a span is compiled.</summary>
+    public static TDelegate Compile<TDelegate>(Expression<TDelegate> lambda) =>
+        lambda.Compile(preferInterpretation: !Search.Finds(lambda, part => part.Type.IsByRefLike));
+
     public static object? Evaluate(Expression expression) => expression switch
     {
         ConstantExpression constant => constant.Value,
         MemberExpression { Member: FieldInfo field, Expression: ConstantExpression { Value: { } closure } } => field.GetValue(closure),
-        _ => Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object)))
-            .Compile(preferInterpretation: !Search.Finds(expression, part => part.Type.IsByRefLike))(),
+        _ => Compile(Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))))(),
     };
 
     public static Expression[] InputsOf(MethodCallExpression call) =>

@@ -18,6 +18,10 @@ internal static class LoadingCode
     public static bool RunsIn(JsonTypeInfo type) => type.Properties.Where(IsLoaded).Any(member => HasCode(type, member)
         || (IsWrittenParameter(type, member) && !(type.ConstructorAttributeProvider is ConstructorInfo own && OnlyStores(own))));
 
+    /// <summary>Whether no code of the application can notice that a document lacks a member.</summary>
+    public static bool IsIndependent(JsonTypeInfo type) => !RunsIn(type)
+        && (type.ConstructorAttributeProvider is not ConstructorInfo own || own.GetParameters() is [] || OnlyStores(own));
+
     /// <summary>Whether the setter of a stored member uses another field, so that the order of a document's fields matters.</summary>
     public static bool DependsOnOrder(JsonTypeInfo type) => type.Properties.Where(Contracts.IsStored).Where(HasAccessorCode)
         .Select(member => (member.AttributeProvider as PropertyInfo)?.SetMethod).OfType<MethodInfo>()

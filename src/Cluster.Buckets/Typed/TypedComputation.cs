@@ -16,7 +16,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private static readonly Expression True = Expression.Constant(true), False = Expression.Constant(false);
 
-    private readonly List<(ParameterExpression Parameter, StoredMember? Place)> _variables = [(lambda.Parameters[0], root)];
+    private readonly List<(ParameterExpression Parameter, Term Term)> _variables = [(lambda.Parameters[0], new(["var", 0], root))];
 
     private int _depth;
 
@@ -103,13 +103,13 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     private Term TermOf(Expression value)
     {
         if (IsConstant(value = Unboxed(value))) return new(Constant(Evaluate(value), value));
-        if (value is ParameterExpression && _variables.FindLastIndex(known => known.Parameter == value) is var number)
-            return new(["var", number], _variables[number].Place);
+        if (value is ParameterExpression) return _variables.FindLast(known => known.Parameter == value).Term;
         if (value is MemberExpression { Member.Name: "Value", Expression: { } inner } && IsNullable(inner)) return Translate(inner);
         if (OfList(value) is { } result) return result;
         if (Places.LastStep(value) is not var (owner, enter) || NameOf(owner.Type) is not null || IsNullable(owner))
             return new(Compute(value));
         var parent = Translate(owner);
+        if (parent.EntryOf is { } dictionary) return PartOf(parent.Program, dictionary, value);
         var member = (parent.Place is null ? null : enter(parent.Place)) ?? throw Refuse(value, "it is not a stored field");
         named.Add(member);
         if (value is not UnaryExpression) return new(Get(parent.Program, member), member);
@@ -247,17 +247,13 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (call is not ({ } name, [var first, .. var rest]) || !IsList((first = Unwrap(first)).Type)) return null;
         if (name == "Contains" && rest is [_] or [_, ConstantExpression { Value: null }])
             return new([name, IsConstant(first) ? ListOf(ValuesFor(rest[0], first), first) : Loaded(Items(first), value), Of(rest[0])]);
-        if (name == "ContainsKey" && rest is [var key])
-        {
-            var (entries, place) = Translate(first);
-            var entry = place?.Item(ValueOf(key)) ?? throw Refuse(value, "the key must be a string, whole number, enum, Guid or DateOnly");
-            return new([name, entries, entry.Name]);
-        }
-
-        var items = Items(first, mayBeDictionary: rest is [] && name is "Count" or "Any");
+        if (OfDictionary(name, first, rest, value) is { } found) return found;
+        var items = Items(first, isCounted: rest is [] && name is "Count" or "Any");
         switch (name, rest)
         {
             case ("Count" or "Any" or "Exists", [] or [LambdaExpression]): return new([name == "Exists" ? "Any" : name, Matches()]);
+            case ("First" or "Last" or "FirstOrDefault" or "LastOrDefault", _) when items.IsUnordered:
+                throw Refuse(value, "a dictionary has no order");
             case ("FirstOrDefault" or "LastOrDefault", [] or [LambdaExpression]) when value.Type.IsValueType && !IsNullable(value):
                 BsonArray orDefault = ["Coalesce", Load(new([name, Matches()], items.Place), value), Of(Expression.Default(value.Type))];
                 return new(["if", new BsonArray { "Equal", new BsonArray { "Count", items.Program }, Null }, Null, orDefault]);
@@ -280,6 +276,52 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         BsonArray Matches() => (rest is [LambdaExpression test] ? Where(items, test) : items).Program;
     }
 
+    /// <summary>Null unless it is a method that only a dictionary has.</summary>
+    private Term? OfDictionary(string name, Expression map, Expression[] arguments, Expression call)
+    {
+        switch (name, arguments)
+        {
+            case ("ContainsKey", [var key]) when IsConstant(key):
+                var (entries, place) = Translate(map);
+                return new([name, entries, ItemOf(place, key).Name]);
+            case ("ContainsKey" or "ContainsValue", [var sought]):
+                return new(["Contains", Loaded(PartsOf(map, name == "ContainsKey" ? "Keys" : "Values"), call), Of(sought)]);
+            case ("GetValueOrDefault", [var key, .. var given]):
+                var owner = Translate(map);
+                var item = ItemOf(owner.Place, key);
+                named.Add(item);
+                var stored = new Term(Get(owner.Program, item), item);
+                if (given is [] && (!call.Type.IsValueType || IsNullable(call))) return stored;
+                BsonArray lacks = ["Equal", new BsonArray { "ContainsKey", owner.Program, item.Name }, Of(False)];
+                return new(["if", lacks, Of(given.FirstOrDefault() ?? Expression.Default(call.Type)), Load(stored, call)]);
+            default:
+                return null;
+        }
+
+        StoredMember ItemOf(StoredMember? dictionary, Expression key) =>
+            dictionary?.Item(ValueOf(key)) ?? throw Refuse(call, "the key must be a string, whole number, enum, Guid or DateOnly");
+    }
+
+    /// <summary>The Keys or the Values of a dictionary, as a list.</summary>
+    private Term PartsOf(Expression map, string name)
+    {
+        var (program, place) = Translate(Unwrap(map));
+        if (place?.Kind != JsonTypeInfoKind.Dictionary) throw Refuse(map, "it is not a stored dictionary");
+        if (name == "Values") named.Add(place.Element);
+        Term parts = name == "Values"
+            ? new(["load", "List", program], place.Element)
+            : new(["Select", new BsonArray { "Entries", program }, DictionaryEntries.KeyOf(["var", _variables.Count], place, map)]);
+        return parts with { IsUnordered = true };
+    }
+
+    /// <summary>The Key or the Value of an entry.</summary>
+    private Term PartOf(BsonArray entry, StoredMember dictionary, Expression part)
+    {
+        if (part is MemberExpression { Member.Name: "Key" }) return new(DictionaryEntries.KeyOf(entry, dictionary, part));
+        named.Add(dictionary.Element);
+        return new(DictionaryEntries.ValueOf(entry), dictionary.Element);
+    }
+
     private static BsonArray ListOf(object?[] values, Expression list) => ["list", .. values.Select(value => Constant(value, list))];
 
     /// <summary>LINQ adds whole numbers exactly, and divides once.</summary>
@@ -294,14 +336,20 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     }
 
     /// <summary>A list, with the place of its elements.</summary>
-    private Term Items(Expression list, bool mayBeDictionary = false)
+    /// <param name="isCounted">No element is read.</param>
+    private Term Items(Expression list, bool isCounted = false)
     {
         if (IsConstant(list = Unwrap(list))) return new(ListOf(ValuesOf(list), list));
         if (list is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var source, LambdaExpression each] } call
             && IsOfFramework(call.Method.DeclaringType))
             return call.Method.Name == "Where" ? Where(Items(source), each) : Select(Items(source), each);
+        if (list is MemberExpression { Member: { Name: "Keys" or "Values" } parts, Expression: { } map } && IsList(map.Type)
+            && IsOfFramework(parts.DeclaringType))
+            return PartsOf(map, parts.Name);
         var (program, place) = Translate(list);
-        return place?.Kind == JsonTypeInfoKind.Enumerable || (mayBeDictionary && place?.Kind == JsonTypeInfoKind.Dictionary)
+        if (place?.Kind == JsonTypeInfoKind.Dictionary && !isCounted)
+            return new(["Entries", program]) { EntryOf = place, IsUnordered = true };
+        return place?.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary
             ? new(["load", "List", program], place.Element)
             : throw Refuse(list, "it is not stored as an array");
     }
@@ -314,18 +362,25 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     private Term Select(Term items, LambdaExpression each)
     {
         var body = In(items, each);
-        return body with { Program = ["Select", items.Program, body.Program] };
+        return body with { Program = ["Select", items.Program, body.Program], IsUnordered = items.IsUnordered };
     }
 
     private Term In(Term items, LambdaExpression each)
     {
         if (each.Parameters is not [var element]) throw Refuse(each, "a bucket cannot compute that");
-        _variables.Add((element, items.Place));
+        _variables.Add((element, items with { Program = ["var", _variables.Count] }));
         var body = Translate(each.Body);
         _variables.RemoveAt(_variables.Count - 1);
         return body;
     }
 
     /// <param name="Place">Set if the program gives a stored value, which is not loaded yet.</param>
-    private sealed record Term(BsonArray Program, StoredMember? Place = null);
+    private sealed record Term(BsonArray Program, StoredMember? Place = null)
+    {
+        /// <summary>Set if the program gives entries of that dictionary.</summary>
+        public StoredMember? EntryOf { get; init; }
+
+        /// <summary>The program gives a list that comes from a dictionary.</summary>
+        public bool IsUnordered { get; init; }
+    }
 }

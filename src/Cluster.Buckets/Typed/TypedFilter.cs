@@ -108,7 +108,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
     private BsonDocument Computed(Expression test, AssumedForms assumed)
     {
         var program = new TypedComputation(lambda, root, assumed.Named).Of(test);
-        assumed.NeedsObjects |= assumed.Named.Exists(member => member.IsSet);
+        assumed.NeedsObjects |= assumed.Named.Exists(member => member.IsSet) || CultureRules.AreIn(program);
         return new(Computation.Operator, program);
     }
 

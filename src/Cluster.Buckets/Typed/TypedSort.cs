@@ -17,7 +17,7 @@ internal static class TypedSort
         (string Field, BsonArray? IfMissing) sort = member is not null && KeepsOrder(member)
             ? (member.Path, member.HasFallback ? TypedComputation.Stored(member) : null)
             : ($"(computed{query.Sort?.Length})", Computed(key, root, named)); // no document has that field
-        if (!named.TrueForAll(own => PlainMembers.IsPlain(own) && !own.IsSet)) return null;
+        if (!named.TrueForAll(own => PlainMembers.IsPlain(own) && !own.IsSet) || CultureRules.AreIn(sort.IfMissing ?? [])) return null;
         query = query.And([.. member?.CheckCasts() ?? [], .. named.Where(own => !own.IsKey).Select(own => own.FormCheck).Distinct()]);
         if (sort.IfMissing is not null)
             query = query.And(new BsonDocument(SortDefaults.Operator, new BsonDocument(sort.Field, sort.IfMissing)));

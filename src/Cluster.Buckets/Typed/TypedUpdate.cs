@@ -12,6 +12,7 @@ internal sealed class TypedUpdate(StoredMember root)
     private readonly BsonDocument _takeovers = [];
     private readonly List<StoredMember> _changed = [];
     private readonly List<StoredMember> _read = [];
+    private readonly Dictionary<string, TypedElements> _elements = [];
 
     /// <summary>The removed values whose equality only their class knows.</summary>
     private readonly List<(StoredMember List, object?[] Items)> _removed = [];
@@ -30,7 +31,8 @@ internal sealed class TypedUpdate(StoredMember root)
 
     /// <summary>Whether code of the application has a say in a value that the update reads, compares or writes.</summary>
     public bool NeedsObjects => _removed is not [] || _changed.Exists(HasCode) || !_changed.TrueForAll(PlainMembers.KeepsItsValue)
-        || !_read.TrueForAll(PlainMembers.IsPlain) || _read.Exists(member => member.IsSet);
+        || !_read.TrueForAll(PlainMembers.IsPlain) || _read.Exists(member => member.IsSet) || CultureRules.AreIn(_update)
+        || _elements.Values.Any(elements => elements.NeedsObjects);
 
     private IEnumerable<BsonDocument> CastChecks => _changed.SelectMany(member => member.CheckCasts()).Distinct();
 
@@ -82,7 +84,7 @@ internal sealed class TypedUpdate(StoredMember root)
     public void Remove(LambdaExpression place, Array items)
     {
         var list = List(place);
-        if (list.Element.Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; set the list");
+        if (list.Element.Kind != JsonTypeInfoKind.None) throw Refuse(place.Body, "only single values can be removed; use RemoveWhere");
         if (!PlainMembers.HasPlainEquality(list.Element.Type) || !PlainMembers.IsPlain(list.Element))
             _removed.Add((list, [.. items.Cast<object?>()]));
         var element = list.Element.Compared;
@@ -91,6 +93,17 @@ internal sealed class TypedUpdate(StoredMember root)
         else if (values.Contains(BsonNull.Value)) throw Refuse(place.Body, "null cannot be removed from a list of dates; set the list");
         else Put("$pull", list, new BsonDocument(element.Name, new BsonDocument("$in", values)));
     }
+
+    public void ChangeElements(LambdaExpression place, TypedElements elements)
+    {
+        var list = List(place);
+        if (!elements.Fits(list.Element)) throw Refuse(place.Body, "its elements are stored in another form than their type; set the list");
+        if (list.IsSet && elements.Change is not null) throw Refuse(place.Body, "changed elements may become equal; set the whole set");
+        _elements[list.Path] = elements;
+        Put(ElementUpdate.Operator, list, elements.InStore());
+    }
+
+    public Dictionary<string, ElementUpdate> ElementsInClient() => _elements.ToDictionary(own => own.Key, own => own.Value.InClient());
 
     /// <summary>Does for one document what its stored values do not show: it removes the elements that equal the given ones.</summary>
     public BsonDocument RemoveEqual(BsonDocument document)
@@ -107,6 +120,7 @@ internal sealed class TypedUpdate(StoredMember root)
 
     public BsonDocument Close()
     {
+        if (_changed is []) throw BucketException.Invalid("the update names no member");
         DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
         return _update;
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Linq.Expressions;
+using System.Reflection;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Cluster.Buckets.Typed;
@@ -100,6 +101,20 @@ public sealed class TranslationTests : StoreTest
         }
     }
 
+    [Fact]
+    public async Task Each_value_is_a_key_a_minimum_and_a_maximum_as_in_CSharp()
+    {
+        await FillAsync(hasIndexes: false);
+        var check = typeof(TranslationTests).GetMethod(nameof(CheckGroupsAsync), BindingFlags.Instance | BindingFlags.NonPublic)!;
+        foreach (var value in Values)
+        {
+            var body = ExpressionValues.Unboxed(value.Body);
+            bool isRequired = body.Type.IsValueType && !ExpressionValues.IsNullable(body);
+            if (isRequired) body = Expression.Convert(body, typeof(Nullable<>).MakeGenericType(body.Type));
+            await (Task)check.MakeGenericMethod(body.Type).Invoke(this, [Expression.Lambda(body, value.Parameters)])!;
+        }
+    }
+
     [Theory]
     [InlineData("en-US", false)]
     [InlineData("tr-TR", true)]
@@ -140,6 +155,15 @@ public sealed class TranslationTests : StoreTest
         var programs = Values.Select(value => TypedSort.Add(new(), root, value, false)!.Filter)
             .Concat(Filters.Concat(comparisons).Select(filter => TypedFilter.Of(root, filter).Filter));
         Assert.All(programs, program => Assert.DoesNotMatch(@"""culture"",""[^""]*"",[01]\]", JsonText.Of(program)));
+    }
+
+    [Fact]
+    public async Task A_comparison_by_a_culture_runs_in_the_client_because_a_node_may_lack_it()
+    {
+        await FillAsync(hasIndexes: false);
+        Filter filter = s => string.Equals(s.Text, "K", StringComparison.InvariantCultureIgnoreCase);
+        await CheckAsync(filter);
+        Assert.Equal(Computations.TextRules.HasCultures, (await Samples.Where(filter).ExplainAsync()).RunsInClient);
     }
 
     [Fact]
@@ -216,6 +240,21 @@ public sealed class TranslationTests : StoreTest
         _all.Clear();
         _all.AddRange(await Samples.ToListAsync());
     }
+
+    private async Task CheckGroupsAsync<T>(Expression<Func<Sample, T>> value)
+    {
+        var read = OrNull(value.Compile());
+        var order = typeof(T) == typeof(string) ? (IComparer<T?>)StringComparer.Ordinal : Comparer<T?>.Default;
+        var groups = Samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id));
+        var inStore = Samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id));
+        Assert.Equal(_all.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id)), await groups.ToListAsync());
+        Assert.Equal(_all.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id)), await inStore.ToListAsync());
+        Assert.True((await inStore.ExplainAsync()).RunsInClient == (typeof(T) == typeof(TimeOnly?)), $"{value}");
+        Assert.Equal(Show(_all.Select(read).Min(order)), Show(await Samples.MinAsync(value)));
+        Assert.Equal(Show(_all.Select(read).Max(order)), Show(await Samples.MaxAsync(value)));
+    }
+
+    private static string Show(object? value) => value is DateTime or DateTimeOffset or TimeOnly ? $"{value:O}" : $"{value ?? "null"}";
 
     private async Task CheckAsync(Filter filter) =>
         AssertSame(_all.Where(OrNull(filter.Compile())), (await Samples.Where(filter).ToListAsync()).OrderBy(s => s.Id), filter);

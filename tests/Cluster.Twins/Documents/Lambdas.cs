@@ -111,6 +111,7 @@ internal sealed class Lambdas<T>(ClassVersion version, Random random) where T : 
 
     private sealed class Substitution(IList<ParameterExpression> parameters, Expression[] arguments) : ExpressionVisitor
     {
-        protected override Expression VisitParameter(ParameterExpression node) => arguments[parameters.IndexOf(node)];
+        protected override Expression VisitParameter(ParameterExpression node) =>
+            parameters.IndexOf(node) is >= 0 and var position ? arguments[position] : node;
     }
 }

@@ -21,6 +21,10 @@ internal sealed record Outcome(string Result, string? Message = null)
         {
             return new(error.Error == BucketError.InvalidInput ? Step.Refused : $"{error.Error}", error.Message);
         }
+        catch (Exception error) when (error is MissingMethodException or TypeLoadException)
+        {
+            return new(Step.Refused, "these libraries lack the call");
+        }
     }
 
     public static Task<Outcome> OfWriteAsync(Func<Task> write) => OfAsync(async () =>

@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using Cluster.Buckets;
 
 namespace Cluster.Twins.Documents;
@@ -20,7 +21,8 @@ internal sealed class Queries<T>(DocumentCollection<T> stored, View<T> view, Led
         var query = new Query(filter, stored.Where(filter.Query), matches, key, IsDescending: random.OneIn(2));
         if (!matches.TrueForAll(item => view.Fits(item.Id))) return CountAsync(query);
         return random.Pick<Func<Query, Task>>(
-            FindAsync, FindAsync, FindAsync, CountAsync, DistinctAsync, SliceAsync, SkipPagesAsync, KeyPagesAsync)(query);
+            FindAsync, FindAsync, FindAsync, CountAsync, DistinctAsync, SliceAsync, SkipPagesAsync, KeyPagesAsync, SelectAsync, GroupAsync)
+            (query);
     }
 
     private static string Ids(IEnumerable<T> items) => string.Join(' ', items.Select(item => item.Id));
@@ -44,6 +46,35 @@ internal sealed class Queries<T>(DocumentCollection<T> stored, View<T> view, Led
 
     private static async Task<IEnumerable<object?>> ValuesAsync<TValue>(Query query) =>
         (await query.Stored.DistinctAsync(Lambdas<T>.Lambda<TValue>(Lambdas<T>.Read(query.Key)))).Cast<object?>();
+
+    private Task SelectAsync(Query query) => CompareAsync(
+        query, $"Select({query.Key.Name})", [query.Key], string.Join(' ', query.Matches.Select(item => view.Show(item, [query.Key]))),
+        async () => string.Join(' ', (await SelectValuesAsync(query)).Select(Values.Show)));
+
+    private static Task<List<object?>> SelectValuesAsync(Query query) =>
+        query.Stored.OrderBy(item => item.Id).Select(Lambdas<T>.Key(query.Key)).ToListAsync();
+
+    private Task GroupAsync(Query query)
+    {
+        var other = _lambdas.Member();
+        if (!view.CanName(other)) return Task.CompletedTask;
+        var groups = query.Matches.GroupBy(item => view.Get(item, query.Key)).Select(group => Row(
+            group.Key, group.Sum(item => item.Id), group.Select(item => view.Get(item, other)).Max(KeyOrder)));
+        string call = $"GroupBy({query.Key.Name}).Select(Key, Sum(Id), Max({other.Name}))";
+        return CompareAsync(query, call, [query.Key, other], string.Join(' ', groups), async () => string.Join(
+            ' ', await Generic.Call<Task<List<string>>>(GroupsAsync<object, object>, [query.Key.Type, other.Type], query, other)));
+    }
+
+    private static string Row(object? key, int sum, object? max) => $"{Values.Show(key)}:{sum}:{Values.Show(max)}";
+
+    private static Task<List<string>> GroupsAsync<TKey, TValue>(Query query, Member other)
+    {
+        Expression<Func<IGrouping<TKey, T>, Func<T, TValue>, string>> row =
+            (group, value) => Row(group.Key, group.Sum(item => item.Id), group.Max(value));
+        var body = Lambdas<T>.Fill(row, row.Parameters[0], Lambdas<T>.Lambda<TValue>(Lambdas<T>.Read(other)));
+        return query.Stored.GroupBy(Lambdas<T>.Lambda<TKey>(Lambdas<T>.Read(query.Key)))
+            .Select(Expression.Lambda<Func<IGrouping<TKey, T>, string>>(body, row.Parameters[0])).ToListAsync();
+    }
 
     private Task SliceAsync(Query query)
     {

@@ -7,6 +7,8 @@ using LiteDB;
 internal static class Speed
 {
     private const int Batch = 1000, Users = 10_000;
+    private const string Header =
+        "| operation | µs | LiteDB | processor µs | LiteDB | bytes written | LiteDB |\n|---|---|---|---|---|---|---|";
 
     public static async Task RunAsync(string folder, int documents)
     {
@@ -21,7 +23,7 @@ internal static class Speed
         theirs.EnsureIndex(o => o.Created);
         using var log = File.OpenHandle(Path.Combine(folder, "theirs-log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
 
-        Console.WriteLine("| operation | µs | LiteDB | processor µs | LiteDB | bytes written | LiteDB |\n|---|---|---|---|---|---|---|");
+        Console.WriteLine(Header);
         await CompareAsync("insert in batches of 1,000, for each document", documents / Batch, Batch,
             async i =>
             {
@@ -52,6 +54,34 @@ internal static class Speed
         }
 
         int IdOf(int i) => 1 + (int)(i * 7919L % documents);
+    }
+
+    /// <summary>Each query runs twice, and the second row shows it after the runtime has compiled its hot code.</summary>
+    public static async Task QueryAsync(string folder)
+    {
+        using var store = DocumentStore.Open(Path.Combine(folder, "ours"));
+        using var database = new LiteDatabase(Path.Combine(folder, "theirs"));
+        var (ours, theirs) = (store.Collection<Sale>(), database.GetCollection<Sale>());
+        await ours.EnsureIndexAsync(s => s.User);
+        theirs.EnsureIndex(s => s.User);
+        foreach (var batch in Sale.Batches())
+        {
+            await ours.InsertManyAsync(batch);
+            theirs.Insert(batch);
+        }
+
+        database.Checkpoint();
+        Console.WriteLine(Header);
+        for (int pass = 0; pass < 2; pass++)
+        {
+            await CompareAsync("the sum of each region", 3, 1,
+                async _ => (long)(await ours.GroupBy(s => s.Region).Select(g => g.Sum(s => s.Price)).ToListAsync()).Max(),
+                _ => (long)theirs.Query().GroupBy("$.Region").Select("{ sum: SUM(*.Price) }").ToList().Max(row => row["sum"].AsDecimal));
+            await CompareAsync("the ten sales of one user", Sale.Users, 1,
+                async i => (await ours.Where(s => s.User == i).ToListAsync()).Count, i => theirs.Find(s => s.User == i).ToList().Count);
+        }
+
+        await Sale.PrintAllocationAsync(() => ours.ToListAsync());
     }
 
     /// <summary>Shows how the bytes written depend on the index with random keys, and on the size of a batch.</summary>

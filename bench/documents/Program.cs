@@ -12,7 +12,7 @@ if (args is not [var store and ("cluster" or "mongodb"), var nodes, var seconds,
 
 var duration = TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture));
 var servers = Array.ConvertAll(processIds, id => Process.GetProcessById(int.Parse(id, CultureInfo.InvariantCulture)));
-var (insert, get, count) = store == "cluster" ? ConnectToCluster() : await FormReplicaSetAsync();
+var (insert, get, count, fillSales) = store == "cluster" ? ConnectToCluster() : await FormReplicaSetAsync();
 long lastId = 0;
 await RepeatAsync(32, InsertAsync, 3 * duration); // The runtime compiles its hot code twice.
 await MeasureAsync("insert, 32 clients", 32, InsertAsync);
@@ -20,7 +20,28 @@ await MeasureAsync("insert, 1 client", 1, InsertAsync);
 long stored = lastId;
 await Task.WhenAll(MeasureAsync("get, 1 client beside 32 writers", 1, GetAsync, isAlone: false), RepeatAsync(32, InsertAsync, duration));
 await MeasureAsync("get, 32 clients", 32, GetAsync);
-return await count() == lastId ? 0 : throw new InvalidOperationException("the number of documents is wrong");
+if (await count() != lastId) throw new InvalidOperationException("the number of documents is wrong");
+
+var sales = await fillSales();
+decimal total = Sale.Batches().Sum(batch => batch.Sum(sale => sale.Price));
+await RepeatAsync(1, SumAsync, duration);
+await MeasureAsync("the sum of each region in 100,000 sales, 1 client", 1, SumAsync);
+await RepeatAsync(32, FindAsync, 2 * duration);
+await MeasureAsync("the ten sales of one user, 1 client", 1, FindAsync);
+await MeasureAsync("the ten sales of one user, 32 clients", 32, FindAsync);
+await Sale.PrintAllocationAsync(sales.All);
+return 0;
+
+async Task SumAsync()
+{
+    if ((await sales.SumRegions()).Sum() != total) throw new InvalidOperationException("a sum is wrong");
+}
+
+async Task FindAsync()
+{
+    var found = await sales.OfUser(Random.Shared.Next(Sale.Users));
+    if (found.Count != Sale.Count / Sale.Users) throw new InvalidOperationException("a sale is missing");
+}
 
 Task InsertAsync() =>
     insert(new BsonDocument { ["_id"] = Interlocked.Increment(ref lastId), ["value"] = Random.Shared.GetHexString(100) });
@@ -50,7 +71,9 @@ static async Task<int> RepeatAsync(int clients, Func<Task> operation, TimeSpan t
 Operations ConnectToCluster()
 {
     var bucket = BucketClient.Connect(nodes, "bench");
-    return new(document => bucket.InsertAsync(document), id => bucket.GetAsync<BsonDocument>(id), () => bucket.CountAsync());
+    return new(
+        document => bucket.InsertAsync(document), id => bucket.GetAsync<BsonDocument>(id), () => bucket.CountAsync(),
+        () => SaleQueries.FillAsync(DocumentStore.Connect(nodes, "sales").Collection<Sale>()));
 }
 
 async Task<Operations> FormReplicaSetAsync()
@@ -67,7 +90,8 @@ async Task<Operations> FormReplicaSetAsync()
     var documents = database.GetCollection<BsonDocument>("bench");
     return new(
         document => documents.InsertOneAsync(document), async id => await documents.Find(new BsonDocument("_id", id)).FirstOrDefaultAsync(),
-        () => documents.CountDocumentsAsync(new BsonDocument()));
+        () => documents.CountDocumentsAsync(new BsonDocument()), () => SaleQueries.FillAsync(database.GetCollection<Sale>("sales")));
 }
 
-internal sealed record Operations(Func<BsonDocument, Task> Insert, Func<long, Task<BsonDocument?>> Get, Func<Task<long>> Count);
+internal sealed record Operations(
+    Func<BsonDocument, Task> Insert, Func<long, Task<BsonDocument?>> Get, Func<Task<long>> Count, Func<Task<SaleQueries>> FillSales);

@@ -32,10 +32,16 @@ public sealed class ClassRuleScenarios
         var asDates = store.Collection<Dated>("items").Where(item => !(item.Note > DateTimeOffset.UnixEpoch) && item.Id == 2);
         Assert.Equal(BucketError.InvalidInput, (await Assert.ThrowsAsync<BucketException>(() => asDates.DeleteAllAsync())).Error);
         Assert.Equal([2, 1], (await items.Where(item => item.Stock > 0).OrderBy(item => item.Stock).ToListAsync()).Select(item => item.Id));
+        var sums = older.GroupBy(item => item.State).Select(group => group.Sum(item => item.Id));
+        Assert.Equal([1, 2], await sums.ToListAsync());
+        Assert.True((await sums.ExplainAsync()).RunsInClient);
+        Assert.Equal([1, 2], await older.Select(item => item.Id).ToListAsync());
 
         await node.KillAsync();
         node.Program = null;
         await node.StartAsync();
+        Assert.Equal([1, 2], await sums.ToListAsync());
+        Assert.False((await sums.ExplainAsync()).RunsInClient);
         var twice = store.CreateBatch().UpdateAll(items, Take(1)).UpdateAll(items, Take(1));
         var refusal = await Assert.ThrowsAsync<BucketException>(() => twice.CommitAsync());
         Assert.Equal((BucketError.InvalidInput, 1), (refusal.Error, refusal.CommandIndex));

@@ -45,12 +45,15 @@ internal sealed record QuerySteps(ImmutableArray<LambdaExpression> Filters, Immu
             (BucketQuery?)query, (before, step) => before is null ? null : TypedSort.Add(before, form.Root, step.Key, step.IsDescending));
         // The index of the ids skips documents without reading them.
         if (Filters.IsEmpty && Order.IsEmpty && IsCut) sorted = query with { Sort = RawBson.IdName };
-        var tests = Filters.Where((_, position) => !parts[position].IsExact).Select(ObjectLambda.Compile).ToList();
+        var inexact = Filters.Where((_, position) => !parts[position].IsExact).ToList();
+        var tests = inexact.ConvertAll(ObjectLambda.Compile);
         if (tests is [] && sorted is not null) return new Selection(sorted with { Offset = Offset, Limit = Limit });
+        var unread = UnreadMembers.Of(form.Root, [.. inexact, .. Order.Select(step => step.Key)]);
         return new Selection(sorted ?? query with { Sort = TypedSort.ByInsertion })
         {
             Test = tests is [] ? null : loaded => tests.TrueForAll(test => test(loaded) is true),
             Order = sorted is null ? [.. Order.Select(step => (ObjectLambda.Compile(step.Key), step.IsDescending))] : [],
+            Examined = unread is null or [] ? null : Projection.Of(pick: null, omit: unread),
             Offset = Offset,
             Limit = Limit,
         };

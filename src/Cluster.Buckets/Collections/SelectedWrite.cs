@@ -63,7 +63,7 @@ internal sealed class SelectedWrite(CollectionHandle collection, Selection selec
             var (stored, version) = CollectionHandle.WithVersion(bson);
             read.Add((stored[RawBson.IdName], version));
             bytes = Charge(bytes, read[^1].Id);
-            return (stored, new(() => collection.Form.Read(RawBson.Encode(stored))));
+            return (stored, new(() => selection.LoadExamined(collection.Form, RawBson.Encode(stored))));
         }
     }
 

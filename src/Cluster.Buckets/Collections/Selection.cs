@@ -19,6 +19,9 @@ internal sealed record Selection(BucketQuery Candidates)
     /// <summary>The keys of a sort in the client. The candidates then come in the order of their insertion.</summary>
     public (Func<object, object?> Key, bool IsDescending)[] Order { get; init; } = [];
 
+    /// <summary>Leaves out the fields that neither the test nor the order reads. Null if they need whole objects.</summary>
+    public Projection? Examined { get; init; }
+
     public long Offset { get; init; }
 
     public long? Limit { get; init; }
@@ -40,16 +43,19 @@ internal sealed record Selection(BucketQuery Candidates)
         }
     }
 
-    public IAsyncEnumerable<object> ReadAsync(CollectionHandle collection, CancellationToken cancellation) => Pick(
-        collection.ReadAsync("find", CommandArguments.Query(Candidates), cancellation).Select(collection.Form.Read), static own => own,
-        cancellation);
+    public IAsyncEnumerable<object> ReadAsync(CollectionHandle collection, CancellationToken cancellation) => Examined is null
+        ? Pick(FindAsync(collection, cancellation).Select(collection.Form.Read), static own => own, cancellation)
+        : PickStored(collection, cancellation).Select(collection.Form.Read);
+
+    /// <summary>As in the store, a candidate is tested even if a member that the query does not name would not load.</summary>
+    public object LoadExamined(ObjectForm form, byte[] candidate) => form.Read(Examined?.Apply(candidate) ?? candidate);
 
     /// <summary>The same matches without those fields, unless the client needs whole objects to find them.</summary>
     public Selection Without(string[]? fields) =>
         RunsInClient || fields is null or [] ? this : this with { Candidates = Candidates with { Omit = fields } };
 
     public Task<long> CountInClientAsync(CollectionHandle collection, CancellationToken cancellation) =>
-        WholeAsync(() => ReadAsync(collection, cancellation).LongCountAsync(cancellation));
+        WholeAsync(() => PickStored(collection, cancellation).LongCountAsync(cancellation));
 
     public async Task<QueryPlan> ExplainAsync(CollectionHandle collection, CancellationToken cancellation)
     {
@@ -79,6 +85,12 @@ internal sealed record Selection(BucketQuery Candidates)
             if (position - Offset == Limit) yield break;
         }
     }
+
+    private IAsyncEnumerable<byte[]> FindAsync(CollectionHandle collection, CancellationToken cancellation) =>
+        collection.ReadAsync("find", CommandArguments.Query(Candidates), cancellation);
+
+    private IAsyncEnumerable<byte[]> PickStored(CollectionHandle collection, CancellationToken cancellation) =>
+        Pick(FindAsync(collection, cancellation), candidate => LoadExamined(collection.Form, candidate), cancellation);
 
     private int CompareKeys(object?[] first, object?[] second)
     {

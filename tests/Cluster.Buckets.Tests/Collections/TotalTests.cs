@@ -128,6 +128,18 @@ public sealed class TotalTests : StoreTest
         IsInClient(await Sales.Select(s => s.Total).ExplainAsync());
     }
 
+    [Fact]
+    public async Task The_client_tests_a_candidate_whose_other_members_do_not_load()
+    {
+        await Store.Collection<Linked<string>>("c").InsertManyAsync([new(1, new("urn:a"), "no number"), new(2, new("urn:b"), null)]);
+        var links = Store.Collection<Linked<int?>>("c");
+        var (first, second) = (links.Where(own => own.Link == new Uri("urn:a")), links.Where(own => own.Link == new Uri("urn:b")));
+        IsInClient(await first.ExplainAsync());
+        Assert.Equal((1L, 2), (await first.CountAsync(), Assert.Single(await second.ToListAsync()).Id));
+        await FailsAsync(BucketError.InvalidInput, () => first.ToListAsync());
+        Assert.Equal(1, await first.DeleteAllAsync());
+    }
+
     [Theory]
     [InlineData("""{"keys": []}""")]
     [InlineData("""{"keys": [["var", 0]], "totals": []}""")]
@@ -196,6 +208,8 @@ public sealed class TotalTests : StoreTest
     private sealed record Maps(int Id, Dictionary<int, string> Names, IReadOnlyDictionary<Guid, int>? Counts);
 
     private sealed record Unpriced(int Id, string Price);
+
+    private sealed record Linked<T>(int Id, Uri Link, T? Value);
 
     private sealed record Code(string Text);
 

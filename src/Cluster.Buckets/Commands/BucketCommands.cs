@@ -1,3 +1,4 @@
+using ClusterConnections;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Commands;
@@ -43,6 +44,10 @@ internal static class BucketCommands
     {
         switch (name)
         {
+            case "find" when arguments.Has(DocumentGroups.Argument):
+                var grouped = new CompiledQuery(arguments.Query(needsFilter: false)) { IsByInsertion = true };
+                var groups = new DocumentGroups(arguments.Document(DocumentGroups.Argument));
+                return (bucket, cancellation) => groups.Of(bucket.Run<byte[]>(grouped, cancellation));
             case "find":
                 var compiled = new CompiledQuery(arguments.Query(needsFilter: false));
                 if (!arguments.Flag("versions")) return (bucket, cancellation) => bucket.Run<byte[]>(compiled, cancellation);
@@ -128,10 +133,10 @@ internal static class BucketCommands
             }
             catch (BucketException e) when (e.IsFinal)
             {
-                string message = $"command {position + 1} ({step.GetValue("command", "unnamed")}): {e.Message}";
+                string message = FixedWording.InCommand(position, $"{step.GetValue("command", "unnamed")}", e.Message);
                 throw new BucketException(e.Error, message, e)
                 {
-                    CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId,
+                    CommandIndex = position, DocumentIndex = e.DocumentIndex, DocumentId = e.DocumentId, Detail = e.Detail,
                 };
             }
         }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using ClusterConnections;
 
 namespace Cluster.Node.Import.Source;
 
@@ -32,7 +33,7 @@ internal sealed class SourceAddress
         if (_url.AbsolutePath is not ("" or "/" or "/0"))
             throw new NodeRefusedException(
                 $"leave out {_url.AbsolutePath}: all databases move{(isTarget ? "" : ", unless --only-db names some")}");
-        _password = Environment.GetEnvironmentVariable(Own(PasswordVariable))?.TrimEnd('\r', '\n');
+        _password = AdminClient.PasswordIn(Environment.GetEnvironmentVariable(Own(PasswordVariable)));
         string[] given = end == start ? [] : [.. url[start..(end - 1)].Split(':', 2).Select(Uri.UnescapeDataString)];
         if (given.Length == 2 || (given.Length == 1 && _password is { Length: > 0 })) _user = given[0];
         if (given is [_, not ""] || (given.Length == 1 && _user is null)) _password = given[^1];
@@ -48,8 +49,8 @@ internal sealed class SourceAddress
         try
         {
             using var limit = new CancellationTokenSource(ConnectTime);
-            string host = node[..node.LastIndexOf(':')];
-            socket.ConnectAsync(host, int.Parse(node.AsSpan(host.Length + 1)), limit.Token).AsTask().GetAwaiter().GetResult();
+            var (host, port) = HostAndPort.Parse(node);
+            socket.ConnectAsync(host, port, limit.Token).AsTask().GetAwaiter().GetResult();
             var plain = new NetworkStream(socket, ownsSocket: true) { ReadTimeout = (int)ConnectTime.TotalMilliseconds };
             var channel = new RespChannel(_url.Scheme is "rediss" or "valkeys" ? Secure(plain, host) : plain);
             var reply = _user is { Length: > 0 } ? channel.Ask("AUTH", _user, _password ?? "")
@@ -66,10 +67,12 @@ internal sealed class SourceAddress
         }
     }
 
-    public static Exception Refusal(string node, string error, string variable = PasswordVariable) => error.Split(' ')[0] switch
+    public static Exception Refusal(string node, string error, string variable = PasswordVariable) => RedisError.CodeOf(error) switch
     {
-        "LOADING" or "NOMASTERLINK" or "MASTERDOWN" or "BUSY" or "MOVED" or "ASK" or "CLUSTERDOWN" => new IOException(error),
-        "NOAUTH" or "WRONGPASS" => new ImportException($"{node} answers: {error} Put its password into the URL or {variable}"),
+        RedisCode.Loading or RedisCode.NoMasterLink or RedisCode.MasterDown or RedisCode.Busy or RedisCode.Moved or RedisCode.Ask
+            or RedisCode.ClusterDown => new IOException(error),
+        RedisCode.NoAuth or RedisCode.WrongPass =>
+            new ImportException($"{node} answers: {error} Put its password into the URL or {variable}"),
         _ => new ImportException($"{node} answers: {error}"),
     };
 

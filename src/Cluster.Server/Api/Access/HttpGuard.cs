@@ -5,6 +5,7 @@ using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis.Access;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 
@@ -49,13 +50,17 @@ internal sealed class HttpGuard
         }
 
         if (_settings.HttpRequireTls && !context.Request.IsHttps)
-            return context.ReplyAsync(Status403Forbidden, "this node refuses plain HTTP (cluster.http.require-tls): use https://\n");
+        {
+            context.Response.Headers[HttpErrorCode.Header] = HttpErrorCode.TlsRequired;
+            return context.ReplyAsync(Status403Forbidden, FixedWording.PlainHttpRefused + "\n");
+        }
+
         bool isBehind = _access.IsBehind; // Read first: the users are then at least as new.
         var caller = right == Right.Public ? null : Identify(context);
         if (right != Right.Public && caller is null)
         {
             // Clients give up at a 401, and the cluster may well know this user.
-            return isBehind && Credentials.ShowsFinalPassword(context) && HttpRoute.Of(context) is { } route
+            return isBehind && Credentials.ShowsPassword(context) && HttpRoute.Of(context) is { } route
                 ? route.Postpone(context, AccessControl.BehindText)
                 : ChallengeAsync(context);
         }

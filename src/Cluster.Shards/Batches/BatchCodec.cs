@@ -56,7 +56,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
 
     public static int RepliesHeadBytes(int count) => RepliesHeaderBytes + count * ReplyHeaderBytes;
 
-    /// <summary>Writes exactly <see cref="CommandsBytes"/>. Safe while the batch is at a shard (B1).</summary>
+    /// <summary>Writes exactly <see cref="CommandsBytes"/>. Safe while the batch is at a shard, because its arguments are fixed.</summary>
     public void WriteCommands(Span<byte> to)
     {
         WriteCommandsHead(to);

@@ -5,6 +5,9 @@ internal static class SnapshotCommands
 {
     private const int PartsMax = 8192;
 
+    /// <summary>A migration or restore gives more arguments than an actor.</summary>
+    private const int ActorArguments = 9;
+
     /// <summary>Replies with OK, or with the higher token that the id has had, and then stores nothing.</summary>
     public static void Save(ref CommandCall call)
     {
@@ -25,6 +28,9 @@ internal static class SnapshotCommands
             return;
         }
 
+        bool isNewFromActor = call.Count == ActorArguments && part == received;
+        if (isNewFromActor && LeavesHole(ref call, number) && !HasFrom(ref call, list, number))
+            throw new CommandLimitException("ERR the snapshot is outdated: an undo or a deletion has passed it; restart the actor");
         call.Reply.Ok();
         if (part < received) return;
 
@@ -108,6 +114,22 @@ internal static class SnapshotCommands
         var newest = SeriesEntry.At(page.Span, 0);
         while (newest.End < page.Length) newest = SeriesEntry.At(page.Span, newest.End);
         return Parts.Read(newest.ValueIn(page)).Token == token ? newest.Number : -1;
+    }
+
+    /// <summary>C44: whether the id has gone on after that number, and a recovery from there would find no next event.</summary>
+    private static bool LeavesHole(scoped ref CommandCall call, long number)
+    {
+        var events = new Series(call.Keys);
+        events.Open(call[1], JournalKeys.Events, call[2]);
+        return number < events.Last && !events.TryFind(number + 1, call.Keys.RentBuffer(), out _);
+    }
+
+    /// <summary>Whether a snapshot has that number or a higher one.</summary>
+    private static bool HasFrom(scoped ref CommandCall call, scoped in Series list, long number)
+    {
+        var found = call.Keys.RentBuffer();
+        list.Read(number, long.MaxValue, found, bytes: 1);
+        return found.Length > 0;
     }
 
     private static void Discard(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, Parts parts)

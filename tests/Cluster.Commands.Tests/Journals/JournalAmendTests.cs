@@ -58,6 +58,23 @@ public class JournalAmendTests
     }
 
     [Fact]
+    public void A_snapshot_of_removed_events_is_refused_and_one_of_deleted_events_is_not()
+    {
+        _keys.Run("journal.append p 0 a 2 1 0 kept 2 0 wrong");
+        _keys.Run("journal.save p a 2 10 0 0 2 first");
+        Assert.Equal(":1", _keys.Run("journal.amend p HIGHEST 2 a 0 2 0  a 0 3 0 "));
+        Assert.Throws<CommandLimitException>(() => _keys.Run("journal.save p a 2 10 0 1 2 second"));
+        Assert.Throws<CommandLimitException>(() => _keys.Run("journal.save p a 2 11 0 0 1 stale"));
+        Assert.Equal("+OK", _keys.Run("journal.save p a 3 12 0 0 1 restarted"));
+
+        // These snapshots arrive after later persists and deletions.
+        _keys.Run("journal.append p 0 b 4 1 0 w 2 0 x 3 0 y 4 0 z");
+        _keys.Run("journal.delete p b 3");
+        Assert.Equal("+OK", _keys.Run("journal.save p b 3 10 0 0 1 bridge"));
+        Assert.Equal("+OK", _keys.Run("journal.save p b 1 11 0 0 1 superseded"));
+    }
+
+    [Fact]
     public void Events_and_their_snapshot_go_only_while_that_is_the_newest_and_the_actor_has_not_persisted()
     {
         _keys.Run("journal.append p 0 a 2 1 0 kept 2 0 wrong");

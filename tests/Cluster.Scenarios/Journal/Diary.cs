@@ -27,12 +27,12 @@ internal sealed class Diary(TestCluster cluster, string journal) : IAsyncDisposa
         await writer.GracefulStop(Poll.Patience);
     }
 
-    /// <summary>An actor that has recovered and keeps running. The function lets it persist.</summary>
-    public async Task<Func<string[], Task>> StartAsync(string id)
+    /// <summary>An actor that has recovered and keeps running. The function gives it an order.</summary>
+    public async Task<Func<object, Task>> StartAsync(string id)
     {
         var writer = _system.ActorOf(Props.Create(() => new Writer(id)));
         await writer.Ask(true, Poll.Patience);
-        return events => writer.Ask(events, Poll.Patience);
+        return order => writer.Ask(order, Poll.Patience);
     }
 
     /// <summary>The id, its highest number, and what it has recovered.</summary>

@@ -53,6 +53,7 @@ public sealed class EventUndoScenarios(ArchivedNode node) : IClassFixture<Archiv
         var (events, expected) = (await diary.DescribeAsync(), await twins.DescribeAsync());
         Assert.Equal(Of(expected).Order(), Of(events).Order());
         Assert.Equal(other, await RecoveredAsync(diary, "other"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => stale("stale state"));
         await Assert.ThrowsAsync<StaleWriterException>(() => stale(Texts("stale", 1)));
         await diary.WriteAsync("a2", [Texts("fresh", 1)]);
         Assert.EndsWith("fresh 0", await RecoveredAsync(diary, "a2"));

@@ -57,8 +57,8 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
         if (_hasReturned) job.Before.Errors.WriteLine($"cluster: {JournalRestore.Advice}");
         if (_hasRetracted)
         {
-            job.Before.Errors.WriteLine("cluster: restart the actor if it runs: it fails at its next persist, but a snapshot would bring "
-                + "the mistake back. Rebuild each projection that has read the removed events");
+            job.Before.Errors.WriteLine("cluster: restart the actor if it runs: it has the mistake in its state, and fails at its next "
+                + "persist. Rebuild each projection that has read the removed events");
         }
 
         return code;

@@ -64,17 +64,19 @@ public sealed partial class Bucket
     /// <summary>The latest time of a request that a deleted bucket of the same name may have run. The first commit stores it.</summary>
     internal long InheritedHorizon { get; set; }
 
+    internal StepLimits? StepLimits => _options.StepLimits?.Invoke();
+
     internal void ReleaseWriter() => _writer.Release();
 
     /// <summary>One write of a <see cref="WriteGroup"/>.</summary>
     internal BucketTransaction BeginPart(PageTransaction pages, Catalog catalog, CancellationToken cancellation) =>
         new(this, pages, new DocumentWriter(pages, catalog, _options, cancellation)) { IsPart = true };
 
-    internal void Commit(PageTransaction pages, Catalog catalog)
+    internal void Commit(PageTransaction pages, Catalog catalog, IReadOnlyList<byte[]>? steps = null)
     {
         catalog.Write(pages.Meta);
         pages.Prepare();
-        _options.CommitLog?.Invoke(_source.ReadPrepared(pages, BatchBytes));
+        _options.CommitLog?.Invoke(_source.ReadPrepared(pages, BatchBytes), steps ?? []);
         long writes = Math.Max(1, catalog.Writes - _changeAtBegin);
         bool isDue = Interlocked.Add(ref _writesSinceSync, writes) >= _options.SyncThreshold;
         pages.Commit(sync: _options.Durability == Durability.All || (isDue && _options.Durability == Durability.Periodic));

@@ -149,14 +149,6 @@ public sealed partial class Bucket : IDisposable
         return CatalogOf(snapshot);
     }
 
-    /// <summary>The bucket's own catalog, and then those of its collections.</summary>
-    internal List<Catalog> ReadAllCatalogs()
-    {
-        using var snapshot = _pager.OpenSnapshot();
-        var own = CatalogOf(snapshot);
-        return [own, .. own.Collections.All(snapshot)];
-    }
-
     /// <summary>Page 0 changes with every commit, so indexes that arrive by replication are picked up here.</summary>
     private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);
 

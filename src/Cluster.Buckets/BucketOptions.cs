@@ -66,8 +66,11 @@ public sealed record BucketOptions
     /// <summary>A node has one for all copies, which it opens and closes. Null: the bucket has its own.</summary>
     internal ExpiryClock? ExpiryClock { get; init; }
 
-    /// <summary>Gets the batches of each transaction before it commits. An exception rolls the transaction back.</summary>
-    internal Action<IEnumerable<ReplicationBatch>>? CommitLog { get; init; }
+    /// <summary>Gets the batches and the steps of each transaction before it commits. An exception rolls the transaction back.</summary>
+    internal Action<IEnumerable<ReplicationBatch>, IReadOnlyList<byte[]>>? CommitLog { get; init; }
+
+    /// <summary>Asked for each group of writes. Null: it keeps no <see cref="Writes.GroupSteps"/>.</summary>
+    internal Func<Writes.StepLimits?>? StepLimits { get; init; }
 
     /// <summary>Whether commits have <see cref="RewriteMarks"/>. Only the undo of a cluster reads those.</summary>
     internal bool MarksRewrites { get; init; }

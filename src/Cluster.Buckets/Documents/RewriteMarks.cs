@@ -20,6 +20,8 @@ internal readonly struct RewriteMarks(MetaPage meta)
 
     private const uint AnyCollection = 0, NoCollection = 2;
 
+    public bool AreOfItsCommit => Sequence == meta.Commit.Sequence;
+
     /// <summary>The commit that has written the marks. Later ones leave them in place.</summary>
     private ref long Sequence => ref MemoryMarshal.AsRef<long>(meta.Catalog[Offset..]);
 
@@ -55,10 +57,12 @@ internal readonly struct RewriteMarks(MetaPage meta)
         }
     }
 
+    public void Clear() => Count = 0;
+
     /// <summary>The ranges of records that the page's own commit has marked.</summary>
     public List<(long First, long Last)> Of(string? collection)
     {
-        if (Sequence != meta.Commit.Sequence) return [];
+        if (!AreOfItsCommit) return [];
         uint name = HashOf(collection);
         var ranges = Ranges.ToArray().Where(one => one.Collection == name || one.Collection == AnyCollection);
         return [.. ranges.Select(one => (one.First, one.Last))];

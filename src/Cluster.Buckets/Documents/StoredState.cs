@@ -1,3 +1,4 @@
+using Cluster.Buckets.Writes;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Documents;
@@ -8,7 +9,7 @@ internal sealed record StoredDocument(long Record, byte[] Bson)
 }
 
 /// <summary>One committed state as it is stored, with its expired documents and the counters of its dropped collections.</summary>
-internal sealed class StoredState(PageSnapshot pages) : IDisposable
+internal sealed class StoredState(IPageReader pages) : IDisposable
 {
     public Catalog Own { get; } = Catalog.Read(pages);
 
@@ -17,6 +18,12 @@ internal sealed class StoredState(PageSnapshot pages) : IDisposable
 
     /// <summary>Also the dropped ones.</summary>
     public List<Catalog> Collections => Own.Collections.AllEver(pages).FindAll(collection => !CollectionList.IsStaged(collection.Name!));
+
+    /// <summary>The bucket's own, and then those of its present collections.</summary>
+    public List<Catalog> AllCatalogs => [Own, .. Own.Collections.All(pages)];
+
+    /// <summary>The state after one more of the <see cref="GroupSteps"/>. It can be read until the committed one is disposed.</summary>
+    public StoredState After(byte[] step) => new(new StepPages(pages, step));
 
     /// <param name="collection">Null for the bucket's own documents.</param>
     public Catalog CatalogOf(string? collection) => collection is not null ? Own.Collections.Find(pages, collection)
@@ -46,7 +53,7 @@ internal sealed class StoredState(PageSnapshot pages) : IDisposable
     /// <inheritdoc cref="RewriteMarks.Of"/>
     public List<(long First, long Last)> Rewritten(string? collection) => new RewriteMarks(new MetaPage(pages.Read(0))).Of(collection);
 
-    public void Dispose() => pages.Dispose();
+    public void Dispose() => (pages as PageSnapshot)?.Dispose();
 
     private IEnumerable<StoredDocument> Run(Catalog catalog, BucketQuery query)
     {

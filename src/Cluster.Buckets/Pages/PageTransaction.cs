@@ -16,7 +16,7 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
     /// <summary>The changes before the savepoint. They stay in memory, so the WAL has only what a rollback to it drops.</summary>
     private readonly Dictionary<int, Page> _saved = [];
     private readonly MemoryTurn _memory = new(MemoryBudget.OfProcess);
-    private int _savedPageCount;
+    private int _savedPageCount = before.PageCount;
 
     public CommitId Before => before.Commit;
 
@@ -30,6 +30,9 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
 
     public IEnumerable<int> ChangedPages => _dirty.Keys.Union(pager.Wal.Uncommitted.Keys);
 
+    /// <summary>Those that have changed since the savepoint. Needs <see cref="CanSave"/>.</summary>
+    public IReadOnlyCollection<int> UnsavedPages => _dirty.Keys;
+
     public MetaPage Meta => new(PageCount == 0 ? Overwrite(PageCount++, PageType.Meta) : Write(0));
 
     public Page Read(int id, byte[]? scratch = null)
@@ -42,6 +45,10 @@ internal sealed class PageTransaction(Pager pager, BucketState before, long gene
             throw BucketException.Corrupt($"page {id} at offset {offset} of {pager.Wal.Data.Path} is damaged");
         return scratch is null ? _dirty[id] = page : page;
     }
+
+    /// <summary>The page as it was at the savepoint; null if it did not exist.</summary>
+    public Page? ReadSaved(int id) =>
+        id >= _savedPageCount ? null : _saved.TryGetValue(id, out var page) ? page : pager.Read(id, null, null);
 
     /// <summary>The page may be changed until the next call of <see cref="LimitMemory"/>.</summary>
     public Page Write(int id)

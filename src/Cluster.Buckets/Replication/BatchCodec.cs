@@ -171,7 +171,7 @@ internal sealed class BatchCodec(bool compress, bool deltas, byte[]? key, bool c
             var target = body[(length + DeltaHeaderSize)..];
             int size = traits.HasFlag(Traits.Copies) && (page.Type, old.Type) is (PageType.Overflow, PageType.Overflow)
                 ? PageDelta.WriteWithCopies(page, old, target)
-                : PageDelta.Write(page, old, target);
+                : PageDelta.Write(page.Bytes, old.Bytes, target);
             MemoryMarshal.Write(body[length..], new DeltaHeader(version, old.Sequence, (ushort)size));
             length += DeltaHeaderSize + size;
         }

@@ -80,7 +80,7 @@ internal sealed class BatchReceiver(Pager pager)
         {
             var basis = sequence != 0 && id < state.PageCount ? pager.Read(id, page.Bytes, null) : PageDelta.Zeros;
             if (basis.Sequence != sequence) throw Gap($"a delta needs page {id} of commit {sequence}", ReplicationCursor.At(state.Commit));
-            PageDelta.Apply(entry.Bytes.Span, basis.CopyTo(page));
+            PageDelta.Apply(entry.Bytes.Span, basis.CopyTo(page).Bytes);
         }
         else
         {

@@ -17,9 +17,10 @@ internal static class PageDelta
 
     public static readonly Page Zeros = new(new byte[Page.Size]);
 
-    public static int Write(Page page, Page basis, Span<byte> target)
+    /// <param name="page">Whole words, and at most <see cref="Page.Size"/> bytes.</param>
+    public static int Write(ReadOnlySpan<byte> page, ReadOnlySpan<byte> basis, Span<byte> target)
     {
-        ReadOnlySpan<long> words = MemoryMarshal.Cast<byte, long>(page.Bytes), old = MemoryMarshal.Cast<byte, long>(basis.Bytes);
+        ReadOnlySpan<long> words = MemoryMarshal.Cast<byte, long>(page), old = MemoryMarshal.Cast<byte, long>(basis);
         int length = 0;
         for (int end = 0; ;)
         {
@@ -53,28 +54,48 @@ internal static class PageDelta
         }
 
         // Copies do not overlap, and each saves more than it takes, so SizeMax holds.
-        return length + Write(page, moved, target[length..]);
+        return length + Write(page.Bytes, moved.Bytes, target[length..]);
     }
 
     /// <param name="page">Holds the basis.</param>
-    public static void Apply(ReadOnlySpan<byte> delta, Page page)
+    public static void Apply(ReadOnlySpan<byte> delta, Span<byte> page)
     {
         for (byte[]? basis = null; delta.Length >= CopySize; delta = delta[CopySize..])
         {
             var copy = MemoryMarshal.Cast<byte, ushort>(delta);
             int offset = copy[0] - CopyFlag, length = copy[1], source = copy[2];
-            if (offset < 0 || Math.Max(offset, source) + length > Page.Size) break;
-            (basis ??= [.. page.Bytes]).AsSpan(source, length).CopyTo(page.Bytes.AsSpan(offset));
+            if (offset < 0 || Math.Max(offset, source) + length > page.Length) break;
+            (basis ??= [.. page]).AsSpan(source, length).CopyTo(page[offset..]);
         }
 
         while (BinaryPrimitives.TryReadUInt32LittleEndian(delta, out uint header))
         {
             int offset = (ushort)header, length = (int)(header >> 16);
-            if (offset + length > Page.Size || RunHeaderSize + length > delta.Length) break;
-            delta.Slice(RunHeaderSize, length).CopyTo(page.Bytes.AsSpan(offset));
+            if (offset + length > page.Length || RunHeaderSize + length > delta.Length) break;
+            delta.Slice(RunHeaderSize, length).CopyTo(page[offset..]);
             delta = delta[(RunHeaderSize + length)..];
         }
 
         if (!delta.IsEmpty) throw BucketException.BadBatch("a delta exceeds its page");
+    }
+
+    /// <summary>For a page of any size: the delta of each <see cref="Page.Size"/> bytes, after its length in 2 bytes.</summary>
+    public static void Write(ReadOnlySpan<byte> page, ReadOnlySpan<byte> basis, BinaryWriter target)
+    {
+        Span<byte> delta = stackalloc byte[SizeMax];
+        for (int start = 0; start < page.Length; start += Page.Size)
+        {
+            var piece = start..Math.Min(start + Page.Size, page.Length);
+            int length = Write(page[piece], basis[piece], delta);
+            target.Write((ushort)length);
+            target.Write(delta[..length]);
+        }
+    }
+
+    /// <param name="page">Holds the basis.</param>
+    public static void Apply(BinaryReader source, Span<byte> page)
+    {
+        for (int start = 0; start < page.Length; start += Page.Size)
+            Apply(source.ReadBytes(source.ReadUInt16()), page[start..Math.Min(start + Page.Size, page.Length)]);
     }
 }

@@ -7,15 +7,17 @@ internal sealed class WriteGroup : IDisposable
 {
     private readonly Bucket _bucket;
     private readonly BucketTransaction _whole;
+    private readonly GroupSteps? _steps;
     private Catalog _catalog;
 
     public WriteGroup(Bucket bucket)
     {
         (_bucket, _whole) = (bucket, bucket.BeginTransaction());
         _catalog = _whole.Writer.Catalog;
+        if (bucket.StepLimits is { } limits) _steps = new(Pages, limits);
     }
 
-    public bool HasRoom => Pages.CanSave;
+    public bool HasRoom => Pages.CanSave && _steps?.HasRoom != false;
 
     private PageTransaction Pages => _whole.Pages;
 
@@ -28,6 +30,7 @@ internal sealed class WriteGroup : IDisposable
     /// <summary>After an exception the group must be disposed.</summary>
     public WriteOutcome Run(BucketWrite write)
     {
+        _steps?.Add(_catalog);
         Pages.Save();
         if (write.Request is not { } request) return Attempt(write);
         if (Receipts.Find(request) is { } settled) return settled;
@@ -48,7 +51,7 @@ internal sealed class WriteGroup : IDisposable
     {
         if (!Pages.HasChanges) return;
         if (_bucket is { Sequence: 0, InheritedHorizon: > 0 }) Receipts.StoreHorizon();
-        _bucket.Commit(Pages, _catalog);
+        _bucket.Commit(Pages, _catalog, _steps?.All);
     }
 
     public void Dispose() => _whole.Dispose();

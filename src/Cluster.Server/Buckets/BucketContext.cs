@@ -30,6 +30,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>False for the node's own lists of names, which no undo reads.</summary>
     public bool MarksRewrites { get; init; }
 
+    /// <summary>Whether commits have <see cref="EntrySteps"/>.</summary>
+    public Func<bool> KeepsSteps { get; init; } = () => true;
+
     /// <summary>Only for a name whose bucket was deleted.</summary>
     public Func<Task<BucketLegacy>> ReadLegacyAsync { get; init; } = () => Task.FromResult(BucketLegacy.None);
 }

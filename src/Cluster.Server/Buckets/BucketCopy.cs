@@ -14,7 +14,7 @@ namespace Cluster.Server.Buckets;
 /// This node's file of a bucket. It has only transactions that the page log has committed, so it can be discarded at any time.
 /// The methods block and take one caller at a time. <see cref="At"/> is thread-safe.
 /// </summary>
-internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<ReplicationBatch>> commit) : IDisposable
+internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<ReplicationBatch>, IReadOnlyList<byte[]>> commit) : IDisposable
 {
     private const int AttemptsMax = 3;
 
@@ -156,6 +156,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,
             MarksRewrites = context.MarksRewrites,
+            StepLimits = () => context.KeepsSteps() ? new(EntrySteps.CountMax, EntrySteps.BytesMax) : null,
             InheritedLastId = clearedIn == 0 ? null : collection => context.ReadLegacyAsync().Await().LastIds.GetValueOrDefault(collection),
             // A transaction holds half of this before it moves pages to the WAL.
             CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 64, 1 << 20, 64 << 20),

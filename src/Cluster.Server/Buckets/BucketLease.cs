@@ -54,7 +54,8 @@ internal sealed class BucketLease : IDisposable
 
     /// <summary>Returns when a quorum has the transaction.</summary>
     /// <param name="sending">Called when all pages have been read, before the first leaves this node.</param>
-    public void Commit(IEnumerable<ReplicationBatch> batches, Action sending) => Append(BucketLog.TransactionLevel, batches, sending);
+    public void Commit(IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, Action sending) =>
+        Append(BucketLog.TransactionLevel, batches, steps, sending);
 
     /// <summary>A write may have changed nothing only because the copy is stale.</summary>
     public void Confirm() => AwaitProgress(_writer.ConfirmAsync(isForWrite: true));
@@ -120,7 +121,7 @@ internal sealed class BucketLease : IDisposable
         try
         {
             long sequence = Head.Levels[BucketLog.SnapshotLevel].Last;
-            if (sequence < bucket.Sequence) sequence = Append(BucketLog.SnapshotLevel, bucket.ReadWholeBucket());
+            if (sequence < bucket.Sequence) sequence = Append(BucketLog.SnapshotLevel, bucket.ReadWholeBucket(), steps: []);
             AwaitProgress(_writer.TrimAsync(BucketLog.SnapshotLevel, sequence - 1));
             AwaitProgress(_writer.TrimAsync(BucketLog.TransactionLevel, keepsLast ? sequence - 1 : sequence));
         }
@@ -131,12 +132,12 @@ internal sealed class BucketLease : IDisposable
         }
     }
 
-    private long Append(int level, IEnumerable<ReplicationBatch> batches, Action? sending = null)
+    private long Append(int level, IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, Action? sending = null)
     {
         using var content = BucketLog.Write(batches, _context.Folder, out long last, _lifetime.Token);
         var entry = new PageLogEntry(level, level == BucketLog.TransactionLevel ? last : 1, last, content.Length, DateTimeOffset.UtcNow);
         sending?.Invoke();
-        AwaitProgress(_writer.AppendAsync(entry, content, _lifetime.Token));
+        AwaitProgress(_writer.AppendAsync(entry, content, note: null, steps, _lifetime.Token));
         return last;
     }
 

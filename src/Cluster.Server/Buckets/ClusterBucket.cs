@@ -204,11 +204,11 @@ internal sealed class ClusterBucket : IAsyncDisposable
         }
     }
 
-    private void Append(IEnumerable<ReplicationBatch> batches)
+    private void Append(IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps)
     {
         try
         {
-            _lease!.Commit(batches, sending: () => _hasAppended = true); // I1
+            _lease!.Commit(batches, steps, sending: () => _hasAppended = true); // I1
         }
         catch (PageLogException e) when (e.HadNoEffect)
         {

@@ -188,6 +188,7 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             ChangeBytes = _settings.ChangeBytes, Time = _time,
             ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock, Cache = _cache,
             MarksRewrites = name is not (Names or BucketExpiry.Names),
+            KeepsSteps = () => _self.Topology.Features.Allows(Feature.EntrySteps),
             ReadLegacyAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
                 Readers.RunAsync(() => BucketLegacy.Read(names.Get(name)), _stop.Token)).ConfigureAwait(false),
         });

@@ -23,7 +23,7 @@ internal sealed class ChangeShipper : IDisposable
     private readonly DatabaseCapture _capture;
 
     /// <summary>A checkpoint captures under SQLite's write lock, which must not be held while a quorum is awaited.</summary>
-    private readonly Queue<(PageLogEntry Entry, Spool Content, Guid[] Calls)> _captured = [];
+    private readonly Queue<CapturedSync> _captured = [];
     private long _truncatesAfter;
 
     /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No SQL has run on it yet.</param>
@@ -53,6 +53,9 @@ internal sealed class ChangeShipper : IDisposable
     /// <summary>Starts a change of the log, and blocks until it has ended.</summary>
     public required Action<Func<Task>> AwaitQuorum { get; init; }
 
+    /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
+    public required Func<bool> KeepsSteps { get; init; }
+
     public Receipts Receipts { get; } = new();
 
     /// <summary>Another sync has nothing to do unless the file changes.</summary>
@@ -71,7 +74,7 @@ internal sealed class ChangeShipper : IDisposable
             try
             {
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, CancellationToken.None));
+                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, next.Steps, CancellationToken.None));
             }
             catch (LtxException e)
             {
@@ -97,18 +100,36 @@ internal sealed class ChangeShipper : IDisposable
         while (_captured.TryDequeue(out var next)) next.Content.Dispose();
     }
 
+    /// <summary>Queues all of the change or nothing, because a capture that has failed is repeated from its start.</summary>
     private void Encode(DatabaseChange change)
     {
         var calls = Receipts.Begun();
-        long number = _log.Head.Position + _captured.Count + 1;
+        long first = _log.Head.Position + _captured.Count + 1;
         // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
-        if (number > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        if (first > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        List<CapturedSync> syncs = [];
+        try
+        {
+            foreach (var piece in KeepsSteps() ? change.Divide(EntrySteps.BytesMax, EntrySteps.CountMax) : [change])
+                syncs.Add(Encode(piece, first + syncs.Count, calls));
+        }
+        catch
+        {
+            syncs.ForEach(sync => sync.Content.Dispose());
+            throw;
+        }
+
+        syncs.ForEach(_captured.Enqueue);
+    }
+
+    private CapturedSync Encode(DatabaseChange change, long number, Guid[] calls)
+    {
         var content = new Spool(_folder.Work, CancellationToken.None);
         try
         {
             var time = TimeProvider.System.GetUtcNow();
             change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
-            _captured.Enqueue((new PageLogEntry(0, number, number, content.Bytes, time), content, calls));
+            return new(new PageLogEntry(0, number, number, content.Bytes, time), content, calls, SyncSteps.Of(change));
         }
         catch
         {
@@ -116,4 +137,6 @@ internal sealed class ChangeShipper : IDisposable
             throw;
         }
     }
+
+    private sealed record CapturedSync(PageLogEntry Entry, Spool Content, Guid[] Calls, byte[][] Steps);
 }

@@ -8,6 +8,7 @@ using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
+using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Sqlite;
@@ -100,7 +101,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         lock (_gate)
         {
             if (_stop.IsCancellationRequested) return;
-            _node = new(node, router, directory, logs, new CatalogWatch(this, host.Self, peers, logs.CreateLogger("sqlite")));
+            var watch = new CatalogWatch(this, host.Self, peers, logs.CreateLogger("sqlite"));
+            _node = new(node, router, directory, logs, watch, host.Self.Topology);
             if (_awaitsCatalogs) Watch();
             _followingRole = FollowRoleAsync(context, node);
         }
@@ -273,7 +275,10 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         var folder = Prepare(name, id, logger);
         if (id == CatalogEntry.ListedId) _listed.Add(name);
         int slot = PageLogName.SlotOf(name);
-        var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger) { Id = id };
+        var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger)
+        {
+            Id = id, KeepsSteps = () => _node.Topology.Features.Allows(Feature.EntrySteps),
+        };
         _all = [.. _all, new ClusterDatabase(context, _node.Self)];
     }
 
@@ -290,5 +295,5 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
     }
 
     private sealed record Surroundings(
-        DatabaseNode Self, ShardRouter Router, ShardDirectory Shards, ILoggerFactory Logs, CatalogWatch Watch);
+        DatabaseNode Self, ShardRouter Router, ShardDirectory Shards, ILoggerFactory Logs, CatalogWatch Watch, ITopologyView Topology);
 }

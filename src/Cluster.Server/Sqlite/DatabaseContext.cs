@@ -13,6 +13,9 @@ internal sealed record DatabaseContext(
     /// <summary>From the catalog.</summary>
     public required string Id { get; init; }
 
+    /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
+    public Func<bool> KeepsSteps { get; init; } = () => true;
+
     /// <summary>The one that has the log now.</summary>
     public ShardCell Shard => FindShard();
 

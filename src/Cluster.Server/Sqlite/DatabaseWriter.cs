@@ -40,7 +40,10 @@ internal sealed class DatabaseWriter : IDisposable
         (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
-        _shipper = new ChangeShipper(Path, checksums, lease, database.Folder) { OnProgress = ReportProgress, AwaitQuorum = AwaitQuorum };
+        _shipper = new ChangeShipper(Path, checksums, lease, database.Folder)
+        {
+            OnProgress = ReportProgress, AwaitQuorum = AwaitQuorum, KeepsSteps = database.KeepsSteps,
+        };
         try
         {
             Sql = new SqlService(database, this, new FileStates(Path, lease.Head), lifetime.Token);

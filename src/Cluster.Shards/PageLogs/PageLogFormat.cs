@@ -26,6 +26,8 @@ internal static class PageLogFormat
 
     public static byte[] NoteKey(string log, long last) => Key($"{log}/n/{last}");
 
+    public static byte[] StepsKey(string log) => Key($"{log}/steps");
+
     public static byte[] Write(PageLogHead head)
     {
         byte[] holder = head.Holder.ToByteArray(bigEndian: true);

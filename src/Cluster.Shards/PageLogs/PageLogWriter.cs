@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.PageLogs;
@@ -8,13 +9,17 @@ namespace Cluster.Shards.PageLogs;
 /// Invariants:
 ///   I1 level 0 has no gap, and no level goes beyond it;
 ///   I2 an entry becomes visible with the record that holds its last part;
-///   I3 the head accounts for every stored part, so a crash leaks none.
+///   I3 the head accounts for every stored part, so a crash leaks none;
+///   I4 the times of an entry's steps are after the record of the entry before it.
 /// </summary>
 internal sealed class PageLogWriter : IDisposable
 {
     private readonly PageLog _log;
     private readonly PageLogLease _lease;
     private readonly CancellationToken _lifetime;
+
+    /// <summary>When the last entry of level 0 had committed, as a timestamp.</summary>
+    private long _appendedAt;
 
     private PageLogWriter(PageLog log, WatchedValue stored, CancellationToken lifetime) =>
         (_log, _lease, _lifetime) = (log, new PageLogLease(log, stored, lifetime), lifetime);
@@ -51,16 +56,20 @@ internal sealed class PageLogWriter : IDisposable
 
     /// <summary>Reads the entry's bytes from <paramref name="content"/>, one part per record.</summary>
     public Task AppendAsync(PageLogEntry entry, Stream content, CancellationToken cancellation) =>
-        AppendAsync(entry, content, note: null, cancellation);
+        AppendAsync(entry, content, note: null, steps: [], cancellation);
 
     /// <param name="note">Only at level 0. It appears and is trimmed with the entry.</param>
-    internal async Task AppendAsync(PageLogEntry entry, Stream content, byte[]? note, CancellationToken cancellation)
+    /// <param name="steps">Only at level 0. They are read from the archived record, so each entry's replace those before.</param>
+    internal async Task AppendAsync(
+        PageLogEntry entry, Stream content, byte[]? note, IReadOnlyList<byte[]> steps, CancellationToken cancellation)
     {
         bool continues = entry.Level == 0
             ? entry.First == Head.Position + 1
             : entry.Last > Head.Levels[entry.Level].Last && entry.Last <= Head.Position;
         if (!continues || entry.First < 1 || entry.Last < entry.First || entry.Bytes < 1 || entry.Time < DateTimeOffset.UnixEpoch)
             throw new ArgumentException($"{entry} does not continue {_log.Name}", nameof(entry));
+        if (steps.Count > 0 && Stopwatch.GetElapsedTime(_appendedAt).TotalMicroseconds <= steps.Count) // I4
+            await Task.Delay(TimeSpan.FromMicroseconds(2 * EntrySteps.CountMax), cancellation).ConfigureAwait(false);
         byte[] buffer = new byte[Math.Min(entry.Bytes, PageLogEntry.PartBytes)];
         for (long part = 0; part < entry.Parts; part++)
         {
@@ -68,10 +77,14 @@ internal sealed class PageLogWriter : IDisposable
             await content.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
             await _lease.CommitAsync((head, changes) =>
             {
-                if (note is not null && part + 1 == entry.Parts) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
+                bool isLast = part + 1 == entry.Parts;
+                if (isLast && note is not null) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
+                if (isLast && steps.Count > 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name), EntrySteps.Write(steps)));
                 return AddPart(head, entry, part, bytes, changes);
             }).ConfigureAwait(false);
         }
+
+        if (entry.Level == 0) _appendedAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Deletes the entries of a level that end at or before a transaction, oldest first.</summary>
@@ -83,8 +96,11 @@ internal sealed class PageLogWriter : IDisposable
             var entries = await _log.ReadEntriesAsync(level, range.Start, range.End, _lifetime).ConfigureAwait(false);
             entries.RemoveAll(entry => entry.Last > through);
             if (entries.Count == 0) return;
-            await _lease.CommitAsync((head, changes) => entries.Aggregate(head, (before, entry) => DropOldest(before, entry, changes)))
-                .ConfigureAwait(false);
+            await _lease.CommitAsync((head, changes) =>
+            {
+                if (level == 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name)));
+                return entries.Aggregate(head, (before, entry) => DropOldest(before, entry, changes));
+            }).ConfigureAwait(false);
         }
     }
 

@@ -28,10 +28,56 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     /// <summary>The size of the database in pages.</summary>
     public uint Commit => Position.Pages;
 
-    public long WalBytes => (long)(Position.Frames - afterFrame) * (SqliteWalReader.FrameHeaderBytes + PageSize);
+    public long WalBytes => (long)(Position.Frames - afterFrame) * FrameBytes;
+
+    public int FrameBytes => SqliteWalReader.FrameHeaderBytes + PageSize;
+
+    /// <summary>Only a piece from <see cref="Divide"/> knows this.</summary>
+    public bool HasSeveralCommits { get; private init; }
 
     public static FileStream OpenWal(SqliteConnection connection) =>
         new(connection.FilePath + "-wal", FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+
+    /// <summary>
+    /// Divides a delta at its commits. A piece is one transaction of any size, or several within the limits. Read them in order.
+    /// </summary>
+    public List<DatabaseChange> Divide(int walBytesMax, int transactionsMax)
+    {
+        if (FullCopyReason is not null) return [this];
+        long framesMax = walBytesMax / FrameBytes;
+        List<DatabaseChange> pieces = [];
+        var start = Position with { Frames = afterFrame, Pages = knownPages };
+        var end = start;
+        int transactions = 0;
+        foreach (var commit in ReadCommits())
+        {
+            if (transactions == transactionsMax || (transactions > 0 && commit.Frames - start.Frames > framesMax)) EndPiece();
+            end = commit;
+            transactions++;
+        }
+
+        EndPiece();
+        return pieces;
+
+        void EndPiece()
+        {
+            pieces.Add(new(reader, start.Frames, start.Pages)
+            {
+                PageSize = PageSize, Position = end, FullCopyReason = null, Checksums = Checksums, HasSeveralCommits = transactions > 1,
+            });
+            start = end;
+            transactions = 0;
+        }
+    }
+
+    /// <summary>The frames as the WAL has them. <see cref="ReadPages"/> verifies them.</summary>
+    /// <param name="frames">Has <see cref="WalBytes"/>.</param>
+    public void ReadFrames(Span<byte> frames)
+    {
+        using var wal = OpenWal(reader);
+        wal.Position = SqliteWalReader.OffsetAfter(afterFrame, PageSize);
+        wal.ReadExactly(frames);
+    }
 
     /// <summary>In ascending order, without the lock page. The pages count only if this method returns.</summary>
     /// <exception cref="InvalidDataException">The WAL does not hold the frames that SQLite published.</exception>
@@ -95,4 +141,23 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     }
 
     private static InvalidDataException Overwritten(FileStream wal) => new($"{wal.Name} was overwritten or truncated");
+
+    /// <summary>Reads only the frames' headers. The last commit is the one that the wal-index has published.</summary>
+    private IEnumerable<CapturePosition> ReadCommits()
+    {
+        if (afterFrame + 1 < Position.Frames)
+        {
+            using var wal = OpenWal(reader);
+            byte[] header = new byte[SqliteWalReader.FrameHeaderBytes];
+            for (uint frames = afterFrame + 1; frames < Position.Frames; frames++)
+            {
+                long offset = SqliteWalReader.OffsetAfter(frames - 1, PageSize);
+                if (RandomAccess.Read(wal.SafeFileHandle, header, offset) < header.Length) throw Overwritten(wal);
+                var frame = new SqliteWalFrame(header);
+                if (frame.Commit != 0) yield return Position with { Frames = frames, Checksum = frame.Checksum, Pages = frame.Commit };
+            }
+        }
+
+        yield return Position;
+    }
 }

@@ -14,6 +14,9 @@ internal readonly ref struct SqliteWalFrame(ReadOnlySpan<byte> bytes)
     /// <summary>The size of the database in pages if this frame ends a transaction, otherwise 0.</summary>
     public uint Commit => ReadUInt32BigEndian(_bytes[4..]);
 
+    /// <summary>The running checksum up to this frame.</summary>
+    public ulong Checksum => ReadUInt64BigEndian(_bytes[16..]);
+
     public ReadOnlySpan<byte> Page => _bytes[SqliteWalReader.FrameHeaderBytes..];
 }
 

@@ -15,4 +15,7 @@ internal enum Feature
 
     /// <summary>An archiver asks those of the other nodes to archive the time of their idle shards.</summary>
     ArchiveTimeRequests = 1140,
+
+    /// <summary>A page log keeps the single transactions of an entry for an undo. An older node would never delete them.</summary>
+    EntrySteps = 1150,
 }

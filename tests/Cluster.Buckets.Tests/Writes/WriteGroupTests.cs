@@ -133,7 +133,7 @@ public class WriteGroupTests : BucketTest
     private BucketOptions Logged(Bucket replica, Action<byte[]> seen) => Manual with
     {
         Time = _clock, DeltaBatches = true, CompressBatches = true, DeltaCopies = true,
-        CommitLog = batches =>
+        CommitLog = (batches, _) =>
         {
             foreach (var batch in batches)
             {

@@ -46,6 +46,19 @@ public sealed class ArchivedNode : IAsyncLifetime
         return new(code, items, string.Join('\n', verb.Output.Concat(verb.Errors)));
     }
 
+    /// <summary>The commits of a bucket that the archive has, oldest first.</summary>
+    internal async Task<List<(long Time, long Record, string Text)>> FindCommitsAsync(string bucket, string since)
+    {
+        string[] words = ["archive", "find", "--bucket", bucket, "--since", since, "--from", _folder.Path, "--json"];
+        using var verb = NodeProcess.Start(_log, words);
+        if (await verb.ExitCodeAsync() != 0) return [];
+        return
+        [
+            .. from commit in JsonElement.Parse(string.Concat(verb.Output)).GetProperty("commits").EnumerateArray()
+            select (commit.GetProperty("time").GetInt64(), commit.GetProperty("lsn").GetInt64(), $"{commit.GetProperty("text")}"),
+        ];
+    }
+
     /// <summary>Holds the verb when it has sent that text so often, and then kills it or lets it go on.</summary>
     /// <param name="meanwhile">Null to kill it.</param>
     internal async Task<string> InterruptAsync(string[] words, int port, string text, int times, Func<Task>? meanwhile = null)

@@ -36,6 +36,28 @@ public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<Arc
         Assert.All(["restored", "reverted", "removed", "unique index"], word => Assert.Contains(word, dry.Text));
     }
 
+    /// <summary>Each write inserts or deletes one document, so the undo of one deletion must bring back exactly one.</summary>
+    [Fact]
+    public async Task An_undo_takes_back_one_write_of_a_shared_commit_and_keeps_the_others()
+    {
+        const int Writes = 200;
+        var shelf = Open("shared", "Items");
+        await shelf.RunAsync([.. Enumerable.Range(0, Writes).Select(id => Put(id, "v: 1"))]);
+        string since = Now();
+        await Task.WhenAll(Enumerable.Range(0, Writes).Select(id => shelf.RunAsync(id % 2 == 0 ? Delete(id) : Put(Writes + id, "v: 1"))));
+        var before = await shelf.ReadAsync();
+        List<(long Time, long Record, string Text)> commits = [];
+        await Poll.UntilAsync("each write has a line", async () =>
+            (commits = await node.FindCommitsAsync("shared", since)).Count == Writes ? null : $"{commits.Count} lines", Poll.ByProcess);
+
+        var inner = commits.GroupBy(commit => commit.Record).SelectMany(record => record.Skip(1).SkipLast(1));
+        string time = $"{inner.First(commit => commit.Text.Contains("deleted", StringComparison.Ordinal)).Time}";
+        (await node.RunAsync("undo", "--since", time, "--until", time, "--bucket", "shared")).Is(0);
+        var after = await shelf.ReadAsync();
+        Assert.Empty(before.Keys.Except(after.Keys));
+        Assert.InRange(Assert.Single(after.Keys.Except(before.Keys)), 0, Writes - 1);
+    }
+
     [Fact]
     public async Task An_undo_keeps_writes_that_the_bucket_has_forgotten_and_takes_back_indexes_and_expiry()
     {

@@ -42,6 +42,25 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Transactions_that_share_a_sync_leave_steps_which_go_with_the_entries()
+    {
+        await using (var node = new TestDatabase(Log))
+        {
+            var writer = await node.TakeOverAsync();
+            Run(writer.Path, Table, LargeInsert, "INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(2)", "INSERT INTO t VALUES(3)");
+            Assert.Equal("6", await node.QueryReplicaAsync(await writer.SyncAsync(), Count));
+        }
+
+        var head = await Log.ReadHeadAsync(default);
+        Assert.NotEmpty(EntrySteps.Read(await StepsAsync()));
+        using var next = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), head.Generation, default);
+        await next!.TrimAsync(level: 0, through: 1);
+        Assert.Null(await StepsAsync());
+
+        async Task<byte[]?> StepsAsync() => (await Log.Keys.GetAsync([PageLogFormat.StepsKey(Log.Name)], local: false))[0];
+    }
+
+    [Fact]
     public async Task A_leadership_transfer_and_a_shutdown_lose_no_unacknowledged_transaction()
     {
         await using var first = new TestDatabase(Log, reachesOthers: true);

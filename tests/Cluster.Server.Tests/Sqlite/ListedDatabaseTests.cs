@@ -67,7 +67,7 @@ public sealed class ListedDatabaseTests : IDisposable
 
         // An older node writes to a listed database without an entry.
         using (var older = await PageLogWriter.TryAcquireAsync(log, Guid.NewGuid(), 0, default))
-            await older!.AppendAsync(new(0, 1, 1, 3, DateTimeOffset.UnixEpoch), new MemoryStream([1, 2, 3]), null, default);
+            await older!.AppendAsync(new(0, 1, 1, 3, DateTimeOffset.UnixEpoch), new MemoryStream([1, 2, 3]), default);
         await catalog.AddListedAsync("app", log, default);
         var entry = (await catalog.ReadAsync(local: false, default)).Databases["app"];
         Assert.Equal((new CatalogEntry("", IsDeleted: false), 1), (entry, (await log.ReadHeadAsync(default)).Position));

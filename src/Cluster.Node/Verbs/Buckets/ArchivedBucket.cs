@@ -12,11 +12,12 @@ internal sealed class ArchivedBucket : IDisposable
     public static readonly BucketOptions AsFile = new() { Durability = Durability.Manual };
 
     /// <summary>As a node's copy: it is never synced, its mapping is never inferred, and it takes writes.</summary>
-    public static readonly BucketOptions AsCopy = AsFile with { CommitLog = static _ => { }, CacheBytes = 8 << 20 };
+    public static readonly BucketOptions AsCopy = AsFile with { CommitLog = static (_, _) => { }, CacheBytes = 8 << 20 };
 
-    private ArchivedBucket(ArchivedKeys keys, PageLogHead head, BucketOptions options)
+    private ArchivedBucket(ArchivedKeys keys, PageLog log, PageLogHead head, BucketOptions options)
     {
         Keys = keys;
+        Log = log;
         Head = head;
         Bucket = Bucket.Open(Path.Combine(keys.Folder, "restored.bucket"), options);
     }
@@ -25,6 +26,8 @@ internal sealed class ArchivedBucket : IDisposable
     public Bucket Bucket { get; }
 
     public ArchivedKeys Keys { get; }
+
+    public PageLog Log { get; }
 
     public PageLogHead Head { get; }
 
@@ -38,7 +41,7 @@ internal sealed class ArchivedBucket : IDisposable
         try
         {
             var log = new PageLog(keys, BucketLog.NameOf(name));
-            archived = new ArchivedBucket(keys, await log.ReadHeadAsync(cancellation).ConfigureAwait(false), options);
+            archived = new ArchivedBucket(keys, log, await log.ReadHeadAsync(cancellation).ConfigureAwait(false), options);
             var entries = archived.Exists ? await EntriesOfAsync(log, cancellation).ConfigureAwait(false) : [];
             foreach (byte[] batch in BucketLog.Read(log, entries, cancellation)) archived.Bucket.ApplyReplicationBatch(batch);
             return archived;

@@ -19,7 +19,10 @@ internal static class BucketUndo
             await live.CheckAsync(cancellation);
             using var before = await ArchivedBucket.ReadAsync(job.Before, named.Bucket, ArchivedBucket.AsCopy, cancellation);
             using var present = await ArchivedBucket.ReadAsync(job.Present, named.Bucket, ArchivedBucket.AsCopy, cancellation);
-            using var past = before.Bucket.OpenState();
+            using var replayed = new ReplayedBucket(before.Bucket, named.Bucket);
+            using (var entries = await ArchivedEntries.OpenAsync(job.Before, before.Log, before.Keys.Folder, cancellation))
+                await entries.AdvanceAsync(replayed, job.Before, job.Present, cancellation);
+            var past = replayed.State;
             using var scratch = Bucket.CreateScratchFile(present.Keys.Folder);
             var mistakes = await FindMistakesAsync(job, named, past, present, scratch, cancellation);
 
@@ -41,9 +44,13 @@ internal static class BucketUndo
         UndoJob job, NamedData.Documents named, StoredState past, ArchivedBucket present, Stream scratch, CancellationToken cancellation)
     {
         using var after = await ArchivedBucket.ReadAsync(job.After, named.Bucket, ArchivedBucket.AsCopy, cancellation);
+        using var history = new ReplayedBucket(after.Bucket, named.Bucket);
+        using var entries = await ArchivedEntries.OpenAsync(job.After, after.Log, after.Keys.Folder, cancellation);
+        await entries.AdvanceAsync(history, job.After, job.Present, cancellation);
         List<CollectionMistake> mistakes;
-        using (StoredState left = after.Bucket.OpenState(), now = present.Bucket.OpenState())
+        using (var now = present.Bucket.OpenState())
         {
+            var left = history.State;
             StoredState[] all = [past, left, now];
             if (all.Any(state => state.HasOwn) && all.Any(state => state.Own.Collections.IsPublished))
             {
@@ -55,8 +62,10 @@ internal static class BucketUndo
             mistakes.RemoveAll(mistake => mistake.IsEmpty);
         }
 
-        using var later = new LaterTransactions(named.Bucket, after, mistakes);
-        if (mistakes.Count > 0) await later.ReplayAsync(job, present, cancellation);
+        if (mistakes.Count == 0) return mistakes;
+        history.Watcher = (previous, next, time) => mistakes.ForEach(mistake => mistake.NoteLater(previous, next, time));
+        await entries.AdvanceAsync(history, job.Present, job.Present, cancellation);
+        if (history.WasDeleted) mistakes.ForEach(mistake => mistake.IsDroppedLater = true);
         return mistakes;
     }
 

@@ -1,7 +1,7 @@
-using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Buckets;
 using Cluster.Buckets.Documents;
+using Cluster.Node.Verbs.Buckets;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Buckets;
 using Cluster.Shards.PageLogs;
@@ -11,11 +11,8 @@ namespace Cluster.Node.Verbs.Finding;
 /// <summary>`--bucket`: its commits, the drops of its collections, and its deletion. The catalogs count what changed.</summary>
 internal sealed class DocumentFinder(NamedData.Documents named, EarlierState earlier) : PageLogFinder("bucket", named.Bucket, earlier)
 {
-    /// <summary>With a commit log, a bucket is a copy that needs no sync. This one takes no writes of its own.</summary>
-    private static readonly BucketOptions CopyOptions =
-        new() { Durability = Durability.Manual, CommitLog = static _ => throw new InvalidOperationException("the copy is read-only") };
-
-    private Bucket? _copy;
+    private Bucket? _file;
+    private ReplayedBucket? _copy;
 
     /// <summary>By the collection's name. The bucket's own documents have the empty name.</summary>
     private Dictionary<string, Catalog> _catalogs = [];
@@ -36,25 +33,37 @@ internal sealed class DocumentFinder(NamedData.Documents named, EarlierState ear
 
     protected override async Task OpenCopyAsync(string folder, PageLog? log, CancellationToken cancellation)
     {
-        _copy = Bucket.Open(Path.Combine(folder, "copy.bucket"), CopyOptions);
+        _file = Bucket.Open(Path.Combine(folder, "copy.bucket"), ArchivedBucket.AsCopy);
         if (log is not null)
         {
             var snapshots = await log.ListAsync(BucketLog.SnapshotLevel, 0, cancellation).ConfigureAwait(false);
             long covered = snapshots is [.., var last] ? last.Last : 0;
             var later = await log.ListAsync(BucketLog.TransactionLevel, covered, cancellation).ConfigureAwait(false);
             foreach (byte[] batch in BucketLog.Read(log, [.. snapshots.TakeLast(1), .. later], cancellation))
-                _copy.ApplyReplicationBatch(batch);
+                _file.ApplyReplicationBatch(batch);
         }
 
+        _copy = new(_file, named.Bucket);
         _catalogs = ReadCatalogs();
     }
 
-    protected override void CloseCopy() => _copy?.Dispose();
-
-    protected override void Apply(ArchivedChange change, PageLogEntry entry, Stream content)
+    protected override void CloseCopy()
     {
-        using var reader = new BinaryReader(content, Encoding.UTF8, leaveOpen: true);
-        while (content.Position < entry.Bytes) _copy!.ApplyReplicationBatch(reader.ReadBytes(reader.ReadInt32()));
+        using (_file) _copy?.Dispose();
+        _copy = null;
+    }
+
+    protected override void Apply(ArchivedEntry entry, ArchivedChange[] transactions)
+    {
+        foreach (var (index, change) in transactions.Index())
+        {
+            _copy!.Apply(entry, index, count: 1);
+            Note(change);
+        }
+    }
+
+    private void Note(ArchivedChange change)
+    {
         var before = _catalogs;
         _catalogs = ReadCatalogs();
         List<string> parts = [];
@@ -93,6 +102,6 @@ internal sealed class DocumentFinder(NamedData.Documents named, EarlierState ear
         return Wording.Tally("document", deleted, updated, inserted) ?? indexes;
     }
 
-    private Dictionary<string, Catalog> ReadCatalogs() => _copy!.ReadAllCatalogs()
+    private Dictionary<string, Catalog> ReadCatalogs() => _copy!.State.AllCatalogs
         .Where(catalog => named.Collection is null || catalog.Name == named.Collection).ToDictionary(catalog => catalog.Name ?? "");
 }

@@ -3,6 +3,7 @@ using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
+using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
 using Cluster.Shards.PageLogs;
 
@@ -17,15 +18,16 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
     private readonly string _log = $"{kind}/{name}";
     private readonly byte[] _partPrefix = PageLogFormat.PartKey($"{kind}/{name}", 0, 0, 0)[..^"0/0".Length];
     private readonly byte[] _entryPrefix = PageLogFormat.EntryKey($"{kind}/{name}", 0, 0)[..^"0".Length];
+    private readonly byte[] _stepsKey = PageLogFormat.StepsKey($"{kind}/{name}");
     private ScratchFolder? _folder;
 
-    /// <summary>The parts of the transaction that is being stored.</summary>
+    /// <summary>The parts of the entry that is being stored.</summary>
     private FileStream? _parts;
 
     private bool _isCurrent;
 
     public override Func<ReadOnlySpan<byte>, bool> Keys =>
-        key => key.StartsWith(_partPrefix) || key.StartsWith(_entryPrefix) || key.SequenceEqual(DeletionKey);
+        key => key.StartsWith(_partPrefix) || key.StartsWith(_entryPrefix) || key.SequenceEqual(_stepsKey) || key.SequenceEqual(DeletionKey);
 
     /// <summary>The key whose values show a deletion of the whole file.</summary>
     protected abstract byte[] DeletionKey { get; }
@@ -36,12 +38,14 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
     {
         if (change.Operations is not { } operations) return;
         _isCurrent &= earlier.Continues(change);
+        List<byte[]> steps = [];
         foreach (var (key, _, value) in operations)
         {
             if (value is null) continue;
             if (key.AsSpan().SequenceEqual(DeletionKey)) await TakeDeletionAsync(change, value, cancellation).ConfigureAwait(false);
             else if (key.AsSpan().StartsWith(_partPrefix)) await TakePartAsync(change, key, value, cancellation).ConfigureAwait(false);
-            else TakeEntry(change, PageLogFormat.ReadEntry(0, value));
+            else if (key.AsSpan().SequenceEqual(_stepsKey)) steps = EntrySteps.Read(value);
+            else TakeEntry(change, PageLogFormat.ReadEntry(0, value), steps);
         }
     }
 
@@ -61,8 +65,9 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
 
     protected abstract void CloseCopy();
 
-    /// <summary>Applies a transaction to the copy, and adds the line for it.</summary>
-    protected abstract void Apply(ArchivedChange change, PageLogEntry entry, Stream content);
+    /// <summary>Applies an entry to the copy, and adds a line for each of its transactions.</summary>
+    /// <param name="transactions">The entry's record, with the time of each.</param>
+    protected abstract void Apply(ArchivedEntry entry, ArchivedChange[] transactions);
 
     /// <summary>The log is cleared, so its next transaction belongs to a new file.</summary>
     protected void Forget() => _isCurrent = false;
@@ -94,11 +99,11 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
         _parts.Write(value);
     }
 
-    /// <summary>An entry's descriptor follows its last part in the same record.</summary>
-    private void TakeEntry(ArchivedChange change, PageLogEntry entry)
+    /// <summary>An entry's descriptor follows its steps and its last part in the same record.</summary>
+    private void TakeEntry(ArchivedChange change, PageLogEntry entry, List<byte[]> steps)
     {
         _parts!.SetLength(entry.Bytes);
-        _parts.Position = 0;
-        Apply(change, entry, _parts);
+        var times = Enumerable.Range(0, steps.Count + 1).Select(transaction => EntrySteps.TimeOf(transaction, steps.Count, change.Time));
+        Apply(new(entry, _parts, steps), [.. times.Select(time => change with { Time = time })]);
     }
 }

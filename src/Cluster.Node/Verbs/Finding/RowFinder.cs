@@ -43,9 +43,14 @@ internal sealed class RowFinder(NamedData.Rows named, EarlierState earlier) : Pa
 
     protected override void CloseCopy() => _copy?.Dispose();
 
-    protected override void Apply(ArchivedChange change, PageLogEntry entry, Stream content)
+    protected override void Apply(ArchivedEntry entry, ArchivedChange[] transactions)
     {
-        _copy!.Apply(content);
+        foreach (var (ltx, change) in SyncSteps.Split(entry.Content, entry.Steps).Zip(transactions)) Apply(ltx, change);
+    }
+
+    private void Apply(Stream ltx, ArchivedChange change)
+    {
+        _copy!.Apply(ltx);
         var changes = _tables!.Compare();
         if (changes.Count == 0) return;
         bool hasDrop = changes.Exists(table => table.IsDrop);

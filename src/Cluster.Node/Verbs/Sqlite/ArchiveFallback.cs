@@ -57,7 +57,7 @@ internal sealed class ArchiveFallback
         async Task<int> RestoreFromAsync(OpenArchive archive, CancellationToken token)
         {
             var moment = new ArchivedMoment(archive, request, parsed.InvocationConfiguration.Error);
-            plan = (await ArchivedDatabase.RestoreAsync(moment, name, path, token).ConfigureAwait(false)).Plan;
+            plan = await ArchivedDatabase.RestoreAsync(moment, name, path, token).ConfigureAwait(false);
             return ExitCode.Ok;
         }
     }

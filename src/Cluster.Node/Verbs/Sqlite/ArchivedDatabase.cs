@@ -5,23 +5,34 @@ using Cluster.Sqlite;
 
 namespace Cluster.Node.Verbs.Sqlite;
 
-/// <summary>A database of the cluster that was restored from the archive into a file.</summary>
-/// <param name="Head">Of its page log at that moment.</param>
-internal sealed record ArchivedDatabase(PageLogHead Head, SqliteRestorePlan Plan)
+/// <summary>The log of a database of the cluster at a past moment, in a temporary folder.</summary>
+internal sealed class ArchivedDatabase(ArchivedMoment moment, string name, ArchivedKeys keys) : IDisposable
 {
+    public PageLog Log { get; } = new(keys, LogOf(name));
+
     public static string LogOf(string name) => $"sqlite/{name}";
 
-    /// <summary>Restores the database's log to a temporary folder, and the database from that.</summary>
-    /// <exception cref="NodeRefusedException">The cluster had no such database.</exception>
-    public static async Task<ArchivedDatabase> RestoreAsync(ArchivedMoment moment, string name, string path, CancellationToken cancellation)
+    public static async Task<ArchivedDatabase> ReadAsync(ArchivedMoment moment, string name, CancellationToken cancellation) =>
+        new(moment, name, await ArchivedKeys.ReadAsync(moment, ArchivedKeys.OfPageLog(LogOf(name)), cancellation).ConfigureAwait(false));
+
+    /// <inheritdoc cref="RestoreAsync(string, CancellationToken)"/>
+    public static async Task<SqliteRestorePlan> RestoreAsync(
+        ArchivedMoment moment, string name, string path, CancellationToken cancellation)
     {
-        using var keys = await ArchivedKeys.ReadAsync(moment, ArchivedKeys.OfPageLog(LogOf(name)), cancellation).ConfigureAwait(false);
-        var log = new PageLog(keys, LogOf(name));
-        var head = await log.ReadHeadAsync(cancellation).ConfigureAwait(false);
+        using var archived = await ReadAsync(moment, name, cancellation).ConfigureAwait(false);
+        return await archived.RestoreAsync(path, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Writes the database to a file.</summary>
+    /// <exception cref="NodeRefusedException">The cluster had no such database.</exception>
+    public async Task<SqliteRestorePlan> RestoreAsync(string path, CancellationToken cancellation)
+    {
+        var head = await Log.ReadHeadAsync(cancellation).ConfigureAwait(false);
         if (head.Position == 0)
             throw new NodeRefusedException($"the archive has no database {name} at {moment.Request}; nothing was changed");
         var options = new SqliteRestoreOptions { Warning = text => moment.Errors.WriteLine($"cluster: warning: {text}") };
-        var plan = await SqliteRestore.RestoreAsync(new PageLogStore(log), path, options, cancellation).ConfigureAwait(false);
-        return new(head, plan!);
+        return (await SqliteRestore.RestoreAsync(new PageLogStore(Log), path, options, cancellation).ConfigureAwait(false))!;
     }
+
+    public void Dispose() => keys.Dispose();
 }

@@ -2,8 +2,8 @@ namespace Cluster.Node.Verbs.Sqlite.Rows;
 
 /// <summary>
 /// Finds which rows of a mistake were written after it, whatever their values are now, and marks the rows and parents that were deleted
-/// as lost. After each sync it compares those that the sync's pages may hold. It cannot see a write that leaves a row's values and rowid
-/// as they are, or writes that cancel out within one sync.
+/// as lost. After each transaction it compares those that its pages may hold. It cannot see a write that leaves a row's values and rowid
+/// as they are, or writes that cancel out within one transaction.
 /// </summary>
 internal sealed class LaterWrites
 {
@@ -30,7 +30,7 @@ internal sealed class LaterWrites
     }
 
     /// <param name="watched">Chooses the rows of a table.</param>
-    /// <param name="state">Before the first sync that it is told of.</param>
+    /// <param name="state">Before the first transaction that it is told of.</param>
     public LaterWrites(IEnumerable<TableChanges> mistake, Func<TableChanges, IEnumerable<RowChange>> watched, LocalDatabase state)
     {
         state.Run("BEGIN");
@@ -52,11 +52,11 @@ internal sealed class LaterWrites
     /// <summary>Whether the table was dropped, renamed or altered after the mistake. An added column does not count.</summary>
     public bool WasDropped(TableChanges table) => _dropped.Contains(table);
 
-    /// <summary>For a sync that keeps the schema. The result must get the sync's pages. Null if they do not matter.</summary>
-    public TouchedKeys? BeginSync() => _open.Count > 0 ? new(_keyLengths) : null;
+    /// <summary>For a transaction that keeps the schema. The result must get its pages. Null if they do not matter.</summary>
+    public TouchedKeys? BeginTransaction() => _open.Count > 0 ? new(_keyLengths) : null;
 
     /// <param name="hasUtf8">In another encoding, the hash of a text differs.</param>
-    public void EndSync(TouchedKeys touched, LocalDatabase state, bool hasUtf8)
+    public void EndTransaction(TouchedKeys touched, LocalDatabase state, bool hasUtf8)
     {
         HashSet<Watched> suspects = [.. _largeKeys];
         if (touched.MayHaveOverwritten) suspects.UnionWith(_largeRows);
@@ -75,7 +75,7 @@ internal sealed class LaterWrites
         }
     }
 
-    /// <summary>After a sync that has changed the schema.</summary>
+    /// <summary>After a transaction that has changed the schema.</summary>
     public void CheckAll(LocalDatabase state)
     {
         state.Run("BEGIN");
@@ -133,7 +133,7 @@ internal sealed class LaterWrites
         if (found?.Rowid is { } rowid) Index(_byRowid, rowid, row);
     }
 
-    /// <param name="old">The table as it was before the sync.</param>
+    /// <param name="old">The table as it was before the transaction.</param>
     private void Check(Watched row, Table old, LocalDatabase state)
     {
         var current = row.Table.Current!;

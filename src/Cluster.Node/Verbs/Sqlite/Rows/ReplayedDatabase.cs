@@ -1,12 +1,14 @@
 using System.Buffers.Binary;
+using Cluster.Node.Verbs.Recovery;
+using Cluster.Server.Sqlite;
 using Cluster.Sqlite.Formats;
 using Cluster.Storage.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Sqlite.Rows;
 
-/// <summary>A file that goes through the states of a database, sync by sync. It notes what two states alone cannot show.</summary>
-internal sealed class ReplayedDatabase : IDisposable
+/// <summary>A file that goes through the transactions of a database. It notes what two states alone cannot show.</summary>
+internal sealed class ReplayedDatabase : IReplay, IDisposable
 {
     /// <summary>Offsets in SQLite's file header.</summary>
     private const int FormatVersions = 18, ChangeCounter = 24, FirstTrunk = 32, SchemaCookie = 40, TextEncoding = 56;
@@ -17,23 +19,29 @@ internal sealed class ReplayedDatabase : IDisposable
     private readonly SafeFileHandle _file;
     private readonly HashSet<string> _renumbered = [];
     private readonly Dictionary<string, long> _sequences = [];
-    private uint _syncs;
+    private uint _changes;
 
-    /// <param name="start">A database file that is not open.</param>
-    public ReplayedDatabase(string start, string path)
+    /// <param name="path">A database file that is not open.</param>
+    public ReplayedDatabase(string path)
     {
         _path = path;
-        File.Copy(start, path);
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         MarkChanged();
         State = new(path, isShared: true);
     }
 
-    /// <summary>Valid until the next sync.</summary>
+    /// <summary>Valid until the next transaction.</summary>
     public LocalDatabase State { get; private set; }
 
-    /// <summary>If set, it is told of each further sync.</summary>
+    /// <summary>If set, it is told of each further transaction.</summary>
     public LaterWrites? Watcher { get; set; }
+
+    /// <param name="start">A database file that is not open.</param>
+    public static ReplayedDatabase CopyOf(string start, string path)
+    {
+        File.Copy(start, path);
+        return new(path);
+    }
 
     /// <summary>Whether VACUUM or a copy of the table has given its rows other rowids.</summary>
     public bool WasRenumbered(Table table) => _renumbered.Contains(Table.Fold(table.Name));
@@ -45,26 +53,10 @@ internal sealed class ReplayedDatabase : IDisposable
         return _sequences.GetValueOrDefault(Table.Fold(table.Name));
     }
 
-    /// <summary>The database was deleted.</summary>
     public void Clear() => ChangeSchema(() => RandomAccess.SetLength(_file, 0));
 
-    /// <param name="sync">An LTX file, at any position.</param>
-    public void Apply(Stream sync)
-    {
-        var (header, cookie) = Peek(sync);
-        bool keepsPages = header.Commit * (long)header.PageSize >= RandomAccess.GetLength(_file);
-        if (!keepsPages || (cookie is not null && cookie != ReadHeader(SchemaCookie)) || RandomAccess.GetLength(_file) == 0)
-        {
-            ChangeSchema(() => Write(sync, touched: null));
-            return;
-        }
-
-        var touched = Watcher?.BeginSync();
-        Write(sync, touched);
-        if (touched is null) return;
-        touched.NoteFreed(ReadHeader(FirstTrunk), number => ReadPage(number, new byte[header.PageSize]));
-        Watcher!.EndSync(touched, State, ReadHeader(TextEncoding) == Utf8);
-    }
+    public void Apply(ArchivedEntry entry, int first, int count) =>
+        SyncSteps.Split(entry.Content, entry.Steps).GetRange(first, count).ForEach(Apply);
 
     public void Dispose()
     {
@@ -72,18 +64,36 @@ internal sealed class ReplayedDatabase : IDisposable
         _file.Dispose();
     }
 
-    private static LtxDecoder Decode(Stream sync)
+    private static LtxDecoder Decode(Stream ltx)
     {
-        sync.Position = 0;
-        return new(sync);
+        ltx.Position = 0;
+        return new(ltx);
     }
 
-    /// <summary>The cookie is null if the sync lacks the first page.</summary>
-    private static (LtxHeader Header, uint? Cookie) Peek(Stream sync)
+    /// <summary>The cookie is null if the transaction lacks the first page.</summary>
+    private static (LtxHeader Header, uint? Cookie) Peek(Stream ltx)
     {
-        using var pages = Decode(sync);
+        using var pages = Decode(ltx);
         bool hasFirst = pages.MoveNext() && pages.PageNumber == 1;
         return (pages.Header, hasFirst ? BinaryPrimitives.ReadUInt32BigEndian(pages.Page[SchemaCookie..]) : null);
+    }
+
+    /// <param name="ltx">The LTX file of one transaction, at any position.</param>
+    private void Apply(Stream ltx)
+    {
+        var (header, cookie) = Peek(ltx);
+        bool keepsPages = header.Commit * (long)header.PageSize >= RandomAccess.GetLength(_file);
+        if (!keepsPages || (cookie is not null && cookie != ReadHeader(SchemaCookie)) || RandomAccess.GetLength(_file) == 0)
+        {
+            ChangeSchema(() => Write(ltx, touched: null));
+            return;
+        }
+
+        var touched = Watcher?.BeginTransaction();
+        Write(ltx, touched);
+        if (touched is null) return;
+        touched.NoteFreed(ReadHeader(FirstTrunk), number => ReadPage(number, new byte[header.PageSize]));
+        Watcher!.EndTransaction(touched, State, ReadHeader(TextEncoding) == Utf8);
     }
 
     /// <summary>A page beyond the end of the file is all zeros.</summary>
@@ -94,9 +104,9 @@ internal sealed class ReplayedDatabase : IDisposable
         return page;
     }
 
-    private void Write(Stream sync, TouchedKeys? touched)
+    private void Write(Stream ltx, TouchedKeys? touched)
     {
-        using var pages = Decode(sync);
+        using var pages = Decode(ltx);
         int size = pages.Header.PageSize;
         long end = RandomAccess.GetLength(_file);
         byte[] old = new byte[size];
@@ -157,7 +167,7 @@ internal sealed class ReplayedDatabase : IDisposable
     private void MarkChanged()
     {
         Span<byte> counter = stackalloc byte[sizeof(uint)];
-        BinaryPrimitives.WriteUInt32BigEndian(counter, ++_syncs);
+        BinaryPrimitives.WriteUInt32BigEndian(counter, ++_changes);
         RandomAccess.Write(_file, [1, 1], FormatVersions);
         RandomAccess.Write(_file, counter, ChangeCounter);
     }

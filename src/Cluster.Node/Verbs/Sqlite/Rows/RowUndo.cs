@@ -4,7 +4,7 @@ using Cluster.Node.Verbs.Recovery;
 namespace Cluster.Node.Verbs.Sqlite.Rows;
 
 /// <summary>`archive undo --sqlite NAME`: takes back what a span has done to rows (docs/design/row-recovery.md).</summary>
-/// <param name="copy">Of the running database, from after the last sync that <paramref name="later"/> has seen.</param>
+/// <param name="copy">Of the running database, from after the last transaction that <paramref name="later"/> has seen.</param>
 internal sealed class RowUndo(
     UndoJob job, TableChoice chosen, RowMistake mistake, LaterWrites later, ReplayedDatabase history, LocalDatabase past,
     LocalDatabase copy)
@@ -21,11 +21,11 @@ internal sealed class RowUndo(
         using var scratch = ScratchFolder.Create(job.Before.Scratch ?? Path.GetTempPath());
         string folder = Directory.CreateDirectory(scratch.Content).FullName;
         string pastPath = Path.Combine(folder, "past.db");
-        var archived = await ArchivedDatabase.RestoreAsync(job.Before, named.Database, pastPath, cancellation).ConfigureAwait(false);
-        using var history = new ReplayedDatabase(pastPath, Path.Combine(folder, "history.db"));
-        using var syncs = new ArchivedSyncs(job.Before, named.Database, archived.Head, history, folder);
+        using var entries = await RestorePastAsync(job, named.Database, pastPath, cancellation).ConfigureAwait(false);
+        using var span = entries.Fork();
+        using var history = ReplayedDatabase.CopyOf(pastPath, Path.Combine(folder, "history.db"));
 
-        await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
+        await entries.AdvanceAsync(history, job.After, job.Present, cancellation).ConfigureAwait(false);
         var chosen = new TableChoice(named.Tables);
         RowMistake mistake;
         using (var start = new LocalDatabase(pastPath))
@@ -34,11 +34,11 @@ internal sealed class RowUndo(
             mistake = new(start, history.State, cancellation);
         }
 
-        await MarkLostInSpanAsync(job, named.Database, archived, pastPath, mistake, cancellation).ConfigureAwait(false);
+        await MarkLostInSpanAsync(job, span, pastPath, mistake, cancellation).ConfigureAwait(false);
         using var past = new LocalDatabase(pastPath);
         var later = new LaterWrites(mistake.Changes, history.State);
         history.Watcher = later;
-        await syncs.AdvanceAsync(job.Present, cancellation).ConfigureAwait(false);
+        await entries.AdvanceAsync(history, job.Present, job.Present, cancellation).ConfigureAwait(false);
 
         using var copy = await target.CopyAsync(Path.Combine(folder, "copy.db"), cancellation).ConfigureAwait(false);
         var undo = new RowUndo(job, chosen, mistake, later, history, past, copy);
@@ -47,18 +47,29 @@ internal sealed class RowUndo(
         return job.Finish();
     }
 
-    /// <summary>A row that was deleted, and whose key was used again, looks updated at the span's end. Only its syncs tell.</summary>
+    /// <summary>Creates the database as it was before the mistake, and returns the reader of what follows.</summary>
+    private static async Task<ArchivedEntries> RestorePastAsync(UndoJob job, string name, string path, CancellationToken cancellation)
+    {
+        using var archived = await ArchivedDatabase.ReadAsync(job.Before, name, cancellation).ConfigureAwait(false);
+        await archived.RestoreAsync(path, cancellation).ConfigureAwait(false);
+        using var entries = await ArchivedEntries.OpenAsync(job.Before, archived.Log, Path.GetDirectoryName(path)!, cancellation)
+            .ConfigureAwait(false);
+        using var past = new ReplayedDatabase(path);
+        await entries.AdvanceAsync(past, job.Before, job.Present, cancellation).ConfigureAwait(false);
+        return entries.Fork();
+    }
+
+    /// <summary>A row that was deleted, and whose key was used again, looks updated at the span's end. Only a replay tells.</summary>
     /// <param name="pastPath">It must not be open.</param>
     private static async Task MarkLostInSpanAsync(
-        UndoJob job, string database, ArchivedDatabase archived, string pastPath, RowMistake mistake, CancellationToken cancellation)
+        UndoJob job, ArchivedEntries entries, string pastPath, RowMistake mistake, CancellationToken cancellation)
     {
         if (!mistake.Changes.SelectMany(Updated).Any()) return;
         string folder = Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(pastPath)!, "span")).FullName;
-        using (var span = new ReplayedDatabase(pastPath, Path.Combine(folder, "span.db")))
+        using (var span = ReplayedDatabase.CopyOf(pastPath, Path.Combine(folder, "span.db")))
         {
             span.Watcher = new(mistake.Changes, Updated, span.State);
-            using var syncs = new ArchivedSyncs(job.Before, database, archived.Head, span, folder);
-            await syncs.AdvanceAsync(job.After, cancellation).ConfigureAwait(false);
+            await entries.AdvanceAsync(span, job.After, job.Present, cancellation).ConfigureAwait(false);
         }
 
         Directory.Delete(folder, recursive: true);

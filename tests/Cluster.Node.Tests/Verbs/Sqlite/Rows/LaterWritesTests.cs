@@ -102,7 +102,7 @@ public sealed class LaterWritesTests : IDisposable
 
         byte[] content = ContentOf(path);
         File.WriteAllBytes($"{path}.start", content);
-        using var replayed = new ReplayedDatabase($"{path}.start", $"{path}.replayed");
+        using var replayed = ReplayedDatabase.CopyOf($"{path}.start", $"{path}.replayed");
         var later = new LaterWrites(watched, replayed.State);
         replayed.Watcher = later;
         var rows = watched.SelectMany(table => table.Rows).ToDictionary(change => change, Read);
@@ -113,7 +113,7 @@ public sealed class LaterWritesTests : IDisposable
             writes.ForEach(source.Run);
             string sql = string.Join("; ", writes);
             byte[] next = ContentOf(path);
-            replayed.Apply(SyncOf(content, next));
+            replayed.Apply(new(new(0, 2, 2, 1, default), SyncOf(content, next), Steps: []), first: 0, count: 1);
             content = next;
             foreach (var change in watched.SelectMany(table => table.Rows))
             {

@@ -19,7 +19,7 @@ public class ReleasedGuideTests(ITestOutputHelper log)
     public static TheoryData<string> PagesWithCommands =>
         [.. ReleasedGuides.Pages.Where(page => ReleasedGuides.TextOf(page).Contains("```console\n"))];
 
-    [Theory, MemberData(nameof(PagesWithCommands)), Trait("Needs", "redis")]
+    [Theory, MemberData(nameof(PagesWithCommands), DisableDiscoveryEnumeration = true), Trait("Needs", "redis")]
     public async Task Every_command_prints_what_its_page_shows(string page)
     {
         using var folder = new TemporaryFolder();

@@ -28,7 +28,7 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
         return programs;
     }
 
-    [Theory, MemberData(nameof(Programs))]
+    [Theory, MemberData(nameof(Programs), DisableDiscoveryEnumeration = true)]
     public Task An_example_gives_the_results_of_its_release(string example, bool isRecompiled)
     {
         string program = _examples.CommandOf(example, isRecompiled);

@@ -111,7 +111,7 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
     {
         Assert.Equal(1, await RunApplicationAsync());
         string scripts = Repository.Path("tests", "windows");
-        byte[] report = Tool.Run($"{scripts}/session", [], "sh", "-c", "timeout 600 \"$@\" 2>&1; true", "sh", $"{scripts}/test",
+        byte[] report = Tool.Run($"{scripts}/session", [], "sh", "-c", "timeout 480 \"$@\" 2>&1; true", "sh", $"{scripts}/test",
             typeof(DesktopTests).Assembly.Location, "--filter", $"{nameof(DesktopTests)}&FullyQualifiedName!~Wine",
             "-e", $"{FolderVariable}=Z:{_folder.Path}");
         Assert.True(report.AsSpan().IndexOf("Passed!"u8) >= 0, Encoding.UTF8.GetString(report));

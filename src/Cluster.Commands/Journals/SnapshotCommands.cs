@@ -5,7 +5,7 @@ internal static class SnapshotCommands
 {
     private const int PartsMax = 8192;
 
-    /// <summary>A migration or restore gives more arguments than an actor.</summary>
+    /// <summary>A claimed migration and a restore give more, and store what their source has.</summary>
     private const int ActorArguments = 9;
 
     /// <summary>Replies with OK, or with the higher token that the id has had, and then stores nothing.</summary>
@@ -29,8 +29,8 @@ internal static class SnapshotCommands
         }
 
         bool isNewFromActor = call.Count == ActorArguments && part == received;
-        if (isNewFromActor && LeavesHole(ref call, number) && !HasFrom(ref call, list, number))
-            throw new CommandLimitException("ERR the snapshot is outdated: an undo or a deletion has passed it; restart the actor");
+        if (isNewFromActor && IsPassed(ref call, list, number))
+            throw new CommandLimitException("ERR the snapshot is outdated: an undo or a deletion has removed all events after it");
         call.Reply.Ok();
         if (part < received) return;
 
@@ -116,19 +116,19 @@ internal static class SnapshotCommands
         return Parts.Read(newest.ValueIn(page)).Token == token ? newest.Number : -1;
     }
 
-    /// <summary>C44: whether the id has gone on after that number, and a recovery from there would find no next event.</summary>
-    private static bool LeavesHole(scoped ref CommandCall call, long number)
+    /// <summary>C44: whether the id has used higher numbers, and has neither an event nor a snapshot to show for them.</summary>
+    private static bool IsPassed(scoped ref CommandCall call, scoped in Series snapshots, long number)
     {
         var events = new Series(call.Keys);
         events.Open(call[1], JournalKeys.Events, call[2]);
-        return number < events.Last && !events.TryFind(number + 1, call.Keys.RentBuffer(), out _);
+        return number < events.Last && !HasFrom(ref call, events, number + 1) && !HasFrom(ref call, snapshots, number);
     }
 
-    /// <summary>Whether a snapshot has that number or a higher one.</summary>
-    private static bool HasFrom(scoped ref CommandCall call, scoped in Series list, long number)
+    /// <summary>Whether an entry has that number or a higher one.</summary>
+    private static bool HasFrom(scoped ref CommandCall call, scoped in Series series, long number)
     {
         var found = call.Keys.RentBuffer();
-        list.Read(number, long.MaxValue, found, bytes: 1);
+        series.Read(number, long.MaxValue, found, bytes: 1);
         return found.Length > 0;
     }
 

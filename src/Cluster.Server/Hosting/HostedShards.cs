@@ -88,7 +88,7 @@ internal sealed class HostedShards : NodeShards
             ? ArchiveHosting.Create(target, storage, settings, lineage, shards, clocks.Hybrid.TimeOfDay)
             : null;
         Directory = new ShardDirectory(shards);
-        Router = new ShardRouter(shards, _shardSettings, time);
+        Router = new ShardRouter(shards, _shardSettings, time) { Clock = clocks.Hybrid };
         Router.Broker.SetDefaultNotifications(settings.Notifications);
         _ticker = new ShardTicker(new ThreadTimers(time), _shardSettings.TickInterval, storage.Environment.Space);
         Directory.Shares.LimitChanged += WakeAll;

@@ -70,18 +70,22 @@ internal sealed class ChangeShipper : IDisposable
         _capture.Capture(Encode);
         while (_captured.TryPeek(out var next))
         {
-            using var content = next.Content.OpenRead();
+            using var content = next.Spool.OpenRead();
             try
             {
+                byte[] steps = new byte[next.StepsBytes];
+                content.Position = next.Offset;
+                content.ReadExactly(steps);
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, next.Steps, CancellationToken.None));
+                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, EntrySteps.Read(steps), CancellationToken.None));
             }
             catch (LtxException e)
             {
                 throw new InvalidDataException(e.Message, e);
             }
 
-            _captured.Dequeue().Content.Dispose();
+            _captured.Dequeue();
+            if (next.IsLastOfSpool) next.Spool.Dispose();
         }
 
         Receipts.Forget(finished);
@@ -97,7 +101,8 @@ internal sealed class ChangeShipper : IDisposable
     public void Dispose()
     {
         _capture.Abandon();
-        while (_captured.TryDequeue(out var next)) next.Content.Dispose();
+        while (_captured.TryDequeue(out var next))
+            if (next.IsLastOfSpool) next.Spool.Dispose();
     }
 
     /// <summary>Queues all of the change or nothing, because a capture that has failed is repeated from its start.</summary>
@@ -107,36 +112,37 @@ internal sealed class ChangeShipper : IDisposable
         long first = _log.Head.Position + _captured.Count + 1;
         // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
         if (first > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        var spool = new Spool(_folder.Work, CancellationToken.None);
         List<CapturedSync> syncs = [];
         try
         {
             foreach (var piece in KeepsSteps() ? change.Divide(EntrySteps.BytesMax, EntrySteps.CountMax) : [change])
-                syncs.Add(Encode(piece, first + syncs.Count, calls));
+                syncs.Add(Encode(piece, first + syncs.Count, spool, calls));
         }
         catch
         {
-            syncs.ForEach(sync => sync.Content.Dispose());
+            spool.Dispose();
             throw;
         }
 
+        syncs[^1] = syncs[^1] with { IsLastOfSpool = true };
         syncs.ForEach(_captured.Enqueue);
     }
 
-    private CapturedSync Encode(DatabaseChange change, long number, Guid[] calls)
+    private CapturedSync Encode(DatabaseChange change, long number, Spool spool, Guid[] calls)
     {
-        var content = new Spool(_folder.Work, CancellationToken.None);
-        try
-        {
-            var time = TimeProvider.System.GetUtcNow();
-            change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
-            return new(new PageLogEntry(0, number, number, content.Bytes, time), content, calls, SyncSteps.Of(change));
-        }
-        catch
-        {
-            content.Dispose();
-            throw;
-        }
+        long offset = spool.Bytes;
+        byte[] steps = EntrySteps.Write(SyncSteps.Of(change));
+        spool.Write(steps);
+        var time = TimeProvider.System.GetUtcNow();
+        change.WriteLtx(spool, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
+        var entry = new PageLogEntry(0, number, number, spool.Bytes - offset - steps.Length, time);
+        return new(entry, spool, offset, steps.Length, calls);
     }
 
-    private sealed record CapturedSync(PageLogEntry Entry, Spool Content, Guid[] Calls, byte[][] Steps);
+    /// <param name="Spool">All syncs of one capture share it. Each has its steps there, and then its content.</param>
+    private sealed record CapturedSync(PageLogEntry Entry, Spool Spool, long Offset, int StepsBytes, Guid[] Calls)
+    {
+        public bool IsLastOfSpool { get; init; }
+    }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches.Routing;
+using Cluster.Storage.Time;
 
 namespace Cluster.Shards.PageLogs;
 
@@ -16,9 +17,8 @@ internal sealed class PageLog : IPageLogReader
 
     /// <summary>The log KIND/NAME, in whichever shard has the key NAME of database 0.</summary>
     public PageLog(ShardRouter router, string kind, string name)
-        : this(new RoutedShardKeys(router, HashSlot.Of(Encoding.UTF8.GetBytes(name))), $"{kind}/{name}")
-    {
-    }
+        : this(new RoutedShardKeys(router, HashSlot.Of(Encoding.UTF8.GetBytes(name))), $"{kind}/{name}") =>
+        Clock = router.Clock;
 
     internal PageLog(IShardKeys keys, string name, bool local = false) => (Keys, Name, _local) = (keys, name, local);
 
@@ -28,6 +28,9 @@ internal sealed class PageLog : IPageLogReader
     public PageLog Local => new(Keys, Name, local: true);
 
     internal IShardKeys Keys { get; }
+
+    /// <summary>That of the node; null for a log outside one.</summary>
+    internal HybridClock? Clock { get; }
 
     /// <summary>The key that the first entry of a level sets, in a new or cleared log.</summary>
     public static byte[] FirstEntryKey(string name, int level) => PageLogFormat.EntryKey(name, level, 0);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cluster.Shards.Batches;
 
 namespace Cluster.Shards.PageLogs;
@@ -17,9 +16,6 @@ internal sealed class PageLogWriter : IDisposable
     private readonly PageLog _log;
     private readonly PageLogLease _lease;
     private readonly CancellationToken _lifetime;
-
-    /// <summary>When the last entry of level 0 had committed, as a timestamp.</summary>
-    private long _appendedAt;
 
     private PageLogWriter(PageLog log, WatchedValue stored, CancellationToken lifetime) =>
         (_log, _lease, _lifetime) = (log, new PageLogLease(log, stored, lifetime), lifetime);
@@ -68,8 +64,9 @@ internal sealed class PageLogWriter : IDisposable
             : entry.Last > Head.Levels[entry.Level].Last && entry.Last <= Head.Position;
         if (!continues || entry.First < 1 || entry.Last < entry.First || entry.Bytes < 1 || entry.Time < DateTimeOffset.UnixEpoch)
             throw new ArgumentException($"{entry} does not continue {_log.Name}", nameof(entry));
-        if (steps.Count > 0 && Stopwatch.GetElapsedTime(_appendedAt).TotalMicroseconds <= steps.Count) // I4
-            await Task.Delay(TimeSpan.FromMicroseconds(2 * EntrySteps.CountMax), cancellation).ConfigureAwait(false);
+
+        // I4. The clock is past the last entry's record, whose reply it has seen, and the leader sees it before it stamps the next.
+        if (steps.Count > 0 && _log.Clock is { } clock) clock.Observe(clock.Next() + steps.Count);
         byte[] buffer = new byte[Math.Min(entry.Bytes, PageLogEntry.PartBytes)];
         for (long part = 0; part < entry.Parts; part++)
         {
@@ -83,8 +80,6 @@ internal sealed class PageLogWriter : IDisposable
                 return AddPart(head, entry, part, bytes, changes);
             }).ConfigureAwait(false);
         }
-
-        if (entry.Level == 0) _appendedAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Deletes the entries of a level that end at or before a transaction, oldest first.</summary>

@@ -72,6 +72,10 @@ public class JournalAmendTests
         _keys.Run("journal.delete p b 3");
         Assert.Equal("+OK", _keys.Run("journal.save p b 3 10 0 0 1 bridge"));
         Assert.Equal("+OK", _keys.Run("journal.save p b 1 11 0 0 1 superseded"));
+
+        // A copied journal may lack the number after its snapshot.
+        _keys.Run("journal.append p 0 c 1 12 0 x");
+        Assert.Equal("+OK", _keys.Run("journal.save p c 10 10 0 0 1 copied"));
     }
 
     [Fact]

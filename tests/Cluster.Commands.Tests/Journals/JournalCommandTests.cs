@@ -133,11 +133,11 @@ public class JournalCommandTests
     [Fact]
     public void The_stored_keys_match_the_golden_file()
     {
-        _keys.Run("journal.save p id-1 5 77 123456 0 1 whole");
-        _keys.Run("journal.save p id-1 6 78 123457 0 2 half");
         for (int i = 1; i <= 70; i++)
             _keys.Run($"journal.append p 0 id-{i % 2} 1 {i} {(i % 5 == 0 ? "2 t u" : "0")} the-body-of-event-{i}");
         _keys.Run("journal.delete p id-1 5");
+        _keys.Run("journal.save p id-1 5 77 123456 0 1 whole");
+        _keys.Run("journal.save p id-1 6 78 123457 0 2 half");
         _keys.Run("journal.lease p name holder 1000");
         var lines = _keys.Stored.Select(one => $"{Convert.ToHexString(one.Key)} {Convert.ToHexString(one.Value)}").Order();
         Assert.Equal(File.ReadLines(Path.Combine(AppContext.BaseDirectory, "fixtures", "journal-v1", "keys.hex")), lines);

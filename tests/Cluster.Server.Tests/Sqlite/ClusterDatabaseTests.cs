@@ -60,6 +60,19 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         async Task<byte[]?> StepsAsync() => (await Log.Keys.GetAsync([PageLogFormat.StepsKey(Log.Name)], local: false))[0];
     }
 
+    /// <summary>A clock that follows a faster peer rises by only one microsecond for each record, however long the writer waits.</summary>
+    [Fact]
+    public async Task Steps_get_their_microseconds_also_while_a_peers_clock_is_ahead()
+    {
+        var clock = Log.Clock!;
+        using var writer = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), 0, default);
+        clock.Observe(clock.Now + clock.SkewMax / 2);
+        long before = clock.Next();
+        byte[][] steps = [.. Enumerable.Repeat<byte[]>([1], EntrySteps.CountMax)];
+        await writer!.AppendAsync(new(0, 1, 1, 1, DateTimeOffset.UnixEpoch), new MemoryStream([1]), note: null, steps, default);
+        Assert.InRange(clock.Next(), before + steps.Length + 2, long.MaxValue);
+    }
+
     [Fact]
     public async Task A_leadership_transfer_and_a_shutdown_lose_no_unacknowledged_transaction()
     {

@@ -35,17 +35,18 @@ internal sealed class LiveShards : IAsyncDisposable
     public LiveShards(int shards, long bufferBytes = 1 << 20, MemoryBudget? memory = null)
     {
         var settings = new ShardSettings { ElectionTimeout = TimeSpan.FromMilliseconds(200), WriteTimeout = TimeSpan.FromSeconds(30) };
+        var clock = new HybridClock(TimeProvider.System);
         _services = new ShardServices
         {
             NodeId = Guid.NewGuid(),
             Settings = settings,
             Peers = new NoPeers(),
-            Router = new ShardRouter(shards, settings, TimeProvider.System),
+            Router = new ShardRouter(shards, settings, TimeProvider.System) { Clock = clock },
             Directory = new ShardDirectory(shards),
             Ticker = new ShardTicker(TimeProvider.System, settings.TickInterval),
             Workers = new BlockingWorkers(threads: 1),
             Transfers = new NodeTransfers(TimeProvider.System),
-            Hybrid = new HybridClock(TimeProvider.System),
+            Hybrid = clock,
             Time = TimeProvider.System,
         };
         Directory.CreateDirectory(Path.Combine(_folder.Path, "shards"));

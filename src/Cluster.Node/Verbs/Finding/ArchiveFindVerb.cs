@@ -47,13 +47,14 @@ internal static class ArchiveFindVerb
                 var planning = new RestorePlanSession(archive.Store, catalog, archive.Identities, archive.Retries);
                 using var finder = finderOf(new EarlierState(archive, planning, parsed.GetValue(scratch)));
                 var ends = catalog.KnownEnds();
+                long lastRecord = long.CreateSaturating((Int128)through + finder.LeadMax);
                 var missing = await ChangeSearch.RunAsync(
                     planning,
                     listed => new(archive.Store, listed, archive.Identities, archive.Retries)
-                        { From = from, Through = through, Ends = ends, Database = finder.Database, Keys = finder.Keys },
+                        { From = from, Through = lastRecord, Ends = ends, Database = finder.Database, Keys = finder.Keys },
                     finder.ShardsIn(catalog), finder.Key, change => finder.TakeAsync(change, token), token).ConfigureAwait(false);
 
-                var changes = finder.Finish();
+                var changes = finder.Finish().FindAll(one => one.First.Time >= from && (one.First.Earliest ?? one.First.Time) <= through);
                 var notes = parsed.GetValue(json) ? TextWriter.Null : parsed.InvocationConfiguration.Error;
                 var advice = await FindAdvice.OfAsync(finder, changes, planning, notes.WriteLine, token).ConfigureAwait(false);
                 var report = new FindReport(changes, missing, advice);

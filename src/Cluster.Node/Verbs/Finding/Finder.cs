@@ -15,6 +15,9 @@ internal abstract class Finder : IDisposable
     /// <inheritdoc cref="ArchiveSearch.Keys"/>
     public virtual Func<ReadOnlySpan<byte>, bool>? Keys => null;
 
+    /// <summary>A change may have a time that is so many microseconds before its record.</summary>
+    public virtual int LeadMax => 0;
+
     protected List<FoundChange> Found { get; } = [];
 
     public abstract IEnumerable<int> ShardsIn(ArchiveCatalog catalog);

@@ -29,6 +29,8 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
     public override Func<ReadOnlySpan<byte>, bool> Keys =>
         key => key.StartsWith(_partPrefix) || key.StartsWith(_entryPrefix) || key.SequenceEqual(_stepsKey) || key.SequenceEqual(DeletionKey);
 
+    public override int LeadMax => EntrySteps.CountMax;
+
     /// <summary>The key whose values show a deletion of the whole file.</summary>
     protected abstract byte[] DeletionKey { get; }
 

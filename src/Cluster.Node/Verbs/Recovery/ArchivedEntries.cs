@@ -107,7 +107,9 @@ internal sealed class ArchivedEntries : IDisposable
             var entry = TakeParts(record, head);
             hasStopped = entry is not null || Deletes(head);
             if (!hasStopped) _head = head;
-            if (entry is null) return;
+
+            // An earlier stamp is that of a wrong clock, and says nothing about the steps.
+            if (entry is null || record.Timestamp <= time) return;
             long firstTime = EntrySteps.TimeOf(0, entry.Steps.Count, record.Timestamp);
             int due = (int)Math.Clamp(time - firstTime + 1, _appliedSteps, entry.Steps.Count);
             if (due > _appliedSteps) replay.Apply(entry, _appliedSteps, due - _appliedSteps);

@@ -1,4 +1,5 @@
 using Cluster.Shards.PubSub;
+using Cluster.Storage.Time;
 
 namespace Cluster.Shards.Batches.Routing;
 
@@ -33,6 +34,9 @@ internal sealed class ShardRouter
 
     /// <summary>How many voters the topology wants for a shard, or 0. Thread-safe.</summary>
     internal Func<int, int> VotersOf { get; set; } = static _ => 0;
+
+    /// <summary>The one that stamps this node's records and frames.</summary>
+    internal HybridClock? Clock { get; init; }
 
     /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _queues.Length;

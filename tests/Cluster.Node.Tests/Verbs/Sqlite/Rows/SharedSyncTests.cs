@@ -31,6 +31,8 @@ public sealed class SharedSyncTests(ArchivingNode node) : IClassFixture<Archivin
         Assert.Equal(found.Count, found.DistinctBy(change => change.Time).Count());
 
         string time = $"{found[mistake].Time}";
+        var alone = await node.VerbAsync(["find", "--sqlite", name, "--since", time, "--until", time]);
+        Assert.Single(alone.Output.Split('\n'), line => line.Contains("  record ", StringComparison.Ordinal));
         var undo = (await node.UndoAsync(name, ["--since", time, "--until", time])).Expect(conflicts.Length > 0 ? 1 : 0);
         Assert.Equal(conflicts, undo.Items("conflict"));
         Assert.Equal($"{name}: {expected}", $"{name}: {string.Join(' ', await node.QueryAsync(name, "SELECT id || v FROM t"))}");

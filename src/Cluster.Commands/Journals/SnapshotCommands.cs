@@ -5,6 +5,9 @@ internal static class SnapshotCommands
 {
     private const int PartsMax = 8192;
 
+    /// <summary>A claimed migration and a restore give more, and store what their source has.</summary>
+    private const int ActorArguments = 9;
+
     /// <summary>Replies with OK, or with the higher token that the id has had, and then stores nothing.</summary>
     public static void Save(ref CommandCall call)
     {
@@ -25,6 +28,9 @@ internal static class SnapshotCommands
             return;
         }
 
+        bool isNewFromActor = call.Count == ActorArguments && part == received;
+        if (isNewFromActor && IsPassed(ref call, list, number))
+            throw new CommandLimitException("ERR the snapshot is outdated: an undo or a deletion has removed all events after it");
         call.Reply.Ok();
         if (part < received) return;
 
@@ -108,6 +114,22 @@ internal static class SnapshotCommands
         var newest = SeriesEntry.At(page.Span, 0);
         while (newest.End < page.Length) newest = SeriesEntry.At(page.Span, newest.End);
         return Parts.Read(newest.ValueIn(page)).Token == token ? newest.Number : -1;
+    }
+
+    /// <summary>C44: whether the id has used higher numbers, and has neither an event nor a snapshot to show for them.</summary>
+    private static bool IsPassed(scoped ref CommandCall call, scoped in Series snapshots, long number)
+    {
+        var events = new Series(call.Keys);
+        events.Open(call[1], JournalKeys.Events, call[2]);
+        return number < events.Last && !HasFrom(ref call, events, number + 1) && !HasFrom(ref call, snapshots, number);
+    }
+
+    /// <summary>Whether an entry has that number or a higher one.</summary>
+    private static bool HasFrom(scoped ref CommandCall call, scoped in Series series, long number)
+    {
+        var found = call.Keys.RentBuffer();
+        series.Read(number, long.MaxValue, found, bytes: 1);
+        return found.Length > 0;
     }
 
     private static void Discard(scoped ref CommandCall call, scoped ReadOnlySpan<byte> id, Parts parts)

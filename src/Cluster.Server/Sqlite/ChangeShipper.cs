@@ -23,7 +23,7 @@ internal sealed class ChangeShipper : IDisposable
     private readonly DatabaseCapture _capture;
 
     /// <summary>A checkpoint captures under SQLite's write lock, which must not be held while a quorum is awaited.</summary>
-    private readonly Queue<(PageLogEntry Entry, Spool Content, Guid[] Calls)> _captured = [];
+    private readonly Queue<CapturedSync> _captured = [];
     private long _truncatesAfter;
 
     /// <param name="path">Equals the log's newest state, or is missing if the log is empty. No SQL has run on it yet.</param>
@@ -53,6 +53,9 @@ internal sealed class ChangeShipper : IDisposable
     /// <summary>Starts a change of the log, and blocks until it has ended.</summary>
     public required Action<Func<Task>> AwaitQuorum { get; init; }
 
+    /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
+    public required Func<bool> KeepsSteps { get; init; }
+
     public Receipts Receipts { get; } = new();
 
     /// <summary>Another sync has nothing to do unless the file changes.</summary>
@@ -67,18 +70,22 @@ internal sealed class ChangeShipper : IDisposable
         _capture.Capture(Encode);
         while (_captured.TryPeek(out var next))
         {
-            using var content = next.Content.OpenRead();
+            using var content = next.Spool.OpenRead();
             try
             {
+                byte[] steps = new byte[next.StepsBytes];
+                content.Position = next.Offset;
+                content.ReadExactly(steps);
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, CancellationToken.None));
+                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, EntrySteps.Read(steps), CancellationToken.None));
             }
             catch (LtxException e)
             {
                 throw new InvalidDataException(e.Message, e);
             }
 
-            _captured.Dequeue().Content.Dispose();
+            _captured.Dequeue();
+            if (next.IsLastOfSpool) next.Spool.Dispose();
         }
 
         Receipts.Forget(finished);
@@ -94,26 +101,48 @@ internal sealed class ChangeShipper : IDisposable
     public void Dispose()
     {
         _capture.Abandon();
-        while (_captured.TryDequeue(out var next)) next.Content.Dispose();
+        while (_captured.TryDequeue(out var next))
+            if (next.IsLastOfSpool) next.Spool.Dispose();
     }
 
+    /// <summary>Queues all of the change or nothing, because a capture that has failed is repeated from its start.</summary>
     private void Encode(DatabaseChange change)
     {
         var calls = Receipts.Begun();
-        long number = _log.Head.Position + _captured.Count + 1;
+        long first = _log.Head.Position + _captured.Count + 1;
         // A file that has lost its continuity may have lost acknowledged transactions. It must not replace the log's state.
-        if (number > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
-        var content = new Spool(_folder.Work, CancellationToken.None);
+        if (first > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
+        var spool = new Spool(_folder.Work, CancellationToken.None);
+        List<CapturedSync> syncs = [];
         try
         {
-            var time = TimeProvider.System.GetUtcNow();
-            change.WriteLtx(content, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
-            _captured.Enqueue((new PageLogEntry(0, number, number, content.Bytes, time), content, calls));
+            foreach (var piece in KeepsSteps() ? change.Divide(EntrySteps.BytesMax, EntrySteps.CountMax) : [change])
+                syncs.Add(Encode(piece, first + syncs.Count, spool, calls));
         }
         catch
         {
-            content.Dispose();
+            spool.Dispose();
             throw;
         }
+
+        syncs[^1] = syncs[^1] with { IsLastOfSpool = true };
+        syncs.ForEach(_captured.Enqueue);
+    }
+
+    private CapturedSync Encode(DatabaseChange change, long number, Spool spool, Guid[] calls)
+    {
+        long offset = spool.Bytes;
+        byte[] steps = EntrySteps.Write(SyncSteps.Of(change));
+        spool.Write(steps);
+        var time = TimeProvider.System.GetUtcNow();
+        change.WriteLtx(spool, (ulong)number, (ulong)number, time, _folder.Work, (_, _) => OnProgress());
+        var entry = new PageLogEntry(0, number, number, spool.Bytes - offset - steps.Length, time);
+        return new(entry, spool, offset, steps.Length, calls);
+    }
+
+    /// <param name="Spool">All syncs of one capture share it. Each has its steps there, and then its content.</param>
+    private sealed record CapturedSync(PageLogEntry Entry, Spool Spool, long Offset, int StepsBytes, Guid[] Calls)
+    {
+        public bool IsLastOfSpool { get; init; }
     }
 }

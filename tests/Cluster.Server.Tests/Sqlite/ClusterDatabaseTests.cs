@@ -42,6 +42,38 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Transactions_that_share_a_sync_leave_steps_which_go_with_the_entries()
+    {
+        await using (var node = new TestDatabase(Log))
+        {
+            var writer = await node.TakeOverAsync();
+            Run(writer.Path, Table, LargeInsert, "INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(2)", "INSERT INTO t VALUES(3)");
+            Assert.Equal("6", await node.QueryReplicaAsync(await writer.SyncAsync(), Count));
+        }
+
+        var head = await Log.ReadHeadAsync(default);
+        Assert.NotEmpty(EntrySteps.Read(await StepsAsync()));
+        using var next = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), head.Generation, default);
+        await next!.TrimAsync(level: 0, through: 1);
+        Assert.Null(await StepsAsync());
+
+        async Task<byte[]?> StepsAsync() => (await Log.Keys.GetAsync([PageLogFormat.StepsKey(Log.Name)], local: false))[0];
+    }
+
+    /// <summary>A clock that follows a faster peer rises by only one microsecond for each record, however long the writer waits.</summary>
+    [Fact]
+    public async Task Steps_get_their_microseconds_also_while_a_peers_clock_is_ahead()
+    {
+        var clock = Log.Clock!;
+        using var writer = await PageLogWriter.TryAcquireAsync(Log, Guid.NewGuid(), 0, default);
+        clock.Observe(clock.Now + clock.SkewMax / 2);
+        long before = clock.Next();
+        byte[][] steps = [.. Enumerable.Repeat<byte[]>([1], EntrySteps.CountMax)];
+        await writer!.AppendAsync(new(0, 1, 1, 1, DateTimeOffset.UnixEpoch), new MemoryStream([1]), note: null, steps, default);
+        Assert.InRange(clock.Next(), before + steps.Length + 2, long.MaxValue);
+    }
+
+    [Fact]
     public async Task A_leadership_transfer_and_a_shutdown_lose_no_unacknowledged_transaction()
     {
         await using var first = new TestDatabase(Log, reachesOthers: true);

@@ -6,7 +6,10 @@ namespace Cluster.TestPlan;
 /// <param name="Needs">Separated by spaces.</param>
 internal sealed record Batch(string Project, string Needs, IReadOnlyList<TestMethod> Tests)
 {
-    /// <summary>Counts the pieces of a batch that was too long, from 0.</summary>
+    /// <summary>Scenarios run one at a time, so only several processes of them can share the machine.</summary>
+    private const int ScenarioClassesMax = 6;
+
+    /// <summary>Counts the batches with the same project and tools, from 0.</summary>
     public int Piece { get; init; }
 
     public string Name => $"{Project} {Needs}".TrimEnd().Replace(' ', '+') + (Piece == 0 ? "" : $"-{Piece + 1}");
@@ -15,7 +18,15 @@ internal sealed record Batch(string Project, string Needs, IReadOnlyList<TestMet
     public XElement Settings => new("RunSettings", new XElement("RunConfiguration",
         new XElement("TestCaseFilter", string.Join('|', Tests.Select(test => $"FullyQualifiedName={test.FullName}")))));
 
-    public static IEnumerable<Batch> Of(IEnumerable<TestMethod> tests) => tests
-        .GroupBy(test => (test.Project, Needs: string.Join(' ', test.Needs)), (key, group) => new Batch(key.Project, key.Needs, [.. group]))
-        .OrderBy(batch => batch.Name, StringComparer.Ordinal);
+    public static List<Batch> Of(IEnumerable<TestMethod> tests) =>
+    [
+        .. from test in tests
+        group test by (test.Project, Needs: string.Join(' ', test.Needs)) into alike
+        let classes = alike.GroupBy(test => test.Class).OrderBy(one => one.Key, StringComparer.Ordinal).ToList()
+        let size = alike.Key.Project == "Cluster.Scenarios" ? ScenarioClassesMax : classes.Count
+        from piece in classes.Chunk(size).Index()
+        select new Batch(alike.Key.Project, alike.Key.Needs, [.. piece.Item.SelectMany(one => one)]) { Piece = piece.Index } into batch
+        orderby batch.Project, batch.Needs, batch.Piece
+        select batch,
+    ];
 }

@@ -8,12 +8,9 @@ internal sealed class RunFolder(string path)
     /// <summary>Those of the batches, which have full loops.</summary>
     public List<TestResult> Results => ResultsIn(path);
 
-    public List<TestResult> FirstTierResults => ResultsIn(Path.Combine(path, Budget.FirstTier));
+    public List<TestResult> FirstTierResults => ResultsIn(Path.Combine(path, "first-tier"));
 
     public IEnumerable<string> Planned => File.ReadLines(Path.Combine(path, "planned"));
-
-    /// <summary>Of the steps, and of the tools that had to be installed.</summary>
-    public Durations Times => Durations.Parse(File.ReadAllText(Path.Combine(path, "times")));
 
     public void WritePlan(IReadOnlyList<Batch> batches)
     {

@@ -25,17 +25,12 @@ internal static partial class TestCatalog
         using var context = new MetadataLoadContext(new PathAssemblyResolver(libraries.DistinctBy(Path.GetFileName)));
         var assembly = context.LoadFromAssemblyPath(Path.Combine(output, project + ".dll"));
         var types = assembly.GetExportedTypes();
-        bool isSerial = assembly.GetCustomAttributesData().Any(attribute => IsOn(attribute, "DisableTestParallelization"));
-        var serialCollections = types.SelectMany(type => type.GetCustomAttributesData())
-            .Where(attribute => IsOn(attribute, "DisableParallelization"))
-            .Select(attribute => attribute.ConstructorArguments[0].Value).ToHashSet();
         var looping = LoopingClasses(Path.Combine(root, "tests"), project);
 
         List<TestMethod> tests = [];
         foreach (var type in types.Where(type => !type.IsAbstract))
         {
             var ofClass = Lineage(type).SelectMany(ancestor => ancestor.GetCustomAttributesData()).ToList();
-            var collection = ofClass.Find(attribute => attribute.AttributeType.Name == "CollectionAttribute");
             foreach (var method in type.GetMethods(AllMethods).Where(IsTest))
             {
                 var traits = method.GetCustomAttributesData().Concat(ofClass)
@@ -46,7 +41,6 @@ internal static partial class TestCatalog
                     Tier = traits["Tier"].Select(int.Parse).DefaultIfEmpty(1).Max(),
                     Needs = [.. traits["Needs"].SelectMany(names => names.Split(' ')).Distinct().Order(StringComparer.Ordinal)],
                     Data = [.. traits["Data"]],
-                    RunsAlone = isSerial || serialCollections.Contains(collection?.ConstructorArguments[0].Value),
                     HasLoops = Lineage(type).Any(ancestor => looping.Contains(ancestor.Name)),
                 });
             }
@@ -73,9 +67,6 @@ internal static partial class TestCatalog
 
     private static bool IsTest(MethodInfo method) => method.GetCustomAttributesData()
         .Any(attribute => Lineage(attribute.AttributeType).Any(type => type.Name == "FactAttribute"));
-
-    private static bool IsOn(CustomAttributeData attribute, string option) =>
-        attribute.NamedArguments.Any(argument => argument.MemberName == option && argument.TypedValue.Value is true);
 
     private static IEnumerable<Type> Lineage(Type type) => type.BaseType is { } parent ? Lineage(parent).Prepend(type) : [type];
 

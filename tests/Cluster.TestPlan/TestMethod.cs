@@ -14,9 +14,6 @@ internal sealed record TestMethod(string Project, string Class, string Method)
     /// <summary>The test sets of other projects that it reads.</summary>
     public IReadOnlyList<string> Data { get; init; } = [];
 
-    /// <summary>No other test runs beside it.</summary>
-    public bool RunsAlone { get; init; }
-
     /// <summary>Its class has random loops, of which the README's command runs only a sample.</summary>
     public bool HasLoops { get; init; }
 

@@ -12,7 +12,7 @@ internal sealed record BuiltTree(string Root, string Configuration)
 
     public static string ReleaseVersion { get; } = Regex.Match(Repository.Text(".ci", "releases"), @"(?m)^version=(\S+)").Groups[1].Value;
 
-    /// <summary>No theory may read it while tests are listed. It throws without the release, and under Wine the listing then hangs.</summary>
+    /// <summary>No theory may read it while tests are listed. It can throw, and under Wine the listing then hangs.</summary>
     public static BuiltTree Release
     {
         get

@@ -26,8 +26,8 @@ internal abstract class PageLogFinder(string kind, string name, EarlierState ear
 
     private bool _isCurrent;
 
-    public override Func<ReadOnlySpan<byte>, bool> Keys =>
-        key => key.StartsWith(_partPrefix) || key.StartsWith(_entryPrefix) || key.SequenceEqual(_stepsKey) || key.SequenceEqual(DeletionKey);
+    public override Func<ReadOnlySpan<byte>, bool> Keys => key =>
+        key.StartsWith(_partPrefix) || key.StartsWith(_entryPrefix) || key.SequenceEqual(_stepsKey) || key.SequenceEqual(DeletionKey);
 
     public override int LeadMax => EntrySteps.CountMax;
 

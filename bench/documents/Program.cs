@@ -53,7 +53,7 @@ async Task MeasureAsync(string row, int clients, Func<Task> operation, bool isAl
     var (start, own, theirs) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime, ServerMicros());
     int done = await RepeatAsync(clients, operation, duration);
     string costs = $"{(Environment.CpuUsage.TotalTime - own).TotalMicroseconds / done:F0} µs | {(ServerMicros() - theirs) / done:F0} µs";
-    Console.WriteLine($"| {store} | {row} | {done / Stopwatch.GetElapsedTime(start).TotalSeconds:N0} | {(isAlone ? costs : "|")} |");
+    Console.WriteLine($"| {store} | {row} | {done / Stopwatch.GetElapsedTime(start).TotalSeconds:N1} | {(isAlone ? costs : "|")} |");
 }
 
 double ServerMicros() => servers.Sum(server => server.TotalProcessorTime.TotalMicroseconds);

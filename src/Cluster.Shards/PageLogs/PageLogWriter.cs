@@ -8,7 +8,8 @@ namespace Cluster.Shards.PageLogs;
 /// Invariants:
 ///   I1 level 0 has no gap, and no level goes beyond it;
 ///   I2 an entry becomes visible with the record that holds its last part;
-///   I3 the head accounts for every stored part, so a crash leaks none.
+///   I3 the head accounts for every stored part, so a crash leaks none;
+///   I4 the times of an entry's steps are after the record of the entry before it.
 /// </summary>
 internal sealed class PageLogWriter : IDisposable
 {
@@ -51,16 +52,21 @@ internal sealed class PageLogWriter : IDisposable
 
     /// <summary>Reads the entry's bytes from <paramref name="content"/>, one part per record.</summary>
     public Task AppendAsync(PageLogEntry entry, Stream content, CancellationToken cancellation) =>
-        AppendAsync(entry, content, note: null, cancellation);
+        AppendAsync(entry, content, note: null, steps: [], cancellation);
 
     /// <param name="note">Only at level 0. It appears and is trimmed with the entry.</param>
-    internal async Task AppendAsync(PageLogEntry entry, Stream content, byte[]? note, CancellationToken cancellation)
+    /// <param name="steps">Only at level 0. They are read from the archived record, so each entry's replace those before.</param>
+    internal async Task AppendAsync(
+        PageLogEntry entry, Stream content, byte[]? note, IReadOnlyList<byte[]> steps, CancellationToken cancellation)
     {
         bool continues = entry.Level == 0
             ? entry.First == Head.Position + 1
             : entry.Last > Head.Levels[entry.Level].Last && entry.Last <= Head.Position;
         if (!continues || entry.First < 1 || entry.Last < entry.First || entry.Bytes < 1 || entry.Time < DateTimeOffset.UnixEpoch)
             throw new ArgumentException($"{entry} does not continue {_log.Name}", nameof(entry));
+
+        // I4. The clock is past the last entry's record, whose reply it has seen, and the leader sees it before it stamps the next.
+        if (steps.Count > 0 && _log.Clock is { } clock) clock.Observe(clock.Next() + steps.Count);
         byte[] buffer = new byte[Math.Min(entry.Bytes, PageLogEntry.PartBytes)];
         for (long part = 0; part < entry.Parts; part++)
         {
@@ -68,7 +74,9 @@ internal sealed class PageLogWriter : IDisposable
             await content.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
             await _lease.CommitAsync((head, changes) =>
             {
-                if (note is not null && part + 1 == entry.Parts) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
+                bool isLast = part + 1 == entry.Parts;
+                if (isLast && note is not null) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
+                if (isLast && steps.Count > 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name), EntrySteps.Write(steps)));
                 return AddPart(head, entry, part, bytes, changes);
             }).ConfigureAwait(false);
         }
@@ -83,8 +91,11 @@ internal sealed class PageLogWriter : IDisposable
             var entries = await _log.ReadEntriesAsync(level, range.Start, range.End, _lifetime).ConfigureAwait(false);
             entries.RemoveAll(entry => entry.Last > through);
             if (entries.Count == 0) return;
-            await _lease.CommitAsync((head, changes) => entries.Aggregate(head, (before, entry) => DropOldest(before, entry, changes)))
-                .ConfigureAwait(false);
+            await _lease.CommitAsync((head, changes) =>
+            {
+                if (level == 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name)));
+                return entries.Aggregate(head, (before, entry) => DropOldest(before, entry, changes));
+            }).ConfigureAwait(false);
         }
     }
 

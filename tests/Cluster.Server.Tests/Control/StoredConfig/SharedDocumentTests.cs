@@ -131,7 +131,7 @@ public sealed class SharedDocumentTests
         Assert.StartsWith("-LOADING", await node.CallAsync("ACL SETUSER early on >p ~* +@all"));
         Assert.StartsWith("-LOADING", await node.CallAsync("MONITOR"));
         Assert.StartsWith("-LOADING", await node.Connect().CallAsync("AUTH", "early", "p"));
-        Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p\n")); // Verbs then try it trimmed.
+        Assert.StartsWith("-LOADING", await node.Connect().CallAsync("AUTH", "early", "p\n"));
         node.Services.Access.IsBehind = false;
         Assert.StartsWith("-WRONGPASS", await node.Connect().CallAsync("AUTH", "early", "p"));
     }

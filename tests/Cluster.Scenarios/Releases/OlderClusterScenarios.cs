@@ -47,6 +47,39 @@ public class OlderClusterScenarios
         Assert.Equal("OK", await nodes[1].SendAsync("AUTH", "app", "own"));
     }
 
+    [Fact]
+    public async Task Both_releases_show_the_advice_and_the_alarms_of_a_half_upgraded_cluster()
+    {
+        using var cluster = ThreeNodes.Patient(Member.OlderDefaults);
+        await cluster.FoundByLastReleaseAsync();
+        var (upgraded, older) = (cluster.All[0], cluster.All[2]);
+        older.Program = PastRelease.Program;
+        older.OwnDefinitions.Add("cluster.replace-after=20m");
+        older.OwnDefinitions.Add("cluster.maxmemory-policy=allkeys-lru");
+        await cluster.StartAsync();
+        await cluster.IsWholeAsync();
+        await upgraded.AlarmAsync("settings", "restart it");
+
+        var status = await upgraded.JsonAsync("/api/status");
+        var alarm = status.GetProperty("verdict").GetProperty("alarms").EnumerateArray()
+            .Single(item => item.GetProperty("kind").ValueEquals("settings"));
+        Assert.Equal("a setting needs attention", alarm.GetProperty("title").GetString());
+        Assert.Equal(older.Name, alarm.GetProperty("node").GetString());
+        var advice = status.GetProperty("adviceDetails").EnumerateArray()
+            .Single(item => item.GetRawText().Contains("replace-after", StringComparison.Ordinal));
+        Assert.Equal("cluster.replace-after differs", advice.GetProperty("title").GetString());
+
+        // Each release's verb asks a node of the other.
+        using var olderVerb = NodeProcess.Start(
+            upgraded.Log, null, PastRelease.Program, ["status", "--at", $"{upgraded.Host.Address}:{upgraded.RespPort}"]);
+        Assert.Equal(1, await olderVerb.ExitCodeAsync());
+        foreach (string text in (string[])[string.Join('\n', olderVerb.Output), await older.RunAsync("status", exitCode: 1)])
+        {
+            Assert.Single(text.Split('\n'), line => line.StartsWith("advice: cluster.replace-after differs: ", StringComparison.Ordinal));
+            Assert.Contains($"ALARM {older.Name}: it lacks the cluster.maxmemory-policy", text);
+        }
+    }
+
     private static async Task<IEnumerable<string>> ValuesAsync(Member node)
     {
         JsonElement[] rows = [.. (await node.JsonAsync("/api/config")).GetProperty("settings").EnumerateArray()];

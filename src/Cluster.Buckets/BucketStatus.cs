@@ -8,6 +8,10 @@ public sealed record BucketIndex(string Fields, bool Unique, bool Sparse)
     /// <summary>Set by <see cref="Bucket.SetExpiry"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ExpireAfterSeconds { get; init; }
+
+    /// <summary>JSON text, for an index on an expression or on a part of a collection. Its name is then that lambda.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Definition { get; init; }
 }
 
 /// <param name="Sequence">The number of the last commit.</param>

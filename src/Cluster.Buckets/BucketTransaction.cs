@@ -90,10 +90,10 @@ public sealed class BucketTransaction : IDisposable
     /// <param name="fields">Such as "email" or "city,-age".</param>
     /// <param name="sparse">Leave out documents that have none of the fields.</param>
     public bool EnsureIndex(string fields, bool unique = false, bool sparse = false) =>
-        EnsureIndex(fields, unique, sparse, loadRules: null);
+        EnsureIndex(fields, unique, sparse, loadRules: null, definition: null);
 
-    internal bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules) =>
-        Write(writer => writer.EnsureIndex(fields, unique, sparse, loadRules));
+    internal bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules, IndexDefinition? definition) =>
+        Write(writer => writer.EnsureIndex(fields, unique, sparse, loadRules, definition));
 
     /// <summary>
     /// Lets documents expire after the date in a field, which it indexes if needed. No call sees an expired document. Returns whether that

@@ -67,6 +67,21 @@ public sealed class UndoScenarios(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_dropped_collection_comes_back_with_its_index_on_an_expression_and_a_part()
+    {
+        await StartAsync(nodes: 1, shards: 1);
+        await Orders.EnsureIndexAsync(order => order.Mail.ToLowerInvariant(), order => order.Price > 1.5m, unique: true);
+        await Orders.InsertManyAsync([new(0, "Ada", 2, default), new(0, "ada", 1, default)]);
+        string[] restore = [.. Source, "--time", Now(), "--bucket", "shop", "--collection", nameof(Order)];
+        Assert.True(await Orders.DropAsync());
+        await InterruptAsync(restore, node => node.HttpAddress.Port, "/index", 1, killsLeader: false, () => Task.CompletedTask);
+        var refusal = await Assert.ThrowsAsync<BucketException>(() => Orders.InsertAsync(new(0, "ADA", 3, default)));
+        Assert.Equal(BucketError.DuplicateKey, refusal.Error);
+        Assert.False(await Orders.EnsureIndexAsync(order => order.Mail.ToLowerInvariant(), order => order.Price > 1.5m, unique: true));
+        await AssertVisitsAsync();
+    }
+
+    [Fact]
     public async Task A_dropped_journal_comes_back_although_the_verb_or_the_leader_is_killed_at_each_step()
     {
         await StartAsync(nodes: 3, shards: 1);

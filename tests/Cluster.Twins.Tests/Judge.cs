@@ -19,6 +19,7 @@ internal static class Judge
         let step = pair.Now
         where step.Actual != pair.Then.Actual && !pair.Then.IsWrong
         where pair.Then.Actual != Step.Refused || step.IsWrong
+        where step.Actual != Step.Refused || !step.MeetsMisreadValues
         select new Finding(
             "twins.release", $"{step.Round}: {step.Text}: the release gives <{pair.Then.Actual}>, found <{step.Actual}>{DetailOf(step)}");
 

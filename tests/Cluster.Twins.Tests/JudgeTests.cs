@@ -33,6 +33,12 @@ public class JudgeTests
         Assert.Single(Judge.WithRelease(excused, [StepOf("right", "right")]));
     }
 
+    [Theory]
+    [InlineData(Step.Refused, false)]
+    [InlineData("wrong", true)]
+    public void A_call_on_values_that_the_release_misread_may_be_refused(string actual, bool isFound) => Assert.Equal(
+        isFound, Judge.WithRelease([StepOf("right", actual) with { MeetsMisreadValues = true }], [StepOf("right", "right")]).Any());
+
     [Fact]
     public void A_round_that_shares_no_step_with_the_release_fails()
     {

@@ -30,6 +30,7 @@ internal static class Programs
         new("documents.json", 2, JsonProgram.RunAsync),
         new("documents.shop", 1, ShopProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),
+        new("documents.indexes", 2, IndexesProgram.RunAsync),
         new("documents.pairs", 2, PairsProgram.RunAsync),
     ];
 }

@@ -22,11 +22,13 @@ internal sealed class Run(Round round, Servers servers, string folder, Action<St
     public string PathOf(string file) => Path.Join(folder, $"{Name}-{file}");
 
     /// <summary>Returns whether the results agree. A program ends if they do not, and the states may have parted.</summary>
-    public bool Compare(string text, string? expected, string actual, string? detail = null, string? tally = null, bool isExcused = false)
+    public bool Compare(
+        string text, string? expected, string actual, string? detail = null, string? tally = null, bool isExcused = false,
+        bool meetsMisreadValues = false)
     {
         var step = new Step(round, text, expected is null ? null : Short(expected), Short(actual))
         {
-            Detail = detail, Tally = tally, IsExcused = isExcused,
+            Detail = detail, Tally = tally, IsExcused = isExcused, MeetsMisreadValues = meetsMisreadValues,
         };
         record(step.IsWrong && detail is null ? step with { Detail = FirstDifference(expected!, actual) } : step);
         return !step.IsWrong;

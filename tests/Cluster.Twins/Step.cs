@@ -17,5 +17,8 @@ internal sealed record Step(Round Round, string Text, string? Expected, string A
     /// <summary>A rule allows this result beside the reference's. It must still be that of the last release.</summary>
     public bool IsExcused { get; init; }
 
+    /// <summary>The call may meet stored values that the last release misread. A refusal is then no step back from that release.</summary>
+    public bool MeetsMisreadValues { get; init; }
+
     public bool IsWrong => Expected is not null && Actual != Expected && Actual != Refused && !IsExcused;
 }

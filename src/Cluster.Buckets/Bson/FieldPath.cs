@@ -22,6 +22,8 @@ internal sealed class FieldPath
 
     public string Text { get; }
 
+    public ReadOnlySpan<byte> Utf8 => _utf8;
+
     public string[] Names => field ??= Text.Split('.');
 
     public static FieldPath Parse(string text)

@@ -13,6 +13,9 @@ internal sealed record OrderedField(FieldPath Path, bool IsDescending)
     /// <summary>For a name such as "age desc": the field that is meant if the rest is another syntax for the direction.</summary>
     public string? MayMean { get; private init; }
 
+    /// <summary>For a key of a sort that no document stores: the program that computes it.</summary>
+    public BsonValue? Program { get; init; }
+
     private byte[] Missing => IsDescending ? MissingDescending : MissingAscending;
 
     /// <summary>Reads a list such as "city,-age". Quotes protect a name that looks like another syntax for the direction.</summary>

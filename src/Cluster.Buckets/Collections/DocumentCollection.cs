@@ -1,5 +1,4 @@
 using System.Linq.Expressions;
-using Cluster.Buckets.Client;
 using Cluster.Buckets.Collections;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;
@@ -94,24 +93,36 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// Builds an index unless it exists. Returns whether it was built. It fails if a document has a member of a new index in another form
     /// than the class.
     /// </summary>
-    /// <param name="members"><c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c> or <c>o => o.Lines.Select(l => l.Sku)</c>.</param>
+    /// <param name="members">
+    /// <c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c>, <c>o => o.Lines.Select(l => l.Sku)</c> or <c>o => o.Mail.ToLower()</c>.
+    /// </param>
     /// <param name="unique">
     /// Refuse two objects with equal values. As in SQL, a null equals nothing. Documents that are older than a member may share its value.
     /// </param>
     public async Task<bool> EnsureIndexAsync(
-        Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default)
+        Expression<Func<T, object?>> members, bool unique = false, CancellationToken cancellation = default) =>
+        await new IndexCreation(Handle, IndexOf(members, where: null), cancellation).RunAsync(unique).ConfigureAwait(false);
+
+    /// <summary>The same for the objects that meet a condition. The index serves the queries that repeat that condition.</summary>
+    public async Task<bool> EnsureIndexAsync(
+        Expression<Func<T, object?>> members, Expression<Func<T, bool>> where, bool unique = false,
+        CancellationToken cancellation = default)
     {
-        await CheckFormsAsync(members, cancellation).ConfigureAwait(false);
-        var rules = unique ? await ReadLoadRulesAsync(IndexedBy(members), cancellation).ConfigureAwait(false) : [];
-        var index = Fields(members).Add("unique", unique).Add(CollectionCommands.Argument, Name);
-        if (rules.ElementCount > 0) index.Add(LoadedKeys.Argument, rules);
-        var reply = await Handle.Channel.WriteAsync("index", index, cancellation).ConfigureAwait(false);
-        return reply["created"].AsBoolean;
+        ArgumentNullException.ThrowIfNull(where);
+        return await new IndexCreation(Handle, IndexOf(members, where), cancellation).RunAsync(unique).ConfigureAwait(false);
     }
 
     /// <summary>Returns whether the index existed.</summary>
     public async Task<bool> DropIndexAsync(Expression<Func<T, object?>> members, CancellationToken cancellation = default) =>
-        (await RunAsync(Handle.Write("drop-index", Fields(members)), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
+        await DropAsync(IndexOf(members, where: null), cancellation).ConfigureAwait(false);
+
+    /// <summary>The same for an index on the objects that meet a condition.</summary>
+    public async Task<bool> DropIndexAsync(
+        Expression<Func<T, object?>> members, Expression<Func<T, bool>> where, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(where);
+        return await DropAsync(IndexOf(members, where), cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>Removes all objects, indexes and changes. Their ids are not used again. Returns whether the collection existed.</summary>
     public async Task<bool> DropAsync(CancellationToken cancellation = default) =>
@@ -133,38 +144,12 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
 
     private async Task<T?> LoadAsync(Task<byte[]?> reading) => await reading.ConfigureAwait(false) is { } bson ? Load(bson) : null;
 
-    private BsonDocument Fields(Expression<Func<T, object?>> members) =>
-        new("fields", string.Join(',', IndexedBy(members).Select(member => FieldPath.Parse(member.FullPath).Text)));
-
-    private StoredMember[] IndexedBy(Expression<Func<T, object?>> members)
+    private TypedIndex IndexOf(LambdaExpression members, LambdaExpression? where)
     {
         ArgumentNullException.ThrowIfNull(members);
-        return [.. new Places(members, Handle.Form.Root).IndexedBy(members.Body)];
+        return ObjectForm.Checked(() => "a value of the index cannot be stored", () => TypedIndex.Of(Handle.Form.Root, members, where));
     }
 
-    /// <summary>
-    /// An index has a value of another form, such as a DateTime for a DateOnly, outside the ranges that its queries read. None would
-    /// meet those documents, so they are looked for before it is built. Each start calls this, so an index that exists reads nothing.
-    /// </summary>
-    private async Task CheckFormsAsync(Expression<Func<T, object?>> members, CancellationToken cancellation)
-    {
-        BsonDocument[] checks = [.. IndexedBy(members).Where(member => !member.IsKey).Select(member => member.FormCheck)];
-        if (Array.TrueForAll(checks, check => check.ElementCount == 0)) return;
-        if (await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is not { } status) return;
-        string fields = Fields(members)["fields"].AsString;
-        if (Replies.Decode<BucketStatus>(status).Indexes.Any(index => index.Fields == fields)) return;
-        await Handle.ReadOneAsync("count", CommandArguments.Query(new BucketQuery().And(checks)), cancellation).ConfigureAwait(false);
-    }
-
-    private async Task<BsonDocument> ReadLoadRulesAsync(StoredMember[] members, CancellationToken cancellation)
-    {
-        var renamed = new List<StoredMember>();
-        foreach (var step in members.SelectMany(member => member.FullSteps).Where(step => step.FormerName is not null))
-        {
-            var query = new BsonDocument { ["filter"] = LoadRules.HasFormerName(step), ["limit"] = 1 };
-            if (await Handle.ReadOneAsync("find", query, cancellation).ConfigureAwait(false) is not null) renamed.Add(step);
-        }
-
-        return LoadRules.Of(members, renamed);
-    }
+    private async Task<bool> DropAsync(TypedIndex index, CancellationToken cancellation) =>
+        (await RunAsync(Handle.Write("drop-index", new("fields", index.Name)), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
 }

@@ -184,7 +184,7 @@ public class DocumentQuery<T> where T : class
         {
             // All have the same default, but each its own value under a former name.
             long? limit = Array.Exists(place.Steps, own => own.FormerName is not null) ? null : 1;
-            var lacking = query.And(MemberConditions.Lacks(step, place.Compared)) with { Limit = limit };
+            var lacking = query.And(MemberConditions.Lacks(step, place.Compared), place.FormCheck) with { Limit = limit };
             foreach (byte[] bson in await Handle.FindAllAsync(CommandArguments.Query(lacking), cancellation).ConfigureAwait(false))
             {
                 var stored = new Computation(TypedComputation.Stored(place), new FilterParser()).Of(RawBson.Decode(bson));

@@ -25,22 +25,12 @@ internal sealed class KnownFields
         _members = owner.Members.ToDictionary(member => member.Name);
         _onlyRead = [.. properties.Where(IsRead).Select(property => property.Name).Except(_members.Keys)];
         _hasExtensionData = properties.Any(property => property.IsExtensionData);
-        DependsOnOrder = LoadingCode.DependsOnOrder(owner.Contract);
-        Spellings =
-        [
-            .. from member in owner.Members
-               let other = FormerNames.OtherSpellingOf(member)
-               where other is not null && other != member.Name
-               select (member, other),
-        ];
+        Spellings = FormerNames.SpellingsOf(type);
     }
 
     public Type Type { get; }
 
-    /// <inheritdoc cref="LoadingCode.DependsOnOrder"/>
-    public bool DependsOnOrder { get; }
-
-    /// <summary>The members that another version of the class may store under a second name, such as Mail for mail.</summary>
+    /// <inheritdoc cref="FormerNames.SpellingsOf"/>
     public (StoredMember Member, string Other)[] Spellings { get; }
 
     /// <summary>Those of the subclass that the object names, or else of the declared class.</summary>
@@ -53,7 +43,7 @@ internal sealed class KnownFields
 
     /// <summary>The member that loads from this field of an object, under its own name or its former one.</summary>
     public StoredMember? ReaderOf(string name, BsonDocument owner) => Member(name) ?? Array.Find(
-        Spellings, own => own.Member.FormerName == name && FormerNames.StandsIn(owner, own.Member, name)).Member;
+        Spellings, own => own.Other == name && FormerNames.StandsIn(owner, own.Member, name)).Member;
 
     private static bool IsRead(JsonPropertyInfo property) =>
         (property.Set is not null || property.AssociatedParameter is not null) && !MemberRules.IsIgnored(property);

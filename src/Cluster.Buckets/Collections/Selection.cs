@@ -68,7 +68,7 @@ internal sealed record Selection(BucketQuery Candidates)
         for (int i = 0; i < Order.Length; i++)
         {
             var (low, high) = Order[i].IsDescending ? (second[i], first[i]) : (first[i], second[i]);
-            int order = low is string ? TextRules.ByCodePoints.Compare(low, high) : Comparer<object?>.Default.Compare(low, high);
+            int order = low is string ? TextRules.Ordinal.Compare(low, high) : Comparer<object?>.Default.Compare(low, high);
             if (order != 0) return order;
         }
 

@@ -71,29 +71,14 @@ internal static class UnknownMembers
         foreach (var (member, other) in known.Spellings)
         {
             if (!FormerNames.StandsIn(stored, member, other) || !written.TryGetValue(member.Name, out var own)) continue;
-            // The two spellings are one value, which keeps its stored name. Only the class with Mail loads both, so the other class
-            // leaves that field alone unless the application has given the member a value.
-            bool isLoaded = member.FormerName is not null;
-            if (!isLoaded && own != member.Default())
-            {
-                // An initializer that makes a new value each time hides whether the application has set one. Both fields stay then.
-                var initial = member.Default();
-                if (initial == member.Default() && !Initializers.IsUnknown(initial, out _)) merged.Remove(other);
-                continue;
-            }
-
-            // The store cannot tell whether a converter reads the former field, so queries need the value under its own name.
-            if (isLoaded && member.IsOpaque)
-            {
-                merged.Remove(other);
-                continue;
-            }
-
-            merged[other] = isLoaded ? Merge(member, stored[other], own, Below(path, other)) : stored[other];
-            merged.Remove(member.Name);
+            // The two spellings are one value, which takes a name that both classes can query. The store cannot tell whether a converter
+            // reads the other field, so such a value goes under its own name.
+            bool keepsName = member.FormerName is not null && !member.IsOpaque;
+            merged[keepsName ? other : member.Name] = Merge(member, stored[other], own, Below(path, other));
+            merged.Remove(keepsName ? member.Name : other);
         }
 
-        return merged.ElementCount == written.ElementCount || known.DependsOnOrder ? merged : WithChangesLast(known, stored, merged);
+        return merged.ElementCount == written.ElementCount ? merged : WithChangesLast(known, stored, merged);
     }
 
     /// <summary>

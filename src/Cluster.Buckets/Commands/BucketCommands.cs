@@ -183,7 +183,10 @@ internal static class BucketCommands
             case "index":
                 var (fields, unique, sparse) = (arguments.Text("fields"), arguments.Flag("unique"), arguments.Flag("sparse"));
                 var rules = arguments.Optional(LoadedKeys.Argument) is null ? null : arguments.Document(LoadedKeys.Argument);
-                return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse, rules));
+                var definition = arguments.Optional(IndexDefinition.Argument) is null
+                    ? null
+                    : IndexDefinition.Parse(fields, arguments.Text(IndexDefinition.Argument));
+                return transaction => new("created", transaction.EnsureIndex(fields, unique, sparse, rules, definition));
             case "drop-index":
                 string index = arguments.Text("fields");
                 return transaction => new("existed", transaction.DropIndex(index));

@@ -19,6 +19,8 @@ internal sealed class Computation(BsonValue program, FilterParser filters)
 
     private delegate object? Node(Scope scope);
 
+    public BsonValue Program { get; } = program;
+
     public BsonValue Of(BsonValue document) => Scalars.Store(_root(new Scope { document }));
 
     private static Node Compile(BsonValue program, FilterParser filters, int variables, int depth)

@@ -4,6 +4,8 @@ namespace Cluster.Buckets.Computations;
 
 internal sealed class ComputedFilter(Computation test) : Filter
 {
+    public BsonValue Program => test.Program;
+
     public override bool Matches(RawValue root) => test.Of(RawBson.Decode(root)) == BsonBoolean.True;
 }
 
@@ -11,6 +13,9 @@ internal sealed class ComputedFilter(Computation test) : Filter
 internal sealed class SortDefaults(BsonDocument fields, FilterParser filters) : Filter
 {
     public const string Operator = "$sortDefaults";
+
+    /// <summary>Begins the name of a field that no document has, so that its default is the key of all.</summary>
+    public const string ComputedMark = "(computed";
 
     private readonly Dictionary<string, Computation> _values =
         fields.ToDictionary(own => own.Name, own => new Computation(own.Value, filters));

@@ -63,7 +63,7 @@ internal static class Scalars
     /// <summary>The number of an enum that may be stored as names.</summary>
     public static object? NumberOf(object? stored, BsonDocument names) => stored is not BsonString text ? stored
         : new BsonInt64(text.Value.Split(',', StringSplitOptions.TrimEntries).Aggregate(0L, (flags, name) => flags
-            | ((names.GetValue(name, null) as BsonInt64)?.Value ?? throw BucketException.Invalid($"the enum has no value {name}"))));
+            | ((NamedIn(names, name) as BsonInt64)?.Value ?? throw BucketException.Invalid($"the enum has no value {name}"))));
 
     /// <summary>A cast between numbers. As in C#, only one from or to a decimal is checked.</summary>
     public static object? Convert(string type, object? value) => type switch
@@ -78,6 +78,10 @@ internal static class Scalars
         nameof(Decimal) => value is float or double ? System.Convert.ToDecimal(value, CultureInfo.InvariantCulture) : Cast<decimal>(value),
         _ => throw BucketException.Invalid($"a number does not convert to {type}"),
     };
+
+    /// <summary>As in the serializer, a name may have any case.</summary>
+    private static BsonValue? NamedIn(BsonDocument names, string name) =>
+        names.GetValue(name, null) ?? names.FirstOrDefault(own => own.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
 
     private static object Cast<T>(object value)
         where T : INumberBase<T> => value switch

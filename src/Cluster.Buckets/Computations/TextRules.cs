@@ -7,7 +7,7 @@ internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)
 {
     public static readonly TextRules Ordinal = new(CultureInfo.InvariantCulture, CompareOptions.Ordinal);
 
-    /// <summary>The order of a sort.</summary>
+    /// <summary>The order of a sort, for clients of release 0.6.0.</summary>
     public static readonly TextRules ByCodePoints = Ordinal with { Name = "code-points" };
 
     public string Name { get; private init; } = Culture.Name;

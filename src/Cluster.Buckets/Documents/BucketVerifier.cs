@@ -18,6 +18,7 @@ internal static class BucketVerifier
             trees.CheckRemainingPages();
             foreach (var ((_, counters, indexes), count) in catalogs.Zip(entries))
                 Require(CheckDocuments(pages, counters, indexes, cancellation) == count, "an index has entries without a document");
+            foreach (var catalog in catalogs) CheckForms(pages, catalog, cancellation);
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or BucketException { Error: BucketError.InvalidInput })
         {
@@ -59,6 +60,15 @@ internal static class BucketVerifier
         }
 
         return entries;
+    }
+
+    private static void CheckForms(PageSnapshot pages, Catalog catalog, CancellationToken cancellation)
+    {
+        foreach (var index in catalog.Indexes.Where(index => index.Forms is not null))
+        {
+            var counted = FormCounts.Of(index, pages, catalog, cancellation);
+            Require(counted.Bytes.SequenceEqual(index.Forms!.Bytes), $"the index {index.Name} has wrong counts of forms");
+        }
     }
 
     private static void Require(bool condition, string problem)

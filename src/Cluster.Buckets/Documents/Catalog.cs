@@ -29,6 +29,9 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
     private const int DefinitionHeaderSize = 7, TrimmedSize = sizeof(long) + sizeof(uint);
 
+    /// <summary>In place of the length of an index's counts of forms.</summary>
+    private const int NoForms = -1;
+
     /// <summary>An empty BSON document.</summary>
     private static readonly byte[] NoRules = [5, 0, 0, 0, 0];
 
@@ -105,19 +108,28 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     public static Catalog Read(ReadOnlySpan<byte> bytes, string? name)
     {
         var indexes = new List<StoredIndex>();
+        var lambdas = new Dictionary<int, string>();
         CollectionList collections = default;
         var rest = bytes[CatalogCounters.Size..];
         while (BinaryPrimitives.TryReadInt32LittleEndian(rest, out int root) && root != 0)
         {
             int end = DefinitionHeaderSize + BinaryPrimitives.ReadUInt16LittleEndian(rest[5..]);
             string text = Encoding.UTF8.GetString(rest[DefinitionHeaderSize..end]);
+            if (name is not null && text.StartsWith(SecondVersionMark + IndexDefinition.NameMark, StringComparison.Ordinal))
+            {
+                // Its fields are in its definition, which follows.
+                lambdas[indexes.Count] = text[SecondVersionMark.Length..];
+                text = SecondVersionMark + RawBson.IdName;
+            }
+
             if (text == CollectionsMark) collections = new CollectionList(root, IsPublished: rest[4] != 0);
             else indexes.Add(ReadIndex(text, (IndexTraits)rest[4], root) with { RepeatsNulls = name is not null && indexes.Count > 0 });
             rest = rest[end..];
         }
 
         rest = rest[Math.Min(sizeof(int), rest.Length)..];
-        if (name is not null && !rest.IsEmpty) rest = ReadLoadRules(rest, indexes);
+        if (name is not null && !rest.IsEmpty) rest = ReadLoadRules(rest, indexes, lambdas);
+        if (name is not null && rest.Length > TrimmedSize) ReadForms(rest[TrimmedSize..], indexes);
         return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes])
         {
             Name = name, Collections = collections, Trimmed = ReadTrimmed(rest),
@@ -151,8 +163,22 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>What follows a collection's definitions. It begins with the root 0, at which earlier releases stop reading.</summary>
     public byte[] EncodeTail()
     {
-        if (Trimmed.Checksum is null && Array.TrueForAll(Indexes, index => index.LoadRules is null)) return [];
-        return [.. new byte[sizeof(int)], .. Indexes.SelectMany(index => index.LoadRules ?? NoRules), .. EncodeTrimmed()];
+        if (Trimmed.Checksum is null && Indexes.Length <= 1) return [];
+        List<byte> tail = [.. new byte[sizeof(int)]];
+        foreach (var index in Indexes)
+        {
+            tail.AddRange(index.LoadRules ?? NoRules);
+            tail.AddRange(index.Definition?.Bson ?? []);
+        }
+
+        tail.AddRange(Trimmed.Checksum is null ? new byte[TrimmedSize] : EncodeTrimmed());
+        foreach (var index in Indexes.Skip(1))
+        {
+            tail.AddRange(BitConverter.GetBytes(index.Forms is null ? NoForms : index.Forms.Bytes.Length));
+            if (index.Forms is not null) tail.AddRange(index.Forms.Bytes);
+        }
+
+        return [.. tail];
     }
 
     private byte[] EncodeTrimmed()
@@ -170,16 +196,35 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             : default;
 
     /// <summary>Returns what follows them.</summary>
-    private static ReadOnlySpan<byte> ReadLoadRules(ReadOnlySpan<byte> documents, List<StoredIndex> indexes)
+    /// <param name="lambdas">The names of the indexes whose definition follows their rules, by position.</param>
+    private static ReadOnlySpan<byte> ReadLoadRules(
+        ReadOnlySpan<byte> documents, List<StoredIndex> indexes, Dictionary<int, string> lambdas)
     {
         for (int i = 0; i < indexes.Count; i++)
         {
             int length = BinaryPrimitives.ReadInt32LittleEndian(documents);
             if (length > NoRules.Length) indexes[i] = indexes[i] with { LoadRules = documents[..length].ToArray() };
             documents = documents[length..];
+            if (!lambdas.TryGetValue(i, out string? name)) continue;
+            length = BinaryPrimitives.ReadInt32LittleEndian(documents);
+            var definition = new IndexDefinition(name, documents[..length].ToArray());
+            indexes[i] = indexes[i] with { Fields = OrderedField.ReadList(definition.FieldList), Definition = definition };
+            documents = documents[length..];
         }
 
         return documents;
+    }
+
+    private static void ReadForms(ReadOnlySpan<byte> bytes, List<StoredIndex> indexes)
+    {
+        for (int i = 1; i < indexes.Count; i++)
+        {
+            int length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
+            bytes = bytes[sizeof(int)..];
+            if (length == NoForms) continue;
+            indexes[i] = indexes[i] with { Forms = FormCounts.Read(bytes[..length]) };
+            bytes = bytes[length..];
+        }
     }
 
     private static StoredIndex ReadIndex(string name, IndexTraits traits, int root)

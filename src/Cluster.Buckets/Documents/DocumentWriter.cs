@@ -137,8 +137,10 @@ internal sealed class DocumentWriter
         return records.Count;
     }
 
-    public bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules = null)
+    public bool EnsureIndex(string fields, bool unique, bool sparse, BsonDocument? loadRules = null, IndexDefinition? definition = null)
     {
+        if (definition is not null && (_collection is null || sparse))
+            throw BucketException.Invalid($"\"{IndexDefinition.Argument}\" is for an index of a collection, which is not sparse");
         if (loadRules is not null && (_collection is null || !unique || sparse))
             throw BucketException.Invalid($"\"{LoadedKeys.Argument}\" is for a unique index of a collection, which is not sparse");
         Catalog.CheckHasNoCollections();
@@ -148,16 +150,25 @@ internal sealed class DocumentWriter
             if (!existing.HasOptions(unique, sparse))
                 throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
             int position = _indexes.IndexOf(existing);
-            if (position > 0) _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules) };
-            return false;
+            if (position == 0) return false;
+            if (definition is null || definition.Bson.AsSpan().SequenceEqual(existing.Definition!.Bson))
+            {
+                var forms = existing.Forms ?? (_collection is null ? null : FormCounts.Of(existing, _pages, Catalog, _cancellation));
+                _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules), Forms = forms };
+                return false;
+            }
+
+            DropIndex(fields); // The class now computes the same lambda in another way, as after a change of an initializer.
         }
 
-        QueryCursor.CheckDirections(_pages, Catalog, OrderedField.ParseList(fields), _cancellation);
+        var parsed = OrderedField.ParseList(definition?.FieldList ?? fields);
+        QueryCursor.CheckDirections(_pages, Catalog, parsed, _cancellation);
         if (unique) DeleteExpired(long.MaxValue); // They must not count as duplicates.
         Initialize();
-        _indexes.Add(new StoredIndex(OrderedField.ParseList(fields), traits, _trees.Create(PageType.Index), _newIndexes)
+        _indexes.Add(new StoredIndex(parsed, traits, _trees.Create(PageType.Index), definition is null ? _newIndexes : KeyVersion.Second)
         {
-            RepeatsNulls = _collection is not null, LoadRules = LoadedKeys.Merge(null, loadRules),
+            RepeatsNulls = _collection is not null, LoadRules = LoadedKeys.Merge(null, loadRules), Definition = definition,
+            Forms = _collection is null ? null : FormCounts.None,
         });
         CheckDefinitions();
         Fill(_indexes.Count - 1);
@@ -357,8 +368,10 @@ internal sealed class DocumentWriter
         for (int i = 0; i < _indexes.Count; i++)
         {
             var index = _indexes[i];
-            index.GetKeys(before, record, _oldKeys);
-            AddTraits(i, index.GetKeys(after, record, _newKeys));
+            var oldView = index.ViewOf(before);
+            var newView = index.ViewOf(after);
+            index.GetKeysOfView(oldView, record, _oldKeys);
+            Note(i, index.GetKeysOfView(newView, record, _newKeys), oldView, newView);
             foreach (byte[] key in _oldKeys)
             {
                 if (_newKeys.BinarySearch(key, KeyOrder.Ascending) >= 0) continue;
@@ -379,7 +392,7 @@ internal sealed class DocumentWriter
                 AddEntry(index, key, record);
             }
 
-            if (index.LoadRules is not null && !after.IsEmpty) CheckLoadedKeys(i, record, before, after);
+            if (index.LoadRules is not null && !newView.IsEmpty) CheckLoadedKeys(i, record, oldView, newView);
         }
 
         var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty
@@ -395,7 +408,7 @@ internal sealed class DocumentWriter
         if (!_loadedKeys.TryGetValue(index.LoadRules!, out var keys))
             keys = _loadedKeys[index.LoadRules!] = new LoadedKeys(index, RawBson.Decode(index.LoadRules!));
         _pending?[position].Apply(_trees, index);
-        if (keys.IsDuplicate(_pages, record, before, after, Load)) throw Duplicate(index, record);
+        if (keys.IsDuplicate(_pages, record, before, after, other => index.ViewOf(Load(other)).ToArray())) throw Duplicate(index, record);
     }
 
     private void ApplyPending()
@@ -403,10 +416,12 @@ internal sealed class DocumentWriter
         for (int i = 0; i < _pending?.Length; i++) _pending[i].Apply(_trees, _indexes[i]);
     }
 
-    private void AddTraits(int position, IndexTraits traits)
+    /// <summary>Keeps the traits and the forms of an index up to date with a write.</summary>
+    private void Note(int position, IndexTraits traits, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
         var index = _indexes[position];
-        if ((traits & ~index.Traits) != 0) _indexes[position] = index with { Traits = index.Traits | traits };
+        if ((traits & ~index.Traits) == 0 && index.Forms is null) return;
+        _indexes[position] = index with { Traits = index.Traits | traits, Forms = index.Forms?.After(index.Fields, before, after) };
     }
 
     private void AddEntry(StoredIndex index, byte[] key, long record)
@@ -417,7 +432,8 @@ internal sealed class DocumentWriter
 
     private BucketException Duplicate(StoredIndex index, long record)
     {
-        byte[] fields = Projection.Of([.. index.Fields.Select(field => field.Path.Text)], [RawBson.IdName])!.Apply(Load(record));
+        var view = index.ViewOf(Load(record));
+        byte[] fields = Projection.Of([.. index.Fields.Select(field => field.Path.Text)], [RawBson.IdName])!.Apply(view);
         string shown = JsonText.Of(RawValue.Document(fields)) switch
         {
             "{}" => "a document without that field; a sparse index allows several",
@@ -439,7 +455,8 @@ internal sealed class DocumentWriter
         {
             _cancellation.ThrowIfCancellationRequested();
             long record = NumberKey.Read(documents.Key);
-            AddTraits(position, _indexes[position].GetKeys(documents.Value, record, _newKeys));
+            var view = _indexes[position].ViewOf(documents.Value);
+            Note(position, _indexes[position].GetKeysOfView(view, record, _newKeys), [], view);
             foreach (byte[] key in _newKeys)
             {
                 run.Add((key, record));

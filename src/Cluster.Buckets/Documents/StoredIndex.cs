@@ -34,7 +34,13 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
 
     private KeyRows? _rows;
 
-    public string Name { get; } = string.Join<OrderedField>(',', Fields);
+    public string Name { get => Definition?.Name ?? field; } = string.Join<OrderedField>(',', Fields);
+
+    /// <summary>Set for an index of a collection on an expression, or on a part of the documents.</summary>
+    public IndexDefinition? Definition { get; init; }
+
+    /// <summary>Null outside collections, for the id, and if an earlier release has written the collection last.</summary>
+    public FormCounts? Forms { get; init; }
 
     /// <summary>A document expires this long after the earliest date in the only field.</summary>
     public long? ExpirySeconds { get; init; }
@@ -61,7 +67,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     /// <summary>The stored name comes first, because an earlier release accepted names that are now refused.</summary>
     public static StoredIndex? Find(IReadOnlyList<StoredIndex> indexes, string fields) =>
         indexes.FirstOrDefault(index => index.Name == fields)
-        ?? indexes.FirstOrDefault(index => index.Name == string.Join<OrderedField>(',', OrderedField.ParseList(fields)));
+        ?? (fields.StartsWith(IndexDefinition.NameMark, StringComparison.Ordinal)
+            ? null
+            : indexes.FirstOrDefault(index => index.Name == string.Join<OrderedField>(',', OrderedField.ParseList(fields))));
 
     /// <summary>Arrays in unknown fields count for all of them.</summary>
     public static IndexTraits Complete(IndexTraits traits, KeyVersion version) =>
@@ -83,7 +91,10 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
 
     public bool HasOptions(bool unique, bool sparse) => Name == RawBson.IdName || (IsUnique == unique && IsSparse == sparse);
 
-    public BucketIndex Describe() => new(Name, IsUnique, IsSparse) { ExpireAfterSeconds = ExpirySeconds };
+    public BucketIndex Describe() => new(Name, IsUnique, IsSparse) { ExpireAfterSeconds = ExpirySeconds, Definition = Definition?.Text };
+
+    /// <summary>The document from which the index takes its keys; empty if it has none.</summary>
+    public ReadOnlySpan<byte> ViewOf(ReadOnlySpan<byte> document) => Definition is null ? document : Definition.Apply(document);
 
     public BucketQuery ExpiredAt(DateTimeOffset now)
     {
@@ -94,7 +105,11 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     public long RecordAt(TreeCursor entry) => NumberKey.Read(IsUnique ? entry.Value : entry.Key);
 
     /// <summary>Replaces the list's content by the sorted tree keys of a document. Returns the traits that they require.</summary>
-    public IndexTraits GetKeys(ReadOnlySpan<byte> document, long record, List<byte[]> keys)
+    public IndexTraits GetKeys(ReadOnlySpan<byte> document, long record, List<byte[]> keys) =>
+        GetKeysOfView(ViewOf(document), record, keys);
+
+    /// <summary>The same for the result of <see cref="ViewOf"/>.</summary>
+    public IndexTraits GetKeysOfView(ReadOnlySpan<byte> document, long record, List<byte[]> keys)
     {
         keys.Clear();
         if (document.IsEmpty) return IndexTraits.None;

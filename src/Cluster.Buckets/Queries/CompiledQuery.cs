@@ -23,6 +23,12 @@ internal sealed class CompiledQuery(BucketQuery? query, bool isVersion1 = false)
     public Computation?[] SortDefaults => field ??= Array.ConvertAll(
         Sort, key => Filter.Parts.OfType<SortDefaults>().Select(part => part.Of(key.Path)).LastOrDefault(value => value is not null));
 
+    /// <summary>Texts sort in the <see cref="OrdinalOrder"/>.</summary>
+    public bool IsOrdinal => Sort is not [] && Filter.Parts.OfType<SortDefaults>().Any(part => part.Of(new(OrdinalOrder.Mark)) is not null);
+
+    /// <summary>The filter as it was given.</summary>
+    public BsonDocument? Source => _query?.Filter;
+
     public string? Hint => _query?.Hint;
 
     public string? Collection => _query?.Collection;

@@ -39,7 +39,7 @@ internal sealed class CompiledShape
         return _others.Count > 0 && (IsWrittenDate(value) || Shapes.Fits(RawBson.Decode(value), _others));
     }
 
-    private static bool IsTime(RawValue value, ReadOnlySpan<byte> name)
+    public static bool IsTime(RawValue value, ReadOnlySpan<byte> name)
     {
         if (value.Type != BsonType.Document) return false;
         foreach (var part in value)

@@ -99,6 +99,7 @@ internal sealed class DocumentUpdate
             else if (Child(parent, path.Names[^1]) is not null) Set(parent!, path.Names[^1], BsonNull.Value, path);
         }
 
+        Takeovers.PutChangesLast(document);
         Takeovers.GiveBack(borrowed);
         return document;
     }

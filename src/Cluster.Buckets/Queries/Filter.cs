@@ -68,6 +68,8 @@ internal sealed class ShapeFilter(FieldPath path, BsonValue shape) : Filter, IVa
 {
     private readonly CompiledShape _shape = new(shape);
 
+    public FieldPath Path => path;
+
     public override bool Matches(RawValue root) => path.Any(root, this);
 
     public bool Accepts(RawValue value) => value.Exists && _shape.Fits(value);

@@ -125,9 +125,12 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
     private List<IntervalFilter> ConditionsOn(int column)
     {
         var found = new List<IntervalFilter>();
+        var path = index.Fields[column].Path;
+        var program = index.Definition?.ProgramOf(index.Fields[column]);
         foreach (var part in filter.Parts)
         {
-            if (part is IntervalFilter { ComparesArrays: false } condition && condition.Path.Text == index.Fields[column].Path.Text
+            var bounds = program is null ? part : part is ComputedFilter test ? ComputedBounds.Of(test.Program, program, path) : null;
+            if (bounds is IntervalFilter { ComparesArrays: false } condition && condition.Path.Text == path.Text
                 && !(MayLackNulls(column) && condition.MatchesNull))
                 found.Add(condition);
         }
@@ -154,6 +157,11 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
 
     /// <summary>An array sorts by the element that a scan meets first, provided that the scan meets all of them.</summary>
     private bool Orders(IndexScan scan, int column, OrderedField field) =>
-        index.Fields[column].Path.Text == field.Path.Text && !MayLackNulls(column)
+        Has(column, field) && !MayLackNulls(column)
         && (!index.HasArraysIn(column) || (column >= scan.Columns && !index.Traits.HasFlag(IndexTraits.SharedArrays)));
+
+    /// <summary>The ties among truncated keys are found by stored fields, so those keys give no computed order.</summary>
+    private bool Has(int column, OrderedField field) => index.Definition?.ProgramOf(index.Fields[column]) is { } program
+        ? program == field.Program && !index.HasLongKeys
+        : field.Program is null && index.Fields[column].Path.Text == field.Path.Text;
 }

@@ -6,12 +6,58 @@ namespace Cluster.Buckets.Queries;
 /// </summary>
 internal sealed class IndexRecords(IndexScan scan, TreeCursor entries, CancellationToken cancellation)
 {
+    /// <summary>The sort key of the current record, if the cursor may have left its entry.</summary>
+    private byte[]? _tie;
+
     /// <summary>Unless the scan is ordered, the cursor is at the entry of each record.</summary>
-    public IEnumerable<long> Read()
+    /// <param name="ordinalColumns">The number of the sort's fields if it has the <see cref="OrdinalOrder"/>; otherwise 0.</param>
+    public IEnumerable<long> Read(int ordinalColumns)
     {
         if (scan.Direction == 0) return InKeyOrder();
-        if (scan.OrderedColumns < scan.Index.Fields.Length) return WithSortedTies();
-        return scan.Direction > 0 ? InKeyOrder() : Backwards();
+        var records = scan.OrderedColumns < scan.Index.Fields.Length ? WithSortedTies() : scan.Direction > 0 ? InKeyOrder() : Backwards();
+        return ordinalColumns == 0 ? records : InOrdinalOrder(records, scan.OrderedColumns - ordinalColumns);
+    }
+
+    /// <summary>Only keys that are equal up to a character from U+E000 on can change places. They are adjacent in both orders.</summary>
+    private IEnumerable<long> InOrdinalOrder(IEnumerable<long> records, int firstColumn)
+    {
+        var run = new List<(byte[] Key, long Record)>();
+        int runLength = 0;
+        foreach (long record in records)
+        {
+            byte[] key = _tie?.ToArray() ?? SortKey();
+            int length = MakeOrdinal(key, firstColumn);
+            if (run.Count > 0 && (length != runLength || !key.AsSpan().StartsWith(run[0].Key.AsSpan(0, runLength))))
+            {
+                foreach (long earlier in Sorted(run)) yield return earlier;
+                run.Clear();
+            }
+
+            runLength = length;
+            if (length < 0) yield return record;
+            else run.Add((key, record));
+        }
+
+        foreach (long record in Sorted(run)) yield return record;
+    }
+
+    private IEnumerable<long> Sorted(List<(byte[] Key, long Record)> run) =>
+        run.OrderBy(entry => entry.Key, scan.Direction > 0 ? KeyOrder.Ascending : KeyOrder.Descending).Select(entry => entry.Record);
+
+    /// <summary>Returns the number of bytes before the first character whose order may differ, or -1.</summary>
+    private int MakeOrdinal(byte[] key, int firstColumn)
+    {
+        int start = 0, length = -1;
+        for (int column = 0; column < scan.OrderedColumns; column++)
+        {
+            bool isDescending = scan.Index.Fields[column].IsDescending;
+            int end = new KeyLengths(key, isDescending, scan.Index.Version).EndOfValue(start);
+            int found = column < firstColumn ? -1 : OrdinalOrder.Apply(key.AsSpan(start..end), isDescending);
+            if (found >= 0 && length < 0) length = start + found;
+            start = end;
+        }
+
+        return length;
     }
 
     private IEnumerable<long> InKeyOrder()
@@ -39,6 +85,7 @@ internal sealed class IndexRecords(IndexScan scan, TreeCursor entries, Cancellat
             {
                 cancellation.ThrowIfCancellationRequested();
                 byte[] key = SortKey();
+                _tie = key;
                 long last = scan.Index.RecordAt(entries);
                 more = entries.Move(-1);
                 if (!more || !entries.Key.StartsWith(key))
@@ -63,6 +110,7 @@ internal sealed class IndexRecords(IndexScan scan, TreeCursor entries, Cancellat
         while (more)
         {
             byte[] key = SortKey();
+            _tie = key;
             ties.Clear();
             for (; more && entries.Key.StartsWith(key); more = records.MoveNext()) ties.Add(records.Current);
             ties.Sort();

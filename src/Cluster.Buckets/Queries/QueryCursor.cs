@@ -169,7 +169,7 @@ internal sealed class QueryCursor : IDisposable
             bool isProven = scan.Answers(_filter);
             bool skipsRuns = _scans.Length == 1 && _query.IsDistinctIn(scan.Index);
             byte[]? run = null;
-            foreach (long record in new IndexRecords(scan, entries, _cancellation).Read())
+            foreach (long record in new IndexRecords(scan, entries, _cancellation).Read(_query.IsOrdinal ? _query.Sort.Length : 0))
             {
                 if (_examined >= _examinedMax) yield break;
                 if (run is not null && entries.Key.StartsWith(run)) continue;
@@ -245,6 +245,7 @@ internal sealed class QueryCursor : IDisposable
         using var lease = new MemoryLease(MemoryBudget.OfProcess);
         long bytes = 0;
         var keys = new SortKeys(_query.Sort.Length, _query.Sort.Index());
+        bool isOrdinal = _query.IsOrdinal;
         foreach (long _ in matches)
         {
             byte[] key = [];
@@ -254,6 +255,7 @@ internal sealed class QueryCursor : IDisposable
             {
                 if (OrderedField.IsMissing(row[i]!) && _query.SortDefaults[i]?.Of(RawBson.Decode(Document.Value.ToArray())) is { } value)
                     row[i] = KeyBuffer.Copy(KeyBuffer.Encode(value), _query.Sort[i].IsDescending);
+                if (isOrdinal) OrdinalOrder.Apply(row[i], _query.Sort[i].IsDescending);
                 key = [.. key, .. row[i]!];
             }
 

@@ -22,20 +22,29 @@ internal static class QueryPlanner
 
     public static ChosenPlan Plan(IPageReader pages, CompiledQuery query, StoredIndex[] indexes)
     {
+        indexes = Array.FindAll(indexes, index => HasAllCandidates(index, query));
         var filter = WithoutEmptyBranches(pages, query.Filter, indexes);
         return Plan(pages, query, filter, indexes) with { Filter = filter };
     }
 
+    /// <summary>The candidates include the documents that would fail a check of forms, because the query must meet them.</summary>
+    private static bool HasAllCandidates(StoredIndex index, CompiledQuery query) => index.Definition?.Covers(query.Source) != false
+        && (index.Forms is not { } forms || FormChecksIn(query.Filter).All(check => forms.Pass(index.Fields, check)));
+
+    private static IEnumerable<ShapeFilter> FormChecksIn(AndFilter filter) => filter.Parts.OfType<OrFilter>().SelectMany(either =>
+        either.IsFormCheck ? [(ShapeFilter)either.Branches[0].Parts[0]] : either.Branches.SelectMany(FormChecksIn));
+
     private static ChosenPlan Plan(IPageReader pages, CompiledQuery query, AndFilter filter, StoredIndex[] indexes)
     {
         double wanted = (double)query.Offset + query.Limit;
-        var sort = query.Sort;
+        OrderedField[] sort = [.. query.Sort];
         for (int i = 0; i < sort.Length; i++)
         {
-            // An index has null for a missing field, not its default.
-            if (query.SortDefaults[i] is not null
-                && !IsEmpty(pages, new([.. filter.Parts, IntervalFilter.AnyOf(sort[i].Path, [BsonNull.Value])]), indexes))
-                sort = [];
+            if (query.SortDefaults[i] is not { } computed) continue;
+            if (sort[i].Path.Text.StartsWith(SortDefaults.ComputedMark, StringComparison.Ordinal))
+                sort[i] = sort[i] with { Program = computed.Program };
+            else if (!IsEmpty(pages, new([.. filter.Parts, IntervalFilter.AnyOf(sort[i].Path, [BsonNull.Value])]), indexes))
+                sort = []; // An index has null for a missing field, not its default.
         }
 
         if (query.Hint is null && filter.Parts is [] && Array.Find(indexes, query.IsDistinctIn) is { } ordered

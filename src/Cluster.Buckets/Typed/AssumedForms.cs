@@ -32,6 +32,13 @@ internal sealed class AssumedForms
         if (!stored.Any(value => value.IsString)) _others.Add(On(member.FullPath, new("$gte", "")));
     }
 
+    /// <summary>The name of an enum's value loads in any case, but the operators list only its usual spellings.</summary>
+    public void ExpectSpellings(StoredMember member, BsonArray stored)
+    {
+        if (!member.ValueType.IsEnum || !member.MayBeText) return;
+        _others.AddRange(NameRanges.Around(member, stored).Select(range => On(member.FullPath, new("$between", range))));
+    }
+
     /// <param name="computed">The same condition as a computation, which reads every form. It throws if there is none.</param>
     public BsonDocument Guard(BsonDocument filter, Func<BsonDocument> computed)
     {

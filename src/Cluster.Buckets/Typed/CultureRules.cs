@@ -21,13 +21,12 @@ internal static class CultureRules
     /// <param name="arguments">The values of its StringComparison, CultureInfo and Boolean parameters.</param>
     public static TextRules? Of(string method, object?[] arguments)
     {
-        if (arguments is []) return method is "Compare" or "CompareTo" ? TextRules.ByCodePoints : null;
+        if (arguments is []) return method is "Compare" or "CompareTo" ? TextRules.Ordinal : null;
         var comparison = arguments is [bool] ? StringComparison.Ordinal : (StringComparison?)Array.Find(arguments, own => own is Enum);
         var culture = comparison >= StringComparison.InvariantCulture
             ? CultureInfo.InvariantCulture
             : arguments.OfType<CultureInfo>().FirstOrDefault(CultureInfo.CurrentCulture);
         bool ignoresCase = arguments.Contains(true) || $"{comparison}".EndsWith("IgnoreCase", StringComparison.Ordinal);
-        if (arguments is [false]) return TextRules.ByCodePoints;
         return new(culture, comparison >= StringComparison.Ordinal || !TextRules.HasCultures
             ? ignoresCase ? CompareOptions.OrdinalIgnoreCase : CompareOptions.Ordinal
             : ignoresCase ? CompareOptions.IgnoreCase : CompareOptions.None);

@@ -11,7 +11,8 @@ namespace Cluster.Buckets.Typed;
 internal static class FormCheck
 {
     /// <summary>A filter that matches everything, but fails unless each value on the path to a place has the form of its member.</summary>
-    public static BsonDocument Of(StoredMember place)
+    /// <param name="checksSpelling">It also fails on Mail in place of mail, which loads but would count as missing too.</param>
+    public static BsonDocument Of(StoredMember place, bool checksSpelling)
     {
         // Elements of another subclass may have another member of that name.
         for (var outer = place; outer is not null; outer = outer.Parent ?? outer.List)
@@ -20,17 +21,27 @@ internal static class FormCheck
         string path = place.Name;
         while ((place.Parent ?? place.List) is { IsDocument: false } owner)
         {
-            shape = Shapes.FormOf(owner, owner.Kind == JsonTypeInfoKind.Object ? new BsonDocument(place.Name, shape) : shape);
+            if (owner.Kind == JsonTypeInfoKind.Object) shape = new BsonDocument(place.Name, shape);
+            if (OtherSpelling() is { } inner) shape[inner] = false;
+            shape = Shapes.FormOf(owner, shape);
             path = owner.Name == "" || path == "" ? owner.Name + path : $"{owner.Name}.{path}";
             place = owner;
         }
 
-        if (place.IsDocument || !place.HasPlainName || shape == BsonBoolean.True) return Always(true);
+        if (place.IsDocument || !place.HasPlainName) return Always(true);
+        var isMissing = On(place.Name, new("$exists", false));
+        if (OtherSpelling() is { } other) isMissing = Neither(On(place.Name, new("$exists", true)), On(other, new("$exists", true)));
+        else if (shape == BsonBoolean.True) return Always(true);
+        string spelling = checksSpelling ? " or spelling" : "";
         return new("$or", new BsonArray
         {
             Riders.Of(Riders.Shaped, new(place.Name, shape)),
-            On(place.Name, new("$exists", false)),
-            TypeCheck.Refusal($"a document has {path} in another form than the class; check the converters, or convert the stored values"),
+            isMissing,
+            TypeCheck.Refusal(
+                $"a document has {path} in another form{spelling} than the class; check its attributes, or save the objects with it"),
         });
+
+        string? OtherSpelling() => checksSpelling && place is { FormerName: null, IsKey: false }
+            && FormerNames.OtherSpellingOf(place) is { } name && name != place.Name ? name : null;
     }
 }

@@ -9,14 +9,15 @@ namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// A member Mail is stored as mail. Whoever renames it and writes [JsonPropertyName("Mail")] means those values. So a member whose field
-/// is missing loads from the field that a member of its given name would have, unless it cannot load that value.
+/// is missing loads from the field that a member of its given name would have, unless it cannot load that value. The class without the
+/// attribute loads from Mail in the same way.
 /// </summary>
 internal static class FormerNames
 {
-    /// <summary>For a type and all that it holds, as BSON spells them.</summary>
-    private static readonly ConcurrentDictionary<Type, byte[][]> InType = [];
+    /// <summary>For a type and all that it holds: the other names as BSON spells them, and whether any has a load order.</summary>
+    private static readonly ConcurrentDictionary<Type, (byte[][] Names, bool HasOrder)> InType = [];
 
-    private static readonly ConcurrentDictionary<Type, StoredMember[]> Renamed = [];
+    private static readonly ConcurrentDictionary<Type, (StoredMember Member, string Other)[]> Spellings = [];
 
     /// <summary>Null if it has none, or another member has that field.</summary>
     public static string? Of(JsonTypeInfo owner, JsonPropertyInfo member)
@@ -34,6 +35,15 @@ internal static class FormerNames
         bool isSpelling = given is not null && JsonNamingPolicy.CamelCase.ConvertName(given) == member.Name;
         return isSpelling && !member.Parent!.Contract.Properties.Any(other => other.Name == given) ? given : null;
     }
+
+    /// <summary>The members that another version of the class may store under a second name, such as Mail for mail.</summary>
+    public static (StoredMember Member, string Other)[] SpellingsOf(Type type) => Spellings.GetOrAdd(type, static type =>
+    [
+        .. from member in new StoredMember(type).Members
+           let other = OtherSpellingOf(member)
+           where other is not null && other != member.Name
+           select (member, other),
+    ]);
 
     /// <summary>Whether an object lacks the field of a member, and has a value for it under the other name.</summary>
     public static bool StandsIn(BsonDocument owner, StoredMember member, string other) =>
@@ -66,33 +76,43 @@ internal static class FormerNames
         return samples.Count > 0 && takesNull ? samples.Add(BsonNull.Value) : samples;
     }
 
-    /// <summary>The document with the names that the members of that type have now.</summary>
+    /// <summary>The document with the names that the members of that type have now, and in their <see cref="LoadOrder"/>.</summary>
     public static byte[] Settle(byte[] bson, Type type)
     {
-        foreach (byte[] name in InType.GetOrAdd(type, static type => [.. In(type, []).Select(own => Encoding.UTF8.GetBytes(own + '\0'))]))
-        {
-            if (bson.AsSpan().IndexOf(name) < 0) continue;
-            var document = RawBson.Decode(bson);
-            Rename(document, type);
-            return RawBson.Encode(document);
-        }
-
-        return bson;
+        var (names, needsChange) = InType.GetOrAdd(type, Describe);
+        foreach (byte[] name in names) needsChange = needsChange || MayHave(bson, name);
+        if (!needsChange) return bson;
+        var document = RawBson.Decode(bson);
+        Rename(document, type);
+        return RawBson.Encode(document);
     }
 
-    private static IEnumerable<string> In(Type type, HashSet<Type> seen)
+    private static (byte[][] Names, bool HasOrder) Describe(Type type)
+    {
+        var contracts = In(type, []).ToList();
+        var names = contracts.SelectMany(contract => SpellingsOf(contract.Type)).Select(own => own.Other).Distinct();
+        return ([.. names.Select(name => Encoding.UTF8.GetBytes(name + '\0'))], contracts.Exists(own => LoadOrder.Of(own) is not null));
+    }
+
+    private static IEnumerable<JsonTypeInfo> In(Type type, HashSet<Type> seen)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (!seen.Add(type)) return [];
         var contract = Contracts.Writing.GetTypeInfo(type);
         var parts = contract.Properties.Where(HasContract).Select(member => member.PropertyType).Append(contract.ElementType)
             .Concat(contract.PolymorphismOptions?.DerivedTypes.Select(kind => kind.DerivedType) ?? []).OfType<Type>();
-        return contract.Properties.Select(member => Of(contract, member)).OfType<string>().Concat(parts.SelectMany(part => In(part, seen)));
+        return parts.SelectMany(part => In(part, seen)).Prepend(contract);
+    }
+
+    /// <summary>The name of a field follows its type, so the end of a longer name does not count.</summary>
+    private static bool MayHave(ReadOnlySpan<byte> bson, byte[] name)
+    {
+        for (int at; (at = bson[1..].IndexOf(name)) >= 0; bson = bson[(at + name.Length)..])
+            if (bson[at] is > 0 and <= (byte)BsonType.Decimal128) return true;
+        return false;
     }
 
     private static bool HasContract(JsonPropertyInfo member) => member.CustomConverter is null && Contracts.IsStored(member);
-
-    private static bool HasFormerName(StoredMember member) => member.FormerName is not null;
 
     private static void Rename(BsonValue value, Type declared)
     {
@@ -100,8 +120,9 @@ internal static class FormerNames
         if (type.ElementType is { } element)
             foreach (var part in (value as BsonDocument)?.Values ?? (value as BsonArray)?.Values ?? []) Rename(part, element);
         if (value is not BsonDocument document) return;
-        foreach (var member in Renamed.GetOrAdd(type.Type, static own => [.. new StoredMember(own).Members.Where(HasFormerName)]))
-            if (StandsIn(document, member, member.FormerName!)) TakeOver(document, member.FormerName!, member.Name);
+        foreach (var (member, other) in SpellingsOf(type.Type))
+            if (StandsIn(document, member, other)) TakeOver(document, other, member.Name);
+        LoadOrder.Of(type)?.Apply(document);
 
         foreach (var member in type.Properties.Where(HasContract))
             if (document.TryGetValue(member.Name, out var own)) Rename(own, member.PropertyType);

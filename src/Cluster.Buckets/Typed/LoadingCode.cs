@@ -44,6 +44,11 @@ internal static class LoadingCode
             || step.Member is MethodBase { Name: "SetValue" or "Invoke", DeclaringType.Namespace: "System.Reflection" });
     }
 
+    /// <summary>Whether the setter of one property may use the field of a member.</summary>
+    public static bool Sets(JsonTypeInfo type, JsonPropertyInfo property, JsonPropertyInfo member) =>
+        property.AttributeProvider is PropertyInfo { SetMethod: { } setter } && FieldOf(member) is { } field
+        && MethodCode.ReachedFrom([setter], type.Type).Any(step => step.Names(field));
+
     /// <summary>Whether its getter uses more of its object than one field, as in <c>field ?? Name</c>.</summary>
     public static bool ReadsOthers(JsonPropertyInfo member)
     {

@@ -8,6 +8,8 @@ internal static class MemberConditions
 {
     public static BsonDocument Negate(BsonDocument filter) => new("$nor", new BsonArray { filter });
 
+    public static BsonDocument Neither(BsonDocument first, BsonDocument second) => new("$nor", new BsonArray { first, second });
+
     public static BsonDocument Always(bool matches) => matches ? [] : Negate([]);
 
     /// <summary>Flattens, so that a long chain of conditions stays within the limit of nesting.</summary>

@@ -115,7 +115,7 @@ internal sealed class ObjectLambda : ExpressionVisitor
         (list as IEnumerable)?.Cast<object?>().Any(item => HaveSameContents(item, value)) == true;
 
     private static int CompareTexts(string? first, string? second, bool ignoresCase) => Math.Sign(
-        ignoresCase ? StringComparer.OrdinalIgnoreCase.Compare(first, second) : TextRules.ByCodePoints.Compare(first, second));
+        ignoresCase ? StringComparer.OrdinalIgnoreCase.Compare(first, second) : string.CompareOrdinal(first, second));
 
     private static bool IsNullResult(Exception e) => e is SystemException and not (InvalidCastException or OutOfMemoryException);
 

@@ -3,7 +3,6 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using MongoDB.Bson;
 
 namespace Cluster.Buckets.Typed;
 
@@ -18,13 +17,11 @@ internal static class PlainMembers
     /// <summary>The methods of the framework that an equality may call and still be that of its one field.</summary>
     private static readonly string[] EqualityMethods = ["Equals", "op_Equality", "op_Inequality", "get_Default", "GetType"];
 
-    private static readonly Type[] IdTypes = [typeof(string), typeof(Guid), typeof(ObjectId)];
-
     private static readonly ConcurrentDictionary<(Type Owner, string Name), bool> Members = [];
     private static readonly ConcurrentDictionary<Type, bool> Equalities = [];
 
-    /// <summary>Whether this place is plain, and all places around it. The id always counts as plain, as it does for a lookup.</summary>
-    public static bool IsPlain(StoredMember place) => KeepsItsValue(place) && (place.IsKey || !IsConverted(place));
+    /// <summary>Whether this place is plain, and all places around it.</summary>
+    public static bool IsPlain(StoredMember place) => KeepsItsValue(place) && !IsConverted(place);
 
     /// <summary>Whether the classes around this place return the value that its converter has read.</summary>
     public static bool KeepsItsValue(StoredMember place) =>
@@ -36,13 +33,15 @@ internal static class PlainMembers
 
     public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : [.. FieldsOf(type.BaseType), .. type.GetFields(Own)];
 
-    /// <summary>An application's converter may read any stored value as any other, unless it is that of a typed id.</summary>
+    /// <summary>An application's converter may read any stored value as any other, unless it is that of an id.</summary>
     private static bool IsConverted(StoredMember place)
     {
         // A list may hold itself.
         for (int depth = 0; depth < RawBson.DepthMax && place.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary; depth++)
             place = place.Element;
-        if (!place.HasOwnConverter || IsTypedId(place.ValueType)) return false;
+        if (!place.HasOwnConverter) return false;
+        if (TypedIds.IsOne(place.ValueType)) return !TypedIds.KeepsItsValue(place);
+        if (place.IsKey) return false; // It compares as it does for a lookup.
         return place.Property?.CustomConverter is null
             || (MemberRules.AttributeOf<JsonConverterAttribute>(place.Property) is { } given && !IsBuiltIn(given.ConverterType));
     }
@@ -50,9 +49,6 @@ internal static class PlainMembers
     /// <summary>A subclass of the converter for the names of enums can only choose its options.</summary>
     private static bool IsBuiltIn(Type? converter) => converter is not null
         && ((converter.Assembly == typeof(JsonConverter).Assembly && !converter.IsAbstract) || IsBuiltIn(converter.BaseType));
-
-    private static bool IsTypedId(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
-        && FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || IdTypes.Contains(value));
 
     private static bool IsPlainInAllKinds(StoredMember place) => Initializers.KindsOf(place.Parent!.Contract).TrueForAll(kind =>
         kind.Properties.FirstOrDefault(own => own.Name == place.Name) is not { } member

@@ -34,7 +34,10 @@ internal sealed class StoredMember(Type type)
     public BsonValue Shape => field ??= Shapes.Of(this);
 
     /// <inheritdoc cref="Typed.FormCheck.Of"/>
-    public BsonDocument FormCheck => field ??= Typed.FormCheck.Of(IsTimeField ? Parent! : this);
+    public BsonDocument FormCheck => field ??= Typed.FormCheck.Of(IsTimeField ? Parent! : this, checksSpelling: true);
+
+    /// <summary>The same for a request that does not take a field of another spelling for a missing one.</summary>
+    public BsonDocument FormCheckInAnySpelling => field ??= Typed.FormCheck.Of(IsTimeField ? Parent! : this, checksSpelling: false);
 
     /// <summary>Whether a filter can name its field.</summary>
     public bool HasPlainName => IsPlain(Name);

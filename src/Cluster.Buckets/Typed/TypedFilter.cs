@@ -173,6 +173,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
         forms.HidesEquality = false;
         if (Array.TrueForAll(values, value => value is null)) return stored;
         forms.ExpectOneOf(member, stored);
+        forms.ExpectSpellings(member, stored);
         forms.NeedsObjects |= !member.IsKey && !PlainMembers.HasPlainEquality(member.Type);
         return stored;
     }
@@ -214,6 +215,7 @@ internal sealed class TypedFilter(LambdaExpression lambda, StoredMember root, As
         bool isSwapped = IsConstant(first);
         var member = LocateText(isSwapped ? second : first);
         if (ValueOf(isSwapped ? first : second) is not string text) throw Refuse(first, "the text is null");
+        if (!OrdinalOrder.IsSameFor(text)) throw Refuse(first, "stored texts have another order around that one");
         isBelow ^= isSwapped;
         var filter = member.Has(RelationOf(isBelow, isStrict), ExactConverters.Whole(text));
         return isBelow && (isStatic || isSwapped) ? Join("$or", filter, member.IsAnyOf([BsonNull.Value])) : filter;

@@ -16,16 +16,18 @@ internal static class TypedSort
         List<StoredMember> named = member is null ? [] : [member];
         (string Field, BsonArray? IfMissing) sort = member is not null && KeepsOrder(member)
             ? (member.Path, member.HasFallback ? TypedComputation.Stored(member) : null)
-            : ($"(computed{query.Sort?.Length})", Computed(key, root, named)); // no document has that field
+            : ($"{SortDefaults.ComputedMark}{query.Sort?.Length})", Computed(key, root, named));
         if (!named.TrueForAll(own => PlainMembers.IsPlain(own) && !own.IsSet)) return null;
         query = query.And([.. member?.CheckCasts() ?? [], .. named.Where(own => !own.IsKey).Select(own => own.FormCheck).Distinct()]);
         if (sort.IfMissing is not null)
             query = query.And(new BsonDocument(SortDefaults.Operator, new BsonDocument(sort.Field, sort.IfMissing)));
+        if (ExpressionValues.Unboxed(key.Body).Type == typeof(string))
+            query = query.And(new BsonDocument(SortDefaults.Operator, new BsonDocument(OrdinalOrder.Mark, TypedComputation.Null)));
         return query with { Sort = $"{query.Sort}{(query.Sort is null ? "" : ",")}{(isDescending ? "-" : "")}{sort.Field}" };
     }
 
     /// <summary>A computed date has whole milliseconds as a result, so it sorts by its ticks.</summary>
-    private static BsonArray Computed(LambdaExpression key, StoredMember root, List<StoredMember> named)
+    public static BsonArray Computed(LambdaExpression key, StoredMember root, List<StoredMember> named)
     {
         var body = Chains.Balanced(key.Body);
         if (ExpressionValues.IsRandom(body))

@@ -19,7 +19,8 @@ internal sealed class TypedUpdate(StoredMember root)
     public IReadOnlyList<StoredMember> Changed => _changed;
 
     /// <summary>For the values that the store computes with.</summary>
-    public IEnumerable<BsonDocument> FormChecks => _read.Select(member => member.FormCheck).Distinct();
+    public IEnumerable<BsonDocument> FormChecks =>
+        _read.Select(member => _takeovers.Contains(member.Path) ? member.FormCheckInAnySpelling : member.FormCheck).Distinct();
 
     /// <summary>For the end of the query's filter.</summary>
     public BsonDocument[] Conditions =>
@@ -153,8 +154,11 @@ internal sealed class TypedUpdate(StoredMember root)
 
     private void TakeOver(StoredMember member, BsonValue shape)
     {
-        if (FormerNames.OtherSpellingOf(member) is not { } other) return;
-        _takeovers[member.Path] = new BsonDocument { [LoadedKeys.Former] = other, [LoadedKeys.Shape] = shape }
+        if (member.Property is null) return;
+        var known = member.Parent!.Contract.Properties.Select(property => property.Name);
+        string former = FormerNames.OtherSpellingOf(member) ?? member.Name;
+        _takeovers[member.Path] = new BsonDocument { [LoadedKeys.Former] = former, [LoadedKeys.Shape] = shape }
+            .Add(Takeovers.Known, new BsonArray(known))
             .Add(Takeovers.Keeps, true, condition: member.FormerName is not null);
     }
 

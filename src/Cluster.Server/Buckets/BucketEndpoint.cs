@@ -11,6 +11,7 @@ using Cluster.Server.PageLogHosting;
 using Cluster.Server.Users;
 using Cluster.Shards.PageLogs;
 using Cluster.Storage;
+using Cluster.Storage.Levels;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MongoDB.Bson;
@@ -171,6 +172,12 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
     private async Task<BucketWrite> AdmitAsync(BucketRequest request, ReadOnlyMemory<byte> body, PageLogHead head)
     {
         var (write, mayCreate, steps) = await ParseAsync(request.ParseWrite, body).ConfigureAwait(false);
+        if (request.HasIndexDefinition && !host.Self.Topology.Features.Allows(Feature.IndexDefinitions))
+        {
+            throw BucketException.Invalid(
+                $"an index on an expression or on a part of a collection needs {Features.Lacking(Feature.IndexDefinitions, ';')}");
+        }
+
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
         if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);

@@ -70,6 +70,9 @@ internal sealed class BucketRequest
     /// <summary>Set by <see cref="Parse"/>.</summary>
     public JsonForm Form { get; private set; }
 
+    /// <summary>Set by <see cref="ParseWrite"/>.</summary>
+    public bool HasIndexDefinition { get; private set; }
+
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
     public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
@@ -88,6 +91,8 @@ internal sealed class BucketRequest
         var write = new BucketWrite(
             NeedsDocument(_context) ? open => run(WithDocument(open, collection)) : run, stamp, _context.RequestAborted);
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
+        var steps = Command == "transaction" ? arguments["commands"].AsBsonArray : [arguments];
+        HasIndexDefinition = steps.Any(step => step.AsBsonDocument.Contains(IndexDefinition.Argument));
         // A receipt needs a bucket.
         return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
     }

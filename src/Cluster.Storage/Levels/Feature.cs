@@ -13,6 +13,9 @@ internal enum Feature
     /// <summary>A database that cluster.sqlite.databases lists stays deleted. An older node would create it again.</summary>
     ListedDatabaseDeletion = 1120,
 
+    /// <summary>A collection has an index on an expression, or on a part of its documents.</summary>
+    IndexDefinitions = 1127,
+
     /// <summary>An archiver asks those of the other nodes to archive the time of their idle shards.</summary>
     ArchiveTimeRequests = 1140,
 }

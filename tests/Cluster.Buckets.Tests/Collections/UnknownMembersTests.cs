@@ -113,7 +113,7 @@ public sealed class UnknownMembersTests : StoreTest
         await upper.InsertAsync(new(2, "cy"));
         await lower.ReplaceAsync((await lower.GetAsync(2))!);
         await keeping.ReplaceAsync((await keeping.GetAsync(2))!);
-        Assert.Equal(BsonDocument.Parse("{_id: 2, Mail: 'cy'}"), (await upper.GetRawAsync(2))!.Document);
+        Assert.Equal(BsonDocument.Parse("{_id: 2, mail: 'cy'}"), (await upper.GetRawAsync(2))!.Document);
         await keeping.ReplaceAsync((await keeping.GetAsync(2))! with { Mail = "di" });
         Assert.Equal(BsonDocument.Parse("{_id: 2, mail: 'di'}"), (await upper.GetRawAsync(2))!.Document);
     }

@@ -44,6 +44,9 @@ public sealed class ClassRuleScenarios
         await older.Where(item => item.Id == 2).UpdateAllAsync(u => u.Increment(item => item.Stock, 9));
         await items.UpdateAllAsync(Take(2));
         Assert.Equal([2, 8], (await items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
+
+        refusal = await Assert.ThrowsAsync<BucketException>(() => items.EnsureIndexAsync(item => item.Note!.ToLower(), unique: true));
+        Assert.Contains("cluster level raise", refusal.Message);
     }
 
     private static Action<UpdateBuilder<Item>> Take(int count) => u => u.Increment(item => item.Stock, -count);

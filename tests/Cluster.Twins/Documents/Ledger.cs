@@ -17,8 +17,13 @@ internal sealed class Ledger(Run run, ClassHistory history, string circumstances
     {
         var concerned = members.Select(member => member.Slot).Distinct().Select(slot => history.Describe(slot) + IndexesOf(slot));
         string text = $"{circumstances}, step {StepNumber}: {call} {{{string.Join("; ", concerned)}}}";
-        return run.Compare(text, expected, actual, detail, tally is null ? null : $"{tally} in a {circumstances.Split(',')[0]}");
+        tally = tally is null ? null : $"{tally} in a {circumstances.Split(',')[0]}";
+        return run.Compare(text, expected, actual, detail, tally, meetsMisreadValues: members.Any(HasNewerSpelling));
     }
+
+    /// <summary>Whether a document has Mail for a member that stores mail.</summary>
+    private bool HasNewerSpelling(Member member) => member.JsonName is null
+        && Documents.Values.Any(document => document.TryGetValue(member.Slot, out var stored) && stored.Field != member.Field);
 
     private string IndexesOf(string slot) => Indexes.FindAll(index => index.Members.Any(member => member.Slot == slot)) switch
     {

@@ -55,8 +55,6 @@ internal sealed record Member(string Slot, Type Type)
             var other => Plain.IsInstanceOfType(other) ? other : null,
         };
 
-        // A renamed member keeps the older values. Nothing says that the older class finds the newer ones under another name.
-        if (stored.Field != Field && JsonName is null) return false;
         return value is not null || (stored.Value is null && (Plain != Type || !Type.IsValueType));
     }
 

@@ -5,9 +5,12 @@ namespace Cluster.Twins.Documents;
 /// <summary>Random values. There are few of each type, so that filters match and sorts have ties.</summary>
 internal static class Values
 {
-    /// <summary>Their order, case and equality depend on the culture.</summary>
+    /// <summary>Their order, case and equality depend on the culture. Code points order the last two unlike UTF-16 units.</summary>
     private static readonly string[] Texts =
-        ["", "ada", "Ada", "adam", "Baker", "de Vries", "Évora", "Istanbul", "ılık", "iris", "Zhang", "Åsa", "co-op", "coop", "straße"];
+    [
+        "", "ada", "Ada", "adam", "Baker", "de Vries", "Évora", "Istanbul", "ılık", "iris", "Zhang", "Åsa", "co-op", "coop", "straße",
+        "\uFF21da", "\U0001F600",
+    ];
 
     public static object? Of(Member member, Random random)
     {

@@ -113,7 +113,8 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
     /// <summary>An index and its expiry commit together. They fail if the index exists with other options.</summary>
     public IEnumerable<BsonDocument> Ensure(BucketIndex index)
     {
-        yield return Step("index", new() { ["fields"] = index.Fields, ["unique"] = index.Unique, ["sparse"] = index.Sparse });
+        var arguments = new BsonDocument { ["fields"] = index.Fields, ["unique"] = index.Unique, ["sparse"] = index.Sparse };
+        yield return Step("index", arguments.Add(IndexDefinition.Argument, index.Definition, index.Definition is not null));
         if (index.ExpireAfterSeconds is { } seconds)
             yield return Step("set-expiry", new() { ["field"] = index.Fields, ["seconds"] = seconds });
     }

@@ -20,13 +20,14 @@ internal sealed record MemberType(Type Type, string? Form, object?[] Values)
         Of(Number, 0, 1, 2), Of<int?>(Number, null, 1, 2), Of(Number, 1L, 2L, 5_000_000_000), Of(Number, 1.0, 2.0, 0.25),
         Of(Number, 1m, 2.0m, 0.5m), Of(Number, State.Open, State.Paid, State.Sent), Of(Number, TimeSpan.Zero, TimeSpan.FromTicks(2)),
         Of(null, NamedState.Open, NamedState.Paid, NamedState.Sent), Of("boolean", true, false),
-        Of("text", null, "ada", "Ada", "Paid", "2026-10-24", "http://a/1"), Of("UUID", Uuid, Guid.Empty),
+        Of("text", null, "ada", "Ada", "Paid", "SEnt", "2026-10-24", "http://a/1"), Of("UUID", Uuid, Guid.Empty),
         Of("ObjectId", new ObjectId("65f000000000000000000001"), new("65f000000000000000000002")), Of("time", Noon, Noon.AddDays(1)),
         Of<DateTime?>("time", null, Noon, Noon.AddDays(-1)), Of("instant", new DateTimeOffset(Noon), new(Noon.AddDays(1))),
         Of("day", new DateOnly(2026, 10, 24), new(2026, 10, 25)), Of("clock", new TimeOnly(9, 0), new(12, 30)),
         Of("text", new Uri("http://a/1"), new("http://A/1#top"), new("http://a/2")), Of<List<int>>("list", [], [1, 1], [1, 2]),
         Of<HashSet<int>>("list", [], [1], [1, 2]), Of("object", new Money(1, "EUR"), new(2, "EUR"), null),
         Of(null, new Reference(Uuid), new(Guid.Empty)), Of(null, new Code("ada"), new("ADA"), new("bo")),
+        Of(null, new Slug("ada"), new("paid")),
     ];
 
     public static MemberType Text => Array.Find(All, own => own.Type == typeof(string))!;
@@ -52,6 +53,19 @@ internal readonly record struct Reference(Guid Value)
 
         public override void Write(Utf8JsonWriter writer, Reference value, JsonSerializerOptions options) =>
             writer.WriteStringValue(value.Value);
+    }
+}
+
+/// <summary>A typed id whose converter changes what it loads.</summary>
+[JsonConverter(typeof(Converter))]
+internal readonly record struct Slug(string? Text)
+{
+    private sealed class Converter : JsonConverter<Slug>
+    {
+        public override Slug Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(reader.GetString()?.ToLowerInvariant());
+
+        public override void Write(Utf8JsonWriter writer, Slug value, JsonSerializerOptions options) => writer.WriteStringValue(value.Text);
     }
 }
 

@@ -25,6 +25,8 @@ internal sealed class Pair(Run run, string collection, string place, string chan
         _ => [],
     };
 
-    public void Compare(string call, string expected, Outcome outcome, string tally) =>
-        run.Compare($"{place}, {change}: {call}", expected, outcome.Result, outcome.Message, tally);
+    public void Compare(string call, string expected, Outcome outcome, string tally) => run.Compare(
+        $"{place}, {change}: {call}", expected, outcome.Result, outcome.Message, tally,
+        meetsMisreadValues: outcome.Message?.Contains("has name in another form or spelling") == true
+            && Documents.Values.Any(document => document.Contains("Name")));
 }

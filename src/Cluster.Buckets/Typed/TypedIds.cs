@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MongoDB.Bson;
+
+namespace Cluster.Buckets.Typed;
+
+/// <summary>A type around one number, text or id. It compares as its stored value if its converter hands that on as it is.</summary>
+internal static class TypedIds
+{
+    private static readonly Type[] ValueTypes = [typeof(string), typeof(Guid), typeof(ObjectId)];
+
+    /// <summary>The methods of the framework that change no value. So do all of the reader and of exceptions.</summary>
+    private static readonly string[] Harmless =
+    [
+        "Parse", "TryParse", "IsNullOrEmpty", "IsNullOrWhiteSpace", "get_Length", "get_Value", "get_HasValue", "get_InvariantCulture",
+        "GetValueOrDefault", "GetTypeFromHandle", nameof(ToString), nameof(JsonSerializer.Deserialize),
+    ];
+
+    private static readonly ConcurrentDictionary<(Type Id, Type Converter), bool> Keeping = [];
+
+    public static bool IsOne(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
+        && PlainMembers.FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || ValueTypes.Contains(value));
+
+    /// <summary>False if the converter of a typed id, or the constructor that it calls, may trim or otherwise change the value.</summary>
+    public static bool KeepsItsValue(StoredMember place)
+    {
+        var named = place.Property is null ? null : MemberRules.AttributeOf<JsonConverterAttribute>(place.Property)?.ConverterType;
+        Type?[] converters = [named, (place.Property?.CustomConverter ?? place.Contract.Converter).GetType()];
+        return converters.OfType<Type>().All(converter => Keeping.GetOrAdd((place.ValueType, converter), static own => Keeps(own)));
+    }
+
+    private static bool Keeps((Type Id, Type Converter) pair)
+    {
+        var reads = pair.Converter.GetMethods().Where(method => method.Name == nameof(JsonConverter<>.Read));
+        var code = MethodCode.ReachedFrom([.. reads, .. pair.Id.GetConstructors()], pair.Converter).ToList();
+
+        // A delegate that the converter calls comes from its constructor, unless a factory has passed it.
+        if (code.RemoveAll(step => step.Member is MethodInfo called && called.DeclaringType!.IsSubclassOf(typeof(Delegate))) > 0)
+        {
+            if (pair.Converter.GetConstructor(Type.EmptyTypes) is not { } constructor) return false;
+            code.AddRange(MethodCode.ReachedFrom([constructor], pair.Converter));
+        }
+
+        // A comparison of sizes in code that never throws chooses between values, as in a clamp.
+        bool mayChoose = code.Exists(step => step.Code.Name?.Split('.')[0] is "blt" or "ble" or "bgt" or "bge")
+            && !code.Exists(step => step.Code == OpCodes.Throw);
+        return !mayChoose && code.TrueForAll(step => !step.IsArithmetic && (step.Member is not MethodBase called || IsHarmless(called)));
+    }
+
+    private static bool IsHarmless(MethodBase method) => method.DeclaringType is not { } owner || !ExpressionValues.IsOfFramework(owner)
+        || owner == typeof(Utf8JsonReader) || owner.IsAssignableTo(typeof(Exception)) || Harmless.Contains(method.Name)
+        || (method.IsConstructor && owner != typeof(string))
+        || (method.Name is "op_Equality" or "op_Inequality" && owner != typeof(string));
+}

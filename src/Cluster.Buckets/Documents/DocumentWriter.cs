@@ -151,7 +151,7 @@ internal sealed class DocumentWriter
                 throw BucketException.Invalid($"the index {existing.Name} exists with other options; drop it first");
             int position = _indexes.IndexOf(existing);
             if (position == 0) return false;
-            if (definition is null || definition.Bson.AsSpan().SequenceEqual(existing.Definition!.Bson))
+            if (definition is null || definition.IsSameAs(existing.Definition!))
             {
                 var forms = existing.Forms ?? (_collection is null ? null : FormCounts.Of(existing, _pages, Catalog, _cancellation));
                 _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules), Forms = forms };

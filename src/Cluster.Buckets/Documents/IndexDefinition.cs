@@ -18,7 +18,7 @@ internal sealed class IndexDefinition
     /// <summary>Begins the name of such an index, which no list of fields does. Earlier releases refuse it.</summary>
     public const string NameMark = "$x => ";
 
-    /// <summary>The parts: the list of fields, the programs of the computed ones, the filter of the part, and the checks of forms.</summary>
+    /// <summary>The list of fields, the programs of the computed ones, the filter of the part, and the checks of forms.</summary>
     public const string Fields = "fields", Computed = "computed", Where = "where", Checks = "checks";
 
     private readonly BsonDocument _parts;
@@ -62,6 +62,15 @@ internal sealed class IndexDefinition
         return definition;
     }
 
+    /// <summary>Compares filters or programs. The messages of refusals do not count, because a release may reword them.</summary>
+    public static bool AreSame(BsonValue first, BsonValue? second) => (first, second) switch
+    {
+        (BsonJavaScript, BsonJavaScript) => true,
+        (BsonArray a, BsonArray b) => a.Count == b.Count && a.Zip(b, AreSame).All(isSame => isSame),
+        (BsonDocument a, BsonDocument b) => a.ElementCount == b.ElementCount && a.Zip(b, AreSame).All(isSame => isSame),
+        _ => first.Equals(second),
+    };
+
     /// <summary>The document with the computed fields before its own. Empty if it lies outside the part.</summary>
     public ReadOnlySpan<byte> Apply(ReadOnlySpan<byte> document)
     {
@@ -86,11 +95,15 @@ internal sealed class IndexDefinition
     public bool Covers(BsonDocument? filter)
     {
         var given = ConditionsOf(filter ?? []).ToList();
-        return ConditionsOf(_parts[Where].AsBsonDocument).All(given.Contains);
+        return ConditionsOf(_parts[Where].AsBsonDocument).All(own => given.Exists(other => AreSame(own, other)));
     }
+
+    public bool IsSameAs(IndexDefinition other) => AreSame(_parts, other._parts);
 
     /// <summary>Null for a field that the documents store.</summary>
     public BsonValue? ProgramOf(OrderedField field) => _parts[Computed].AsBsonDocument.GetValue(field.Path.Text, null);
+
+    private static bool AreSame(BsonElement first, BsonElement second) => first.Name == second.Name && AreSame(first.Value, second.Value);
 
     private static IEnumerable<BsonElement> ConditionsOf(BsonDocument filter) => filter.SelectMany(part =>
         part is { Name: "$and", Value: BsonArray all } ? all.OfType<BsonDocument>().SelectMany(ConditionsOf) : [part]);

@@ -11,8 +11,8 @@ internal static class ComputedBounds
         // A date is indexed by its ticks, as which its constants travel too.
         var compared = program is BsonArray and [BsonString { Value: "ticks" }, var date] ? date : program;
         if (test is not (BsonArray and [BsonString { Value: var name }, var left, var right])) return null;
-        var condition = left == compared ? ConditionOf(name, right, isSwapped: false)
-            : right == compared ? ConditionOf(name, left, isSwapped: true)
+        var condition = IndexDefinition.AreSame(compared, left) ? ConditionOf(name, right, isSwapped: false)
+            : IndexDefinition.AreSame(compared, right) ? ConditionOf(name, left, isSwapped: true)
             : null;
         return condition is null ? null : new FilterParser().ParseField(field, condition, depth: 1).Parts[0] as IntervalFilter;
     }

@@ -162,6 +162,6 @@ internal readonly struct IndexBounds(IPageReader pages, StoredIndex index, AndFi
 
     /// <summary>The ties among truncated keys are found by stored fields, so those keys give no computed order.</summary>
     private bool Has(int column, OrderedField field) => index.Definition?.ProgramOf(index.Fields[column]) is { } program
-        ? program == field.Program && !index.HasLongKeys
+        ? IndexDefinition.AreSame(program, field.Program) && !index.HasLongKeys
         : field.Program is null && index.Fields[column].Path.Text == field.Path.Text;
 }

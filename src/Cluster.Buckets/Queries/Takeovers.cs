@@ -17,12 +17,12 @@ internal sealed class Takeovers(BsonDocument? filter)
     /// <summary>In a rule: the fields of that object which the updating class knows. Release 0.6.0 ignores them.</summary>
     public const string Known = "known";
 
-    private readonly (string[] Path, BsonArray Known)[] _changed = filter is null ? [] :
+    private readonly (string[] Path, HashSet<string> Known)[] _changed = filter is null ? [] :
     [
         .. from rule in Riders.In(filter, Riders.Takes).SelectMany(rider => rider.Elements)
            let known = (rule.Value as BsonDocument)?.GetValue(Known, null) as BsonArray
            where known is not null
-           select (FieldPath.Parse(rule.Name).Names, known),
+           select (FieldPath.Parse(rule.Name).Names, known.Select(name => $"{name}").ToHashSet()),
     ];
 
     private readonly (string[] Path, string Former, BsonValue Shape, bool Keeps)[] _fields = filter is null
@@ -45,7 +45,7 @@ internal sealed class Takeovers(BsonDocument? filter)
         {
             if (path.SkipLast(1).Aggregate((BsonValue?)document, DocumentUpdate.Child) is not BsonDocument owner) continue;
             int position = owner.IndexOfName(path[^1]);
-            if (position < 0 || owner.Names.Skip(position + 1).All(name => known.Contains(name))) continue;
+            if (position < 0 || owner.Names.Skip(position + 1).All(known.Contains)) continue;
             var changed = owner.GetElement(position);
             owner.RemoveAt(position);
             owner.Add(changed);

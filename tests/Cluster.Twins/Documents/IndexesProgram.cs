@@ -45,7 +45,8 @@ internal sealed class IndexesProgram(Run run, string place, DocumentCollection<I
     private static Func<User, TResult?> Compile<TResult>(Expression<Func<User, TResult>> lambda)
     {
         var compiled = lambda.Compile(preferInterpretation: true);
-        return user => user.Mail is null && $"{lambda}".Contains("Mail.") ? default : compiled(user);
+        bool needsMail = $"{lambda}".Contains("Mail.");
+        return user => user.Mail is null && needsMail ? default : compiled(user);
     }
 
     /// <summary>The last release has no overloads with a condition.</summary>
@@ -63,7 +64,7 @@ internal sealed class IndexesProgram(Run run, string place, DocumentCollection<I
     private static Expression<Func<User, bool>> FilterOf(Random random)
     {
         var (text, number, day) = (random.Pick(Mails[1..])!, random.Next(7), Start.AddDays(random.Next(9)));
-        string[] some = [text.ToLower(), "ada"];
+        List<string> some = [text.ToLower(), "ada"];
         return random.Pick<Expression<Func<User, bool>>>(
             u => u.Mail == text, u => u.Age < 6 * number, u => u.Mail!.ToLower() == text.ToLower(), u => some.Contains(u.Mail!.ToLower()),
             u => u.Mail!.Trim().ToUpperInvariant() == "ADA", u => u.Age % 7 >= number, u => number > u.Age % 7, u => u.Joined.Date == day,

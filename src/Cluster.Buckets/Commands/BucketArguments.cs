@@ -7,6 +7,8 @@ internal sealed class BucketArguments(BsonDocument values)
 {
     private readonly List<string> _known = [];
 
+    public bool Has(string name) => values.Contains(name);
+
     public BsonValue Required(string name) => Optional(name) ?? throw BucketException.Invalid(
         name == "filter" ? "\"filter\" is required; {} matches every document" : $"\"{name}\" is required");
 
@@ -53,8 +55,8 @@ internal sealed class BucketArguments(BsonDocument values)
     public void RejectUnknown()
     {
         if (values.Names.Except(_known).FirstOrDefault() is { } name)
-            throw BucketException.Invalid(
-                $"unknown argument \"{name}\"; expected {string.Join(", ", _known.Distinct().DefaultIfEmpty("none"))}");
+            throw BucketException.Unknown(
+                $"argument \"{name}\"; expected {string.Join(", ", _known.Distinct().DefaultIfEmpty("none"))}");
     }
 
     private static BucketException Needs(string name, string what) => BucketException.Invalid($"\"{name}\" must be {what}");

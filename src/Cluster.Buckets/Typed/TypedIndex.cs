@@ -22,7 +22,7 @@ internal sealed class TypedIndex
         Name = string.Join(',', _fields);
         if (where is null && _computed.ElementCount == 0) return;
         (BsonDocument Filter, bool IsExact) part = where is null ? ([], true) : TypedFilter.Of(root, where);
-        const string OwnCode = "the store cannot run your code for an index; store the result in a plain member";
+        const string OwnCode = "the store cannot run your code or a culture for an index; store the result in a plain member";
         if (!part.IsExact) throw Refuse(where!.Body, OwnCode);
         if (!_read.TrueForAll(member => PlainMembers.IsPlain(member) && !member.IsSet)) throw Refuse(key.Body, OwnCode);
         var parts = new BsonDocument

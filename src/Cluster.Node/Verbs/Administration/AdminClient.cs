@@ -6,6 +6,7 @@ using System.Text.Json;
 using Cluster.ObjectStores;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Users;
+using ClusterConnections;
 
 namespace Cluster.Node.Verbs.Administration;
 
@@ -21,6 +22,9 @@ internal static class AdminClient
 {
     public const string SecretVariable = "CLUSTER_SECRET", UserVariable = "CLUSTER_USER", PasswordVariable = "CLUSTER_PASSWORD";
     public const string TlsScheme = "tls://";
+
+    /// <summary>A variable that was filled from a file has that file's line ending, which is no part of the password.</summary>
+    public static string? PasswordIn(string? variable) => variable?.TrimEnd('\r', '\n');
 
     /// <param name="address">The value of --at: HOST:PORT or a URL, of either port.</param>
     public static Uri UrlOf(string address)
@@ -66,12 +70,12 @@ internal static class AdminClient
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new NodeRefusedException(
-                $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s. It may be starting, overloaded or unreachable");
+                $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s", "It may be starting, overloaded or unreachable");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException && !cancellation.IsCancellationRequested)
         {
-            throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}. "
-                + "--at takes an address from the ready line of a running node, with https:// for TLS");
+            throw new NodeRefusedException($"no node answers at {node.Authority}: {e.Message.TrimEnd('.')}",
+                "--at takes an address from the ready line of a running node, with https:// for TLS");
         }
 
         Exception Refusal(string cause) => new NodeRefusedException($"the server at {node.Authority} {cause}");
@@ -128,18 +132,17 @@ internal static class AdminClient
     private static async Task<RespChannel?> TryOpenRespAsync(string address, string option, CancellationToken cancellation)
     {
         string place = address.StartsWith(TlsScheme, StringComparison.Ordinal) ? address[TlsScheme.Length..] : address;
-        int colon = place.LastIndexOf(':');
-        if (colon <= 0 || place.Contains('/') || !ushort.TryParse(place.AsSpan(colon + 1), out ushort port))
+        if (!HostAndPort.TryParse(place, out var parsed) || parsed.Host.Length == 0)
             throw new NodeRefusedException(
                 $"{option}: expected HOST:PORT or tls://HOST:PORT (see resp= in a node's ready line), got '{address}'");
         RespChannel? channel = null;
         try
         {
-            string host = place[..colon].Trim('[', ']');
+            var (host, port) = parsed;
             channel = new(await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, cancellation).ConfigureAwait(false));
             var (user, password) = SecretFor(host, port) is { } secret
                 ? (User.SecretName, secret)
-                : (Environment.GetEnvironmentVariable(UserVariable), Environment.GetEnvironmentVariable(PasswordVariable));
+                : (Environment.GetEnvironmentVariable(UserVariable), PasswordIn(Environment.GetEnvironmentVariable(PasswordVariable)));
             // Another host may be mistyped, and the target of another option may be another cluster.
             bool offersSecret = option == "--at" && SettingsRules.IsLoopback(host);
             var signingIn = Task.Run(() => TrySignIn(channel, user, password, offersSecret), cancellation);
@@ -170,12 +173,10 @@ internal static class AdminClient
             : string.IsNullOrEmpty(password) ? null : ["AUTH", password];
         // Other errors are harmless: the node may need no password, or may still be opening its shards.
         if (command is not null) answer = channel.Send(command).TrimStart('-');
-        else if (answer.StartsWith("NOAUTH", StringComparison.Ordinal) && offersSecret && SignsInWithSecret(channel)) return true;
-        bool isWrong = answer.StartsWith("WRONGPASS", StringComparison.Ordinal);
-        // Surrounding white space may be part of the password, or the line ending of the file it was read from.
-        if (isWrong && password?.Trim() is { } trimmed && trimmed != password) return TrySignIn(channel, user, trimmed);
-        if (command is not null && answer.StartsWith("LOADING", StringComparison.Ordinal)) throw new NodeRefusedException(answer);
-        if (isWrong || answer.StartsWith("NOAUTH", StringComparison.Ordinal))
+        var code = RedisError.CodeOf(answer);
+        if (command is null && code == RedisCode.NoAuth && offersSecret && SignsInWithSecret(channel)) return true;
+        if (command is not null && code == RedisCode.Loading) throw new NodeRefusedException(answer);
+        if (code is RedisCode.WrongPass or RedisCode.NoAuth)
             throw new NodeRefusedException($"{answer} Set the environment variable {PasswordVariable} to "
                 + (command is [_, var name, _] ? $"the password of the user {name}" : "the client password (cluster.resp.password)"));
         return true;

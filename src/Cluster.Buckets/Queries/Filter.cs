@@ -1,4 +1,5 @@
 using Cluster.Buckets.Patterns;
+using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
 namespace Cluster.Buckets.Queries;
@@ -73,6 +74,19 @@ internal sealed class ShapeFilter(FieldPath path, BsonValue shape) : Filter, IVa
     public override bool Matches(RawValue root) => path.Any(root, this);
 
     public bool Accepts(RawValue value) => value.Exists && _shape.Fits(value);
+
+    /// <summary>Whether it tests only values on the way to that field.</summary>
+    public bool LiesOn(FieldPath field) => field.Names[0] == path.Text && LiesOn(shape, field.Names[1..]);
+
+    /// <summary>The shape false stands for another spelling of the field beside it.</summary>
+    private static bool LiesOn(BsonValue part, string[] names) => part switch
+    {
+        BsonArray alternatives => alternatives.All(own => LiesOn(own, names)),
+        BsonDocument only when only.GetValue(Shapes.Fields, null) is BsonDocument fields => fields.All(own =>
+            own.Value == BsonBoolean.False || (names is [var name, .. var rest] && own.Name == name && LiesOn(own.Value, rest))),
+        BsonDocument only => only.Values.All(own => LiesOn(own, names is [] ? names : names[1..])),
+        _ => true,
+    };
 }
 
 /// <param name="asDocuments">Test only documents, and nested arrays as documents with numbers for names.</param>

@@ -24,7 +24,8 @@ internal sealed record IndexScan(StoredIndex Index, List<KeyRange> Ranges, bool 
     {
         IntervalFilter condition => Proven.Contains(condition),
         TypeCheck check => !Index.HasArrays && Proven.Any(check.IsPassedBy),
-        OrFilter { IsFormCheck: true } => !Index.HasArrays,
+        OrFilter { IsFormCheck: true, Branches: [{ Parts: [ShapeFilter check] }, ..] } =>
+            !Index.HasArrays && Array.Exists(Index.Fields, field => check.LiesOn(field.Path)),
         _ => part is SortDefaults,
     });
 

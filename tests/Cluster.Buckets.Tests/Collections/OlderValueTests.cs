@@ -46,6 +46,17 @@ public sealed class OlderValueTests : StoreTest
     }
 
     [Fact]
+    public async Task An_index_that_answers_the_filter_does_not_skip_the_check_of_another_member()
+    {
+        await Of<Box<string>>().InsertAsync(new(1, new(5, "7")));
+        var boxes = Of<Box<int>>();
+        await boxes.EnsureIndexAsync(box => box.Value.Id);
+        foreach (var query in new[] { boxes.Where(box => box.Id > 0), boxes.Where(box => box.Value.Id > 0) })
+            await FailsAsync(BucketError.InvalidInput, () => query.OrderBy(box => box.Value.Value).Take(1).DeleteAllAsync());
+        Assert.Equal(1, await boxes.Where(box => box.Value.Id > 0).CountAsync());
+    }
+
+    [Fact]
     public async Task An_index_of_an_earlier_release_gets_its_counts_of_forms_from_the_next_start()
     {
         await Of<int>().EnsureIndexAsync(box => box.Value);

@@ -31,7 +31,8 @@ internal sealed class Side<T, TId, TValue>(DocumentStore store, Pair pair, Membe
         var (items, unreadable) = await LoadAsync();
         var conditions = new Conditions<T>(type, random);
         // The index is refused while a document has another form. Whether it exists must change no result.
-        if (random.OneIn(30)) await Outcome.OfWriteAsync(() => _stored.EnsureIndexAsync(item => item.Value));
+        // Only for subclasses would it, by passing over the siblings that do not match.
+        if (random.OneIn(30) && typeof(T).IsGenericType) await Outcome.OfWriteAsync(() => _stored.EnsureIndexAsync(item => item.Value));
         if (pair.Documents.Count < DocumentsMin) await InsertAsync(random);
         else if (unreadable is [var first, ..] && random.OneIn(2)) await ConvertAsync(first, random);
         else if (unreadable is [_, ..]) await MeetUnreadableAsync(conditions.OnValue(), unreadable, random);

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Cluster.Buckets.Tests.Collections;
 
 /// <summary>UpdateWhere and RemoveWhere.</summary>
-public sealed class ElementUpdateTests : StoreTest
+public sealed class UpdateBuilderTests : StoreTest
 {
     [Fact]
     public async Task Elements_keep_the_members_that_the_class_lacks_and_count_as_they_load()

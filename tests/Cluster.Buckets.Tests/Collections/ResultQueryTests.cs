@@ -6,7 +6,7 @@ using Cluster.Buckets.Tests.Shop;
 namespace Cluster.Buckets.Tests.Collections;
 
 /// <summary>Select, GroupBy and the totals of a query.</summary>
-public sealed class TotalTests : StoreTest
+public sealed class ResultQueryTests : StoreTest
 {
     private DocumentCollection<Sale> Sales => Store.Collection<Sale>("c");
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Administration;
+using Cluster.Server.Control.Health;
 using Cluster.Server.Control.Status;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings;
@@ -30,7 +31,7 @@ public sealed class ClusterSettingsTests
         await odd.StartAsync();
 
         string said = await UntilAsync(first, status => status is { Shards: [{ InService: 2 }], Advice: not null });
-        Assert.All(others.Keys, key => Assert.Contains($"odd: its configuration has {key} = ", said));
+        Assert.All(others.Keys, key => Assert.Matches($"odd( ignores a setting)?: its configuration has {key} = ", said));
         Assert.All(others.Keys, key => Assert.Contains($"its configuration has {key} = ", odd.Log));
         Assert.All((await ConfigAsync(odd)).Settings, row => Assert.Empty(row.Differing));
         Assert.Equal("OK", await first.CallAsync("CLUSTER", "TRANSFER", "0", "odd"));
@@ -132,7 +133,7 @@ public sealed class ClusterSettingsTests
         }
 
         string said = await UntilAsync(second, status => status is { Alarms: [], Advice: not null });
-        Assert.StartsWith("first: its configuration has cluster.down-after = 9s, which has no effect", said);
+        Assert.StartsWith("first ignores a setting: its configuration has cluster.down-after = 9s, which has no effect", said);
         Assert.All((await ConfigAsync(second)).Settings, row => Assert.Empty(row.Differing));
         Assert.Contains("--lose-copies", (await first.TryVerbAsync("drain", "second")).Output);
         Assert.Contains("second is empty", await first.VerbAsync("drain", "second", "--lose-copies"));

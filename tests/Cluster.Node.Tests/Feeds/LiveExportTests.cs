@@ -98,7 +98,8 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
 
         await ExpectAsync(0, "dropped", "slot", "drop", slot, "--at", Address);
         await ExpectAsync(1, "--detach keeps what has arrived", Export("--finish", Port, valkey));
-        await ExpectAsync(0, "may lack the cluster's last writes", "export", "--detach", "--into", $"127.0.0.1:{valkey.Port}");
+        // No cluster answers at port 1. Without an address, the verb would find those of other tests.
+        await ExpectAsync(0, "may lack the cluster's last writes", Export("--detach", port: 1, valkey));
         Assert.Equal(await ContentsAsync(Port), await ContentsAsync(valkey.Port));
     }
 

@@ -19,7 +19,9 @@ data:
   metrics-user: {{ b64enc "prometheus" | quote }}
   {{- range $user, $rules := $users }}
   {{- $password := get $kept (print "password-" $user) | b64dec | default (randAlphaNum 32) }}
-  {{- $acl = printf "%suser %s on #%s %s\n" $acl $user (sha256sum $password) $rules }}
+  {{- /* A password that was saved with a line ending works with it, and without it as the verbs send it. */}}
+  {{- $hashes := list (sha256sum $password) (sha256sum (regexReplaceAll "[\r\n]+$" $password "")) | uniq | join " #" }}
+  {{- $acl = printf "%suser %s on #%s %s\n" $acl $user $hashes $rules }}
   password-{{ $user }}: {{ b64enc $password | quote }}
   {{- end }}
   users.acl: {{ b64enc $acl | quote }}

@@ -178,7 +178,8 @@ internal sealed class SharedConfigService : IAsyncDisposable
             if (OwnReceipt() is { } receipt && receipt.Stamp == _stamp) return (null, receipt.Deleted);
             if (error is null) return ("TRYAGAIN a change from before this node's restart came first", 0);
             if (RedisError.CodeOf(error) is RedisCode.Err or RedisCode.Unknown) return (error, 0);
-            return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({RedisError.TextOf(error)})", 0);
+            string cause = RedisError.CodeOf(error) == RedisCode.TryAgain ? RedisError.TextOf(error) : error;
+            return ($"UNKNOWN outcome unknown, shard=meta term=? lsn=? ({cause})", 0);
         }
         finally
         {

@@ -41,8 +41,9 @@ internal sealed record QuerySteps(ImmutableArray<LambdaExpression> Filters, Immu
     {
         var parts = Filters.Select(filter => TypedFilter.Of(form.Root, filter)).ToList();
         var query = new BucketQuery().And([.. form.SubclassChecks, .. parts.Select(part => part.Filter)]);
-        var sorted = Order.Aggregate(
-            (BucketQuery?)query, (before, step) => before is null ? null : TypedSort.Add(before, form.Root, step.Key, step.IsDescending));
+        // A key after one that needs the client is translated too, so that the same keys are refused.
+        var sorted = Order.Aggregate((BucketQuery?)query, (before, step) =>
+            TypedSort.Add(before ?? query, form.Root, step.Key, step.IsDescending) is { } next && before is not null ? next : null);
         // The index of the ids skips documents without reading them.
         if (Filters.IsEmpty && Order.IsEmpty && IsCut) sorted = query with { Sort = RawBson.IdName };
         var inexact = Filters.Where((_, position) => !parts[position].IsExact).ToList();

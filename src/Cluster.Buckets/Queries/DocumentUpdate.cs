@@ -20,10 +20,16 @@ internal sealed class DocumentUpdate
 
     /// <param name="ownElements">By path, what a client runs in place of the steps on elements.</param>
     public DocumentUpdate(BsonDocument update, DateTimeOffset now, Dictionary<string, ElementUpdate>? ownElements = null)
+        : this(new UpdateExpressions(now, new FilterParser()), update, ownElements)
+    {
+    }
+
+    /// <param name="expressions">They hold the limits, which an update shares with the updates of its elements.</param>
+    public DocumentUpdate(UpdateExpressions expressions, BsonDocument update, Dictionary<string, ElementUpdate>? ownElements = null)
     {
         if (update.ElementCount == 0) throw BucketException.Invalid("the update is empty; expected an operator such as $set");
-        var filters = new FilterParser();
-        _expressions = new UpdateExpressions(now, filters);
+        var filters = expressions.Filters;
+        _expressions = expressions;
         _defaults = [.. JsonInput.AsDocument(update.GetValue(Defaults, new BsonDocument()), Defaults)
             .Select(field => (FieldPath.Parse(field.Name), new Computation(field.Value, filters)))];
         foreach (var element in update.Where(element => element.Name is not ("$unset" or Defaults or ElementUpdate.Operator)))
@@ -42,8 +48,8 @@ internal sealed class DocumentUpdate
         foreach (var list in JsonInput.AsDocument(update.GetValue(ElementUpdate.Operator, new BsonDocument()), ElementUpdate.Operator))
         {
             var path = FieldPath.Parse(list.Name);
-            var elements = ownElements?[list.Name] ?? ElementUpdate.Parse(list.Value, filters, now);
-            _steps.Add(new(ElementUpdate.Operator, path, document => elements.Apply(document, path)));
+            var elements = ownElements?[list.Name] ?? ElementUpdate.Parse(list.Value, expressions);
+            _steps.Add(new(ElementUpdate.Operator, path, document => elements.Apply(document, path, expressions)));
         }
 
         if (update.TryGetValue("$unset", out var unset))
@@ -90,6 +96,12 @@ internal sealed class DocumentUpdate
     {
         _expressions.BeginDocument();
         Pattern.BeginDocument();
+        return Change(document, isNew);
+    }
+
+    /// <summary>Applies the update within the limits of the document that has begun.</summary>
+    public BsonDocument Change(BsonDocument document, bool isNew)
+    {
         var borrowed = Takeovers.Take(document);
         foreach (var (path, value) in _defaults)
         {

@@ -14,7 +14,16 @@ internal sealed class UpdateExpressions(DateTimeOffset now, FilterParser filters
 
     private long _copiedBytes;
 
-    public void BeginDocument() => _copiedBytes = 0;
+    public FilterParser Filters => filters;
+
+    /// <summary>The size of all elements that the update has changed in this document.</summary>
+    public long ChangedBytes { get; set; }
+
+    public void BeginDocument()
+    {
+        _copiedBytes = 0;
+        ChangedBytes = 0;
+    }
 
     /// <summary>The same update for a node of release 0.6.0, which computes text such as "$.a" also outside an operator.</summary>
     public static BsonDocument WithQuotedText(BsonDocument update) =>

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Linq.Expressions;
+using System.Reflection;
 using static System.Linq.Expressions.Expression;
 using static Cluster.Buckets.Typed.ExpressionValues;
 
@@ -7,37 +8,27 @@ namespace Cluster.Buckets.Typed;
 
 /// <summary>
 /// Runs an expression of a query on loaded objects. It is the application's own C#, with the three rules that the store has too: strings
-/// compare as ordinal, bytes by their contents, and what would throw is null.
+/// compare as ordinal, bytes by their contents, and what would throw is null. It reads its variables at once, as a translation does, and
+/// is compiled at its first use.
 /// </summary>
-internal sealed class ObjectLambda : ExpressionVisitor
+internal sealed class ObjectLambda(bool isStrict) : ExpressionVisitor
 {
     private static readonly ConstantExpression Ordinal = Constant(StringComparison.Ordinal);
 
-    public static Func<object, object?> Compile(LambdaExpression lambda)
-    {
-        var loaded = Parameter(typeof(object));
-        var item = lambda.Parameters[0];
-        var body = Convert(new ObjectLambda().OrNull(Unboxed(Chains.Balanced(lambda.Body))), typeof(object));
-        // Compiled, because exceptions escape from these catch blocks if they are interpreted.
-        var run = Lambda<Func<object, object?>>(Block([item], Assign(item, Convert(loaded, item.Type)), body), loaded).Compile();
-        return value =>
-        {
-            try
-            {
-                return run(value);
-            }
-            catch (InvalidCastException e)
-            {
-                throw new BucketException(BucketError.InvalidInput, $"a cast meets another class; test it with `is` first: {e.Message}", e);
-            }
-        };
-    }
+    /// <summary>For an expression that the translation has accepted, so that its collections are only lists of values.</summary>
+    public static Func<object, object?> Compile(LambdaExpression lambda) => Compile(lambda, isStrict: false);
 
-    /// <summary>As in the store, a part without the object has one value for the whole query.</summary>
+    /// <summary>For any expression. Only <see cref="MissingValues"/> are null, and all other exceptions escape.</summary>
+    public static Func<object, object?> CompileStrict(LambdaExpression lambda) => Compile(lambda, isStrict: true);
+
+    /// <summary>
+    /// As in the store, a part without the object has one value for the whole query. In code that the store has not accepted, such a part
+    /// may make an object that the rest changes, so only the variables have one value there.
+    /// </summary>
     public override Expression? Visit(Expression? node) =>
-        node is not (null or LambdaExpression or ConstantExpression or { Type.IsByRefLike: true }) && IsConstant(node)
-        && TryEvaluate(node, out object? value)
-            ? Constant(value, node.Type)
+        node is not (null or LambdaExpression or ConstantExpression or NewExpression or { Type.IsByRefLike: true })
+        && (isStrict ? IsVariable(node) : IsConstant(node)) && TryEvaluate(node, out object? value)
+            ? Constant(isStrict ? value : Snapshot(value, node.Type), node.Type)
             : base.Visit(node);
 
     protected override Expression VisitLambda<T>(Expression<T> node) =>
@@ -78,6 +69,9 @@ internal sealed class ObjectLambda : ExpressionVisitor
         {
             ("Equals" or "SequenceEqual", [var first, var second]) when Unwrap(first).Type == typeof(byte[]) =>
                 Own(nameof(HaveSameContents), OrNull(Unwrap(first)), OrNull(Unwrap(second))),
+            // It may have a comparer of its own, or be no list at all.
+            ("Contains", [_, var value]) when isStrict && value.Type != typeof(byte[]) => node.Update(Visit(node.Object),
+                node.Arguments.Select(own => own == value && (!own.Type.IsValueType || IsNullable(own)) ? OrNull(own) : Visit(own)!)),
             // A list may have thousands of ids. Only the framework's values are sure to have a hash that fits their equality.
             ("Contains", [var list, var value]) when IsConstant(list) && TypedComputation.NameOf(value.Type) is not null
                 && TryEvaluate(Unwrap(list), out object? given) && given is IEnumerable values && Comparers.IsUsualIn(values) =>
@@ -87,6 +81,42 @@ internal sealed class ObjectLambda : ExpressionVisitor
             ("GetValueOrDefault", [var owner, ..]) when IsNullable(owner) => node.Update(OrNull(owner), Visit(node.Arguments)),
             _ => base.VisitMethodCall(node),
         };
+    }
+
+    private static Func<object, object?> Compile(LambdaExpression lambda, bool isStrict)
+    {
+        var loaded = Parameter(typeof(object));
+        var item = lambda.Parameters[0];
+        var own = new ObjectLambda(isStrict).OrNull(Unboxed(Chains.Balanced(lambda.Body)));
+        var run = new Lazy<Func<object, object?>>(() =>
+        {
+            var body = Boxed(isStrict ? new MissingValues().Visit(own) : own);
+            // Compiled, because exceptions escape from these catch blocks if they are interpreted.
+            return Lambda<Func<object, object?>>(Block([item], Assign(item, Convert(loaded, item.Type)), body), loaded).Compile();
+        });
+        return value =>
+        {
+            try
+            {
+                return run.Value(value);
+            }
+            catch (InvalidCastException e)
+            {
+                throw new BucketException(BucketError.InvalidInput, $"a cast meets another class; test it with `is` first: {e.Message}", e);
+            }
+        };
+    }
+
+    private static bool IsVariable(Expression node) =>
+        node is MemberExpression { Member: FieldInfo, Expression: { } owner } && (owner is ConstantExpression || IsVariable(owner));
+
+    /// <summary>The caller may refill a collection before a batch commits.</summary>
+    private static object? Snapshot(object? value, Type type)
+    {
+        if (value is Array array) return array.Clone();
+        if (value is not IEnumerable || type.GenericTypeArguments is not [var item]) return value;
+        Type[] copies = [typeof(List<>).MakeGenericType(item), typeof(HashSet<>).MakeGenericType(item)];
+        return Array.Find(copies, type.IsAssignableFrom) is { } copy ? Activator.CreateInstance(copy, value) : value;
     }
 
     private static bool TryEvaluate(Expression constant, out object? value)
@@ -125,7 +155,10 @@ internal sealed class ObjectLambda : ExpressionVisitor
     {
         var type = value.Type.IsValueType && !IsNullable(value) ? typeof(Nullable<>).MakeGenericType(value.Type) : value.Type;
         var error = Parameter(typeof(Exception));
-        return TryCatch(Convert(Visit(value)!, type), Catch(error, Default(type), Own(nameof(IsNullResult), error)));
+        var asNull = isStrict
+            ? Catch(typeof(MissingValues.Signal), Default(type))
+            : Catch(error, Default(type), Own(nameof(IsNullResult), error));
+        return TryCatch(Convert(Visit(value)!, type), asNull);
     }
 
     private MethodCallExpression OfText(MethodCallExpression call, Expression[] inputs)

@@ -55,8 +55,8 @@ internal static class PlainMembers
         && FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || IdTypes.Contains(value));
 
     private static bool IsPlainInAllKinds(StoredMember place) => Initializers.KindsOf(place.Parent!.Contract).TrueForAll(kind =>
-        kind.Properties.FirstOrDefault(own => own.Name == place.Name) is not { } member
-        || !(LoadingCode.MayChange(kind, member) || LoadingCode.Reaches(kind, member)));
+        kind.Properties.FirstOrDefault(own => own.Name == place.Name) is { } member // A subclass lacks what it computes.
+        && !(LoadingCode.MayChange(kind, member) || LoadingCode.Reaches(kind, member)));
 
     private static bool HasPlainEquality(Type type, HashSet<Type> seen)
     {

@@ -60,6 +60,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private static BsonArray Load(Term term, Expression source)
     {
+        if (term.EntryOf is not null) throw Refuse(source, "compare the Key or the Value of an entry");
         if (term.Place is not { } place) return term.Program;
         string type = NameOf(place.Type) ?? throw Refuse(source, "compare its members or elements");
         if (!place.ValueType.IsEnum)

@@ -13,7 +13,7 @@ internal sealed class TypedElements
     private static readonly ConcurrentDictionary<Type, StoredMember> Roots = [];
 
     private readonly StoredMember _root;
-    private readonly LambdaExpression _test;
+    private readonly Func<object, object?> _test;
     private readonly BsonDocument _filter;
     private readonly bool _isExact;
 
@@ -21,8 +21,10 @@ internal sealed class TypedElements
     public TypedElements(LambdaExpression test, bool removes)
     {
         _root = Roots.GetOrAdd(test.Parameters[0].Type, static type => new(typeof(Holder<>).MakeGenericType(type)));
-        _test = OnHolder(test);
-        (_filter, _isExact) = TypedFilter.Of(_root, _test);
+        var onHolder = OnHolder(test);
+        (_filter, _isExact) = TypedFilter.Of(_root, onHolder);
+        // A later step may move the update to the client. By then the variables of this test may have other values.
+        _test = ObjectLambda.Compile(onHolder);
         Change = removes ? null : new(_root);
     }
 
@@ -53,12 +55,12 @@ internal sealed class TypedElements
     /// <summary>It tests each element as it loads.</summary>
     public ElementUpdate InClient()
     {
-        var test = ObjectLambda.Compile(_test);
-        if (Change is null) return new(holder => test(Load(holder)) is true, change: null);
+        if (Change is null) return new(holder => _test(Load(holder)) is true, change: null);
         var conditions = new BucketQuery().And(Change.Conditions).Filter;
         var castChecks = new FilterParser().Parse(conditions);
         var update = new DocumentUpdate(Change.Close(), default, Change.ElementsInClient()) { Takeovers = new(conditions) };
-        return new(holder => test(Load(holder)) is true && castChecks.Matches(holder), holder => update.Apply(Change.RemoveEqual(holder)));
+        return new(
+            holder => _test(Load(holder)) is true && castChecks.Matches(holder), holder => update.Apply(Change.RemoveEqual(holder)));
     }
 
     private object Load(BsonDocument holder)

@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using System.Text;
 using System.Text.Json.Serialization;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Tests.Shop;
@@ -184,6 +185,87 @@ public sealed class ResultQueryTests : StoreTest
         Assert.Contains("no order", (await FailsAsync(BucketError.InvalidInput, () => ordered.CountAsync())).Message);
     }
 
+    [Fact]
+    public async Task A_whole_entry_of_a_dictionary_is_not_compared()
+    {
+        var noon = new DateTimeOffset(2026, 1, 1, 12, 0, 0, default);
+        var plans = Store.Collection<Plan>();
+        await plans.InsertAsync(new(1, new() { ["a"] = noon }, new() { ["a"] = noon.ToOffset(TimeSpan.FromHours(1)) }));
+        var unmet = plans.Where(o => !o.Wanted.All(p => o.Actual.Contains(p)));
+        Assert.Contains("the Key or the Value", (await FailsAsync(BucketError.InvalidInput, () => unmet.DeleteAllAsync())).Message);
+        Assert.Equal(1, await plans.Where(o => o.Wanted.All(p => o.Actual.Any(q => q.Key == p.Key && q.Value == p.Value))).CountAsync());
+        Assert.Equal(1, await plans.SumAsync(o => o.Wanted.Count(p => o.Actual.Contains(p))));
+    }
+
+    [Fact]
+    public async Task Contains_in_a_key_or_a_total_is_that_of_its_collection()
+    {
+        await FillAsync();
+        var vip = new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "B" };
+        var map = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase) { ["A"] = 1 };
+        var lookup = vip.ToLookup(shop => shop.ToLowerInvariant());
+        var area = new System.Drawing.Rectangle(2, 0, 5, 5);
+        string[] shops = ["a"];
+        Assert.Equal(5, await Sales.SumAsync(s => vip.Contains(s.Shop) ? s.Price : 0));
+        Assert.Equal(3, await Sales.SumAsync(s => map.Keys.Contains(s.Shop) ? s.Price : 0));
+        Assert.Equal(5, await Sales.SumAsync(s => lookup.Contains(s.Shop) ? s.Price : 0));
+        Assert.Equal(5, await Sales.SumAsync(s => area.Contains(new System.Drawing.Point(s.Count, 1)) ? s.Price : 0));
+        Assert.Equal(3, await Sales.SumAsync(s => shops.Contains(s.Shop) ? s.Total : 0));
+        var counts = Sales.GroupBy(s => vip.Contains(s.Shop)).Select(g => $"{g.Key} {g.Count(s => map.Keys.Contains(s.Shop))}");
+        Assert.Equal(["True 0", "False 1"], await counts.ToListAsync());
+
+        var sorted = Store.Collection<Trimming>("c").OrderBy(s => s.Shop).ThenBy(s => vip.Contains(s.Shop));
+        Assert.Contains("comparer", (await FailsAsync(BucketError.InvalidInput, () => sorted.ToListAsync())).Message);
+    }
+
+    [Fact]
+    public async Task A_key_makes_its_objects_for_each_document()
+    {
+        await FillAsync();
+        var byText = Sales.GroupBy(s => new StringBuilder().Append(s.Shop).ToString());
+        Assert.Equal([2, 1, 1], await byText.Select(g => g.Count()).ToListAsync());
+        Assert.Equal([2, 1, 1], await Sales.GroupBy(s => new ShopKey { Shop = s.Shop }).Select(g => g.Count()).ToListAsync());
+        Assert.Equal(12, await Sales.SumAsync(s => new List<int> { s.Count, 1 }.Sum()));
+    }
+
+    [Fact]
+    public async Task A_total_reads_its_variables_at_the_call()
+    {
+        await FillAsync();
+        int factor = 1;
+        Func<bool> change = () => ++factor > 0;
+        Assert.Equal(23, await Sales.SumAsync(s => change() ? s.Total * factor : 0));
+    }
+
+    [Fact]
+    public async Task A_subclass_may_compute_a_member_that_its_base_stores()
+    {
+        var bills = Store.Collection<Bill>();
+        await bills.InsertManyAsync([new Bill { Total = 5 }, new Metered { Rate = 2, Units = 3 }]);
+        Assert.Equal(11, await bills.SumAsync(b => b.Total));
+        Assert.Equal([5, 6], await bills.OrderBy(b => b.Id).Select(b => b.Total).ToListAsync());
+        Assert.IsType<Metered>(Assert.Single(await bills.Where(b => b.Total > 5).ToListAsync()));
+        Assert.False((await bills.Where(b => b.Rate > 1).ExplainAsync()).RunsInClient);
+    }
+
+    [Fact]
+    public async Task A_total_of_a_nullable_type_skips_no_failure()
+    {
+        await Sales.InsertManyAsync([new(0, "a", 1, 1), new(0, "b", int.MaxValue, 2), new(0, null!, 1, 4)]);
+        var known = Sales.Where(s => s.Shop != null);
+        var rates = new Dictionary<string, decimal> { ["a"] = 2 };
+        Func<Sale, bool> check = s => s.Count > 1 ? throw new IOException() : true;
+        Func<Sale, int?> length = s => s.Shop.Length;
+        await FailsWithAsync<KeyNotFoundException>(() => known.SumAsync(s => (decimal?)s.Price * rates[s.Shop]));
+        await FailsWithAsync<OverflowException>(() => Sales.SumAsync(s => checked((int?)s.Count * 1000)));
+        await FailsWithAsync<IOException>(() => Sales.GroupBy(s => s.Shop).Select(g => g.Count(s => check(s))).ToListAsync());
+        await FailsWithAsync<NullReferenceException>(() => Sales.SumAsync(s => length(s)));
+        Assert.Equal(1 + (2m * int.MaxValue), await Sales.SumAsync(s => (decimal?)s.Total * s.Shop.Length));
+
+        static async Task FailsWithAsync<T>(Func<Task> call) =>
+            Assert.IsType<T>((await FailsAsync(BucketError.InvalidInput, call)).InnerException);
+    }
+
     private static void IsInClient(QueryPlan plan) => Assert.True(plan.RunsInClient);
 
     private Task FillAsync() => Sales.InsertManyAsync([new(0, "b", 4, 4), new(0, " b", 1, 2), new(0, "b", 2, 1), new(0, "a", 1, 3)]);
@@ -212,6 +294,30 @@ public sealed class ResultQueryTests : StoreTest
     private sealed record Linked<T>(int Id, Uri Link, T? Value);
 
     private sealed record Code(string Text);
+
+    private sealed record Plan(int Id, Dictionary<string, DateTimeOffset> Wanted, Dictionary<string, DateTimeOffset> Actual);
+
+    private sealed record ShopKey
+    {
+        public string? Shop { get; init; }
+    }
+
+    [JsonDerivedType(typeof(Metered), "m")]
+    private class Bill
+    {
+        public int Id { get; set; }
+
+        public decimal Rate { get; set; }
+
+        public virtual decimal Total { get; set; }
+    }
+
+    private sealed class Metered : Bill
+    {
+        public int Units { get; set; }
+
+        public override decimal Total => Rate * Units;
+    }
 
     private sealed class Trimming
     {

@@ -243,16 +243,29 @@ public sealed class TranslationTests : StoreTest
 
     private async Task CheckGroupsAsync<T>(Expression<Func<Sample, T>> value)
     {
-        var read = OrNull(value.Compile());
+        var compiled = value.Compile();
+        var read = OrNull(compiled);
         var order = typeof(T) == typeof(string) ? (IComparer<T?>)StringComparer.Ordinal : Comparer<T?>.Default;
-        var groups = Samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id));
-        var inStore = Samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id));
-        Assert.Equal(_all.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id)), await groups.ToListAsync());
-        Assert.Equal(_all.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id)), await inStore.ToListAsync());
+        var valid = _all.FindAll(s => Record.Exception(() => compiled(s)) is not { } error || IsMissingValue(error, $"{value}"));
+        if (valid.Count < _all.Count) await FailsAsync(BucketError.InvalidInput, () => Samples.MinAsync(value));
+        var ids = valid.ConvertAll(s => s.Id);
+        var samples = Samples.Where(s => ids.Contains(s.Id));
+        var groups = samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id));
+        var inStore = samples.GroupBy(value).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id));
+        Assert.Equal(valid.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => 1 << s.Id)), await groups.ToListAsync());
+        Assert.Equal(valid.GroupBy(read).Select(g => Show(g.Key) + " " + g.Sum(s => s.Id * s.Id)), await inStore.ToListAsync());
         Assert.True((await inStore.ExplainAsync()).RunsInClient == (typeof(T) == typeof(TimeOnly?)), $"{value}");
-        Assert.Equal(Show(_all.Select(read).Min(order)), Show(await Samples.MinAsync(value)));
-        Assert.Equal(Show(_all.Select(read).Max(order)), Show(await Samples.MaxAsync(value)));
+        Assert.Equal(Show(valid.Select(read).Min(order)), Show(await samples.MinAsync(value)));
+        Assert.Equal(Show(valid.Select(read).Max(order)), Show(await samples.MaxAsync(value)));
     }
+
+    private static bool IsMissingValue(Exception error, string expression) => error switch
+    {
+        NullReferenceException or ArgumentNullException or KeyNotFoundException => true,
+        ArgumentOutOfRangeException => expression.Contains("get_Item"),
+        InvalidOperationException => Regex.IsMatch(expression, @"\.(Min|Max|Average)\("),
+        _ => false,
+    };
 
     private static string Show(object? value) => value is DateTime or DateTimeOffset or TimeOnly ? $"{value:O}" : $"{value ?? "null"}";
 

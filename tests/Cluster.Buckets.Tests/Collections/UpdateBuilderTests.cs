@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
 
 namespace Cluster.Buckets.Tests.Collections;
 
@@ -80,11 +81,62 @@ public sealed class UpdateBuilderTests : StoreTest
         Assert.Equal(lines, await ItemsAsync<Line>());
     }
 
+    [Fact]
+    public async Task A_condition_that_the_client_tests_reads_its_variables_at_its_call()
+    {
+        var orders = Of<Trimming>();
+        await orders.InsertManyAsync(Enumerable.Range(1, 2)
+            .Select(id => new Order<Trimming>(id, [.. Enumerable.Range(0, 5).Select(n => new Trimming { Sku = $"{n}", Count = n })])));
+        var batch = Store.CreateBatch();
+        for (int i = 0; i < 2; i++) batch.UpdateAll(orders.Where(o => o.Id == i + 1), u => u.RemoveWhere(o => o.Items, l => l.Count == i));
+        await batch.CommitAsync();
+        var left = orders.OrderBy(o => o.Id).Select(o => string.Concat(o.Items.Select(l => l.Sku)));
+        Assert.Equal(["1234", "0234"], await left.ToListAsync());
+
+        List<string> skus = ["2"];
+        int count = 3;
+        await orders.UpdateAllAsync(u =>
+        {
+            u.RemoveWhere(o => o.Items, l => l.Count == count || skus.Any(sku => sku == l.Sku));
+            count = 4;
+            skus[0] = "1";
+        });
+        Assert.Equal([1, 4], (await ItemsAsync<Trimming>()).Select(l => l.Count));
+    }
+
+    [Fact]
+    public async Task All_lists_of_a_document_share_its_limits()
+    {
+        var shelves = Store.Collection<Shelf>();
+        int[] keys = [.. Enumerable.Range(0, 100)];
+        await shelves.InsertAsync(new(1, keys.ToDictionary(key => key, _ => new List<string> { new('a', 3000) })));
+        string longer = new('a', 2500);
+        var refusal = await FailsAsync(BucketError.InvalidInput, () => shelves.UpdateAllAsync(u => Array.ForEach(keys, key =>
+            u.UpdateWhere(o => o.Map[key], text => true, e => e.Set(text => text, text => text.Replace("a", longer))))));
+        Assert.Matches(@"has 225\d{5} bytes", refusal.Message); // It stops at the third of the hundred results.
+
+        refusal = await FailsAsync(BucketError.InvalidInput, () => shelves.UpdateAllAsync(u => Array.ForEach(keys, key => u.UpdateWhere(
+            o => o.Map[key], text => true, e => e.Set(text => text, text => Regex.IsMatch(text, "a+b") ? "yes" : "no")))));
+        Assert.Contains("too many patterns", refusal.Message);
+    }
+
+    [Fact]
+    public async Task An_element_of_a_nested_list_counts_once_in_the_limit()
+    {
+        await Of<Order<string>>().InsertAsync(new(1, [new(1, ["a"])]));
+        string large = new('a', 9 << 20);
+        await Of<Order<string>>().UpdateAllAsync(u => u.UpdateWhere(
+            o => o.Items, o => true, own => own.UpdateWhere(o => o.Items, text => true, e => e.Set(text => text, large))));
+        Assert.Equal(large.Length, (await ItemsAsync<Order<string>>())[0].Items[0].Length);
+    }
+
     private DocumentCollection<Order<T>> Of<T>() => Store.Collection<Order<T>>("c");
 
     private async Task<List<T>> ItemsAsync<T>() => (await Of<T>().GetAsync(1))!.Items;
 
     private sealed record Order<T>(int Id, List<T> Items);
+
+    private sealed record Shelf(int Id, Dictionary<int, List<string>> Map);
 
     private sealed record Line(string Sku, int Count, int Added = 7);
 

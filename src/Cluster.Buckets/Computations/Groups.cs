@@ -68,7 +68,7 @@ internal sealed class Groups<TItem>(TotalKind[] kinds) where TItem : class
     {
         if (value is not IComparable comparable || value.GetType() != extreme.GetType())
             throw BucketException.Invalid($"{kind} cannot compare a {value.GetType().Name} with a {extreme.GetType().Name}");
-        int order = value is string ? TextRules.ByCodePoints.Compare(value, extreme) : comparable.CompareTo(extreme);
+        int order = value is string ? TextRules.Ordinal.Compare(value, extreme) : comparable.CompareTo(extreme);
         return kind == TotalKind.Min ? order < 0 : order > 0;
     }
 }

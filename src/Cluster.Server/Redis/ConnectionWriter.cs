@@ -33,7 +33,7 @@ internal sealed class ConnectionWriter(
 
     public ReplySink Sink { get; } = new(transport, services.Metrics);
 
-    public PipelineWindow Window { get; } = new(services.WriteTimeout);
+    public PipelineWindow Window { get; } = new(services.Options.WriteTimeout);
 
     /// <summary>Why a reply could not be written.</summary>
     public Exception? Failure { get; private set; }
@@ -151,7 +151,7 @@ internal sealed class ConnectionWriter(
 
     private void Complete(ReplyRound round)
     {
-        for (int i = 0; i < round.Batches; i++) round.Batch(i).RejectReorderedReads();
+        for (int i = 0; i < round.Batches; i++) round.Batch(i).Attempt.RejectReorderedReads();
         HasLooseEnds = HasLooseEnds || round.Blocks || lane.HasChainEnded || round.HasUnserved();
         round.Statistics.StopClock();
         if (!round.Blocks) services.Metrics.CommandDurations.Record(round.Statistics.Duration, round.Commands);

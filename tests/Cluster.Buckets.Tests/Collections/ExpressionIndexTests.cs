@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Cluster.Buckets.Tests.Collections;
 
 /// <summary>Indexes on an expression, and on a part of a collection.</summary>
-public sealed class IndexDefinitionTests : StoreTest
+public sealed class ExpressionIndexTests : StoreTest
 {
     private static readonly DateTime Start = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
 

@@ -31,6 +31,7 @@ internal static class Programs
         new("documents.shop", 1, ShopProgram.RunAsync),
         new("documents.invoices", 2, InvoicesProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),
+        new("documents.indexes", 2, IndexesProgram.RunAsync),
         new("documents.pairs", 2, PairsProgram.RunAsync),
     ];
 }

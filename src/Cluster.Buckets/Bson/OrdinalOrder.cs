@@ -2,7 +2,7 @@ namespace Cluster.Buckets.Bson;
 
 /// <summary>
 /// Keys order texts by code points, and .NET by UTF-16 units. The two differ only for U+E000 to U+FFFF, which .NET puts after the
-/// characters above U+FFFF, such as emoji. In UTF-8 the former begin with EE or EF, and the latter with F0 to F4.
+/// characters above U+FFFF, such as emoji. In UTF-8 the former begin with 0xEE or 0xEF, and the latter with 0xF0 to 0xF4.
 /// </summary>
 internal static class OrdinalOrder
 {

@@ -13,7 +13,7 @@ import { ask, poll } from './api.js';
  *   operationsPerSecond: number, replicas: Replica[], readers?: Replica[], term?: number, range?: string }} Shard
  * @typedef {{ move: number, state: string, parents: number[], children: number[], copiedBytes: number, totalBytes: number,
  *   bytesPerSecond: number, reason: string }} Move
- * @typedef {{ title?: string, text: string, remedy: string, node?: string }} Finding
+ * @typedef {{ title?: string, text: string, remedy: string, node?: string, otherNode?: string }} Finding
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: Finding[],
  *   events: { time: string, kind: string, text: string, nodes: string[] }[], move?: Move, adviceDetails?: Finding[], meta?: Shard,

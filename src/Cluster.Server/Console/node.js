@@ -17,8 +17,9 @@ export function nodePage(parameters, signal) {
   live.watch(signal, overview => {
     const node = overview.nodes.find(one => one.name === name);
     charts.hidden = !node;
+    const alarms = overview.alarms.filter(alarm => alarm.node === name || alarm.otherNode === name);
     patch(top, node
-      ? [title(node, overview), alarmList(overview.alarms.filter(alarm => alarm.node === name), overview.health), summary(node)]
+      ? [title(node, overview), alarmList(alarms, overview.health), summary(node)]
       : heading(name, 'The cluster has no node with this name.', link('', {}, 'Show all nodes', 'button')));
     const events = overview.events.filter(event => event.nodes.includes(name));
     patch(bottom, node && [replicas(name, overview), eventList(events, overview.node)]);

@@ -146,7 +146,9 @@ internal enum AlarmKind
 /// <param name="Kind">A text, because a later release may have more kinds. An older one sends none.</param>
 /// <param name="Title">The same for all alarms of that kind. Release 0.6.0 sends none.</param>
 /// <param name="Node">The name of the node that it concerns. Null if it concerns shards, and from release 0.6.0.</param>
-internal sealed record Alarm(string Text, string Remedy, string? Kind = null, string? Title = null, string? Node = null)
+/// <param name="OtherNode">The name of the node at the other end of its link, if it concerns one.</param>
+internal sealed record Alarm(
+    string Text, string Remedy, string? Kind = null, string? Title = null, string? Node = null, string? OtherNode = null)
 {
     public static Alarm Of(AlarmKind kind, string text, string remedy) => new(text, remedy, ApiJson.NameOf(kind), AlarmTitles.Of(kind));
 

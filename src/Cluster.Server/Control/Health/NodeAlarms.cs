@@ -78,7 +78,7 @@ internal sealed class NodeAlarms(
         foreach (string failure in failures.All) yield return OfFailure(failure, name);
         foreach (string other in (health.Shards?.CutLinks ?? []).Select(self.Topology.Current.NameOf))
             yield return Alarm.Of(AlarmKind.CutLink, $"one of its links is cut: that with {other}",
-                $"Check the network between {name} and {other}, and the certificates of both.");
+                $"Check the network between {name} and {other}, and the certificates of both.") with { OtherNode = other };
         foreach (var alarm in health.AlarmSources.SelectMany(source => source())) yield return alarm;
     }
 

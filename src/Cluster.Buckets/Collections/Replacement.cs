@@ -20,6 +20,7 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
         // With another version than the caller's, the step fails with the conflict.
         bool conflicts = ifVersion is not (null or DocumentVersion.Any) && ifVersion != version;
         var merged = conflicts ? written : collection.Form.Keep(stored, written);
+        if (!conflicts) MovedObjects.Check(collection.Form, stored, written, merged);
         bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
         return new([collection.Unchanged(Id, version)], [Step(merged)]) { MayFollowOwnWrites = keepsNothing };
     }

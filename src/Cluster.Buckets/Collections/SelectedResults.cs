@@ -10,7 +10,8 @@ internal sealed class SelectedResults<T, TResult>(CollectionHandle collection, Q
     public IAsyncEnumerable<TResult> ReadAsync(bool isFirstOnly, CancellationToken cancellation)
     {
         var selection = (isFirstOnly ? steps.Take(1) : steps).Translate(collection.Form);
-        return selection.Without(Unread()).ReadAsync(collection, cancellation).Cast<T>().Select(ExpressionValues.Compile(selector));
+        var result = new ResultValue(selector);
+        return selection.Without(Unread()).ReadAsync(collection, cancellation).Select(loaded => (TResult)result.Of(loaded)!);
     }
 
     public async Task<QueryPlan> ExplainAsync(CancellationToken cancellation)

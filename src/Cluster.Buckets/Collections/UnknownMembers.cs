@@ -115,7 +115,7 @@ internal static class UnknownMembers
         values.Select(value => FirstIn(element, value, path)).FirstOrDefault(found => found is not null);
 
     /// <summary>The path of an unknown field in a stored value; null if it has none.</summary>
-    private static string? FirstIn(StoredMember place, BsonValue stored, string path)
+    public static string? FirstIn(StoredMember place, BsonValue stored, string path)
     {
         switch (place.Kind, stored)
         {
@@ -140,7 +140,7 @@ internal static class UnknownMembers
 
     private static string Below(string path, string name) => path == "" ? name : $"{path}.{name}";
 
-    private static BucketException Loss(string path, string where) => BucketException.Invalid(
+    public static BucketException Loss(string path, string where) => BucketException.Invalid(
         $"it has {path}, which the class does not know and cannot keep {where}; "
         + $"use a class with that member, or an update, or call RemoveMemberAsync(\"{path}\")");
 }

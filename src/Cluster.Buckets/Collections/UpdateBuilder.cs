@@ -24,7 +24,7 @@ public sealed class UpdateBuilder<T>
         return this;
     }
 
-    /// <summary>Sets a number, a string or a boolean to a value that is computed from the object.</summary>
+    /// <summary>Sets a number, a string or a boolean to a value that is computed from the object. It fails where C# would throw.</summary>
     public UpdateBuilder<T> Set<TValue>(Expression<Func<T, TValue>> member, Expression<Func<T, TValue>> value)
     {
         _update.Compute(Rooted(member), Rooted(value));
@@ -49,6 +49,15 @@ public sealed class UpdateBuilder<T>
     public UpdateBuilder<T> Remove<TItem>(Expression<Func<T, IEnumerable<TItem>?>> list, params TItem[] items)
     {
         _update.Remove(Rooted(list), items);
+        return this;
+    }
+
+    /// <summary>Removes an entry of a dictionary, if it has that key.</summary>
+    public UpdateBuilder<T> RemoveKey<TKey, TValue>(Expression<Func<T, IEnumerable<KeyValuePair<TKey, TValue>>?>> dictionary, TKey key)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        _update.RemoveKey(Rooted(dictionary), key);
         return this;
     }
 

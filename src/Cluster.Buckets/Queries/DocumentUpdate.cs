@@ -75,11 +75,16 @@ internal sealed class DocumentUpdate
         int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out int position) ? position : null;
 
     /// <summary>Refuses paths of which one contains another.</summary>
-    public static List<T> SortDisjoint<T>(IEnumerable<T> items, Func<T, FieldPath> pathOf, string what)
+    public static List<T> SortDisjoint<T>(IEnumerable<T> items, Func<T, FieldPath> pathOf, string what, string advice = "")
     {
         var sorted = items.OrderBy(pathOf, PathOrder).ToList();
         foreach (var (a, b) in sorted.Select(pathOf).Zip(sorted.Skip(1).Select(pathOf)))
-            if (a.Names.Zip(b.Names, CompareNames).All(order => order == 0)) throw BucketException.Invalid($"{what} both {a} and {b}");
+        {
+            if (a.Names.Zip(b.Names, CompareNames).Any(order => order != 0)) continue;
+            string paths = a.Names.Length == b.Names.Length ? $"{a} twice" : $"both {a} and {b}";
+            throw BucketException.Invalid($"{what} {paths}{advice}");
+        }
+
         return sorted;
     }
 

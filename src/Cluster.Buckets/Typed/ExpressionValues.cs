@@ -20,6 +20,10 @@ internal static class ExpressionValues
             && (type.IsAssignableTo(typeof(Random)) || type == typeof(RandomNumberGenerator)
                 || (IsOfFramework(type) && name is "NewGuid" or "CreateVersion7" or "GenerateNewId" or "GetRandomFileName")));
 
+    /// <summary>Whether it passes a variable by reference, as to TryParse.</summary>
+    public static bool WritesVariables(Expression expression) => Search.Finds(
+        expression, part => part is MethodCallExpression call && call.Method.GetParameters().Any(own => own.ParameterType.IsByRef));
+
     /// <summary>Compiling takes longer than most queries do, so only what needs a span is compiled.</summary>
     public static TDelegate Compile<TDelegate>(Expression<TDelegate> lambda) =>
         lambda.Compile(preferInterpretation: !Search.Finds(lambda, part => part.Type.IsByRefLike));
@@ -89,7 +93,10 @@ internal static class ExpressionValues
     public static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == nameof(System) || type == typeof(ObjectId);
 
     public static BucketException Refuse(Expression part, string reason) =>
-        BucketException.Invalid($"cannot translate {Regex.Replace($"{part}", @"value\([^)]*\)\.", "")}: {reason}"); // without closures
+        BucketException.Invalid($"cannot translate {Describe(part)}: {reason}");
+
+    /// <summary>Its text, without the names of closures.</summary>
+    public static string Describe(Expression part) => Regex.Replace($"{part}", @"value\([^)]*\)\.", "");
 
     public static object? ValueOf(Expression value) =>
         IsConstant(value) ? Evaluate(value) : throw Refuse(value, "expected a value that does not depend on the document");

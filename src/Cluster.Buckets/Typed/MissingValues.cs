@@ -13,6 +13,10 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal sealed class MissingValues : ExpressionVisitor
 {
+    /// <summary>For a missing value whose type has no null.</summary>
+    public static BucketException Refusal(Expression value) =>
+        BucketException.Invalid($"{Describe(value)} would throw for an object; leave that out, or cast it to a nullable type");
+
     protected override Expression VisitMember(MemberExpression node) =>
         node.Expression is { } owner && (!owner.Type.IsValueType || (IsNullable(owner) && node.Member.Name == nameof(Nullable<>.Value)))
             ? node.Update(Present(owner))
@@ -71,5 +75,5 @@ internal sealed class MissingValues : ExpressionVisitor
         return Block([items, key], Assign(items, Present(list)), Assign(key, position), TryCatch(found, absent));
     }
 
-    internal sealed class Signal : Exception;
+    internal sealed class Signal() : Exception("the query needs a value that an object lacks, such as a member of null");
 }

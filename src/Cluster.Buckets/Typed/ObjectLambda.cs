@@ -11,7 +11,7 @@ namespace Cluster.Buckets.Typed;
 /// compare as ordinal, bytes by their contents, and what would throw is null. It reads its variables at once, as a translation does, and
 /// is compiled at its first use.
 /// </summary>
-internal sealed class ObjectLambda(bool isStrict) : ExpressionVisitor
+internal sealed class ObjectLambda(bool isStrict, bool writesVariables) : ExpressionVisitor
 {
     private static readonly ConstantExpression Ordinal = Constant(StringComparison.Ordinal);
 
@@ -27,12 +27,26 @@ internal sealed class ObjectLambda(bool isStrict) : ExpressionVisitor
     /// </summary>
     public override Expression? Visit(Expression? node) =>
         node is not (null or LambdaExpression or ConstantExpression or NewExpression or { Type.IsByRefLike: true })
-        && (isStrict ? IsVariable(node) : IsConstant(node)) && TryEvaluate(node, out object? value)
+        && (isStrict ? !writesVariables && IsVariable(node) : IsConstant(node)) && TryEvaluate(node, out object? value)
             ? Constant(isStrict ? value : Snapshot(value, node.Type), node.Type)
             : base.Visit(node);
 
-    protected override Expression VisitLambda<T>(Expression<T> node) =>
-        node.Update(node.ReturnType == typeof(bool) ? IsTrue(node.Body) : Visit(node.Body)!, node.Parameters);
+    protected override Expression VisitLambda<T>(Expression<T> node)
+    {
+        if (node.ReturnType == typeof(bool)) return node.Update(IsTrue(node.Body), node.Parameters);
+        bool allowsNull = !node.ReturnType.IsValueType || IsNullable(node.Body);
+        return node.Update(allowsNull ? Part(node.Body) : Visit(node.Body)!, node.Parameters);
+    }
+
+    /// <summary>A single value of the framework, such as a date, is missing as a whole.</summary>
+    protected override Expression VisitNew(NewExpression node) =>
+        IsOfFramework(node.Type) && !node.Type.IsGenericType ? base.VisitNew(node) : node.Update(node.Arguments.Select(Part).ToList());
+
+    protected override Expression VisitNewArray(NewArrayExpression node) => node.Update(node.Expressions.Select(Part).ToList());
+
+    protected override ElementInit VisitElementInit(ElementInit node) => node.Update(node.Arguments.Select(Part).ToList());
+
+    protected override MemberAssignment VisitMemberAssignment(MemberAssignment node) => node.Update(Part(node.Expression));
 
     protected override Expression VisitUnary(UnaryExpression node) =>
         node.NodeType == ExpressionType.Not && node.Type == typeof(bool) ? Not(IsTrue(node.Operand)) : base.VisitUnary(node);
@@ -87,7 +101,7 @@ internal sealed class ObjectLambda(bool isStrict) : ExpressionVisitor
     {
         var loaded = Parameter(typeof(object));
         var item = lambda.Parameters[0];
-        var own = new ObjectLambda(isStrict).OrNull(Unboxed(Chains.Balanced(lambda.Body)));
+        var own = new ObjectLambda(isStrict, isStrict && WritesVariables(lambda.Body)).OrNull(Unboxed(Chains.Balanced(lambda.Body)));
         var run = new Lazy<Func<object, object?>>(() =>
         {
             var body = Boxed(isStrict ? new MissingValues().Visit(own) : own);
@@ -150,6 +164,16 @@ internal sealed class ObjectLambda(bool isStrict) : ExpressionVisitor
     private static bool IsNullResult(Exception e) => e is SystemException and not (InvalidCastException or OutOfMemoryException);
 
     private BinaryExpression IsTrue(Expression test) => Equal(OrNull(test), Constant(true, typeof(bool?)));
+
+    /// <summary>A member or an element of a new object. If its value is missing, the rest of that object is still there.</summary>
+    private Expression Part(Expression value)
+    {
+        if (!isStrict || value.Type.IsByRefLike || value is LambdaExpression || IsConstant(value)) return Visit(value)!;
+        if (value.Type == typeof(bool)) return IsTrue(value);
+        if (!value.Type.IsValueType || IsNullable(value)) return OrNull(value);
+        var refusal = Call(typeof(MissingValues), nameof(MissingValues.Refusal), null, Constant(value, typeof(Expression)));
+        return Coalesce(OrNull(value), Throw(refusal, value.Type));
+    }
 
     private Expression OrNull(Expression value)
     {

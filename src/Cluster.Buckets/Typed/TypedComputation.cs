@@ -20,6 +20,9 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
 
     private int _depth;
 
+    /// <summary>The result is stored. So the program fails wherever C# would throw, also for a value that the object lacks.</summary>
+    public bool IsWritten { get; init; }
+
     public static BsonArray Null => Constant(null, True);
 
     /// <summary>A program that fails with that message.</summary>
@@ -98,7 +101,29 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (++_depth > DepthMax) throw BucketException.Invalid("the expression is nested too deeply");
         var term = TermOf(value);
         _depth--;
-        return term;
+        return IsWritten && IsNeverNull(Unboxed(value)) ? Present(term, value) : term;
+    }
+
+    /// <summary>Whether C# throws where the program gives null. An operator or a choice gives null only if an operand does.</summary>
+    private static bool IsNeverNull(Expression value) => value is MemberExpression or MethodCallExpression or UnaryExpression
+        && ((value.Type.IsValueType && !IsNullable(value)) || (value as MethodCallExpression)?.Object?.Type == typeof(string))
+        && !IsConstant(value);
+
+    private static string Lacks(Expression value) =>
+        $"the update needs {Describe(value)}, which a matching object lacks; leave that object out, or test for it with ?:";
+
+    /// <summary>For a value that C# needs.</summary>
+    private Term Present(Term term, Expression value) =>
+        IsWritten && value != lambda.Parameters[0] ? term with { Program = ["require", term.Program, Lacks(value)] } : term;
+
+    /// <summary>A member, an element or an entry. One that is there may be null.</summary>
+    private BsonArray Read(BsonArray owner, StoredMember member, Expression value)
+    {
+        var found = Get(owner, member);
+        if (!IsWritten || member.Property is not null) return found;
+        return member.IsAtPosition
+            ? ["Coalesce", found, Refusal(Lacks(value))]
+            : ["if", new BsonArray { "ContainsKey", owner, member.Name }, found, Refusal(Lacks(value))];
     }
 
     private Term TermOf(Expression value)
@@ -113,7 +138,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (parent.EntryOf is { } dictionary) return PartOf(parent.Program, dictionary, value);
         var member = (parent.Place is null ? null : enter(parent.Place)) ?? throw Refuse(value, "it is not a stored field");
         named.Add(member);
-        if (value is not UnaryExpression) return new(Get(parent.Program, member), member);
+        if (value is not UnaryExpression) return new(Read(Present(parent, owner).Program, member, value), member);
         if (member.Cast is not { } kind) return new(parent.Program, member);
         return new(["cast", parent.Program, kind.Name, kind.Values, member.CastFailure()], member);
     }
@@ -133,6 +158,8 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
             ["Coalesce", Cast(both.Left, both.Type), Cast(both.Right, both.Type)],
         BinaryExpression both => Call(both.Method?.Name == "Concat" ? "Concat" : $"{both.NodeType}", value, both.Left, both.Right),
         UnaryExpression { NodeType: ExpressionType.Convert } cast => Cast(cast.Operand, cast.Type),
+        UnaryExpression { NodeType: ExpressionType.TypeAs } =>
+            throw Refuse(value, "use `is` and a cast, as in `p is Dog && ((Dog)p).Breed == breed`"),
         UnaryExpression one when one.Type != typeof(bool?) => Call($"{one.NodeType}", value, one.Operand),
         MemberExpression { Member.Name: "HasValue", Expression: { } owner } => CompareWithNull("NotEqual", owner),
         MemberExpression { Expression: { } owner } access => Call(access.Member.Name, value, owner),
@@ -286,9 +313,10 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
                 var (entries, place) = Translate(map);
                 return new([name, entries, ItemOf(place, key).Name]);
             case ("ContainsKey" or "ContainsValue", [var sought]):
-                return new(["Contains", Loaded(PartsOf(map, name == "ContainsKey" ? "Keys" : "Values"), call), Of(sought)]);
+                var parts = Loaded(PartsOf(map, name == "ContainsKey" ? "Keys" : "Values"), call);
+                return new(["Contains", parts, name == "ContainsKey" ? Present(new(Of(sought)), sought).Program : Of(sought)]);
             case ("GetValueOrDefault", [var key, .. var given]):
-                var owner = Translate(map);
+                var owner = Present(Translate(map), map);
                 var item = ItemOf(owner.Place, key);
                 named.Add(item);
                 var stored = new Term(Get(owner.Program, item), item);
@@ -306,7 +334,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
     /// <summary>The Keys or the Values of a dictionary, as a list.</summary>
     private Term PartsOf(Expression map, string name)
     {
-        var (program, place) = Translate(Unwrap(map));
+        var (program, place) = Present(Translate(Unwrap(map)), map);
         if (place?.Kind != JsonTypeInfoKind.Dictionary) throw Refuse(map, "it is not a stored dictionary");
         if (name == "Values") named.Add(place.Element);
         Term parts = name == "Values"
@@ -347,7 +375,7 @@ internal sealed class TypedComputation(LambdaExpression lambda, StoredMember roo
         if (list is MemberExpression { Member: { Name: "Keys" or "Values" } parts, Expression: { } map } && IsList(map.Type)
             && IsOfFramework(parts.DeclaringType))
             return PartsOf(map, parts.Name);
-        var (program, place) = Translate(list);
+        var (program, place) = Present(Translate(list), list);
         if (place?.Kind == JsonTypeInfoKind.Dictionary && !isCounted)
             return new(["Entries", program]) { EntryOf = place, IsUnordered = true };
         return place?.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary

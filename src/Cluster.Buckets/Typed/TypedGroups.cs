@@ -12,8 +12,8 @@ namespace Cluster.Buckets.Typed;
 /// </summary>
 internal sealed class TypedGroups : ExpressionVisitor
 {
-    private readonly List<GroupValue> _keys = [];
-    private readonly List<(TotalKind Kind, GroupValue Value)> _totals = [];
+    private readonly List<ResultValue> _keys = [];
+    private readonly List<(TotalKind Kind, ResultValue Value)> _totals = [];
     private readonly ParameterExpression _group = Expression.Parameter(typeof(Group<object>));
     private readonly ParameterExpression _items;
     private readonly Func<object, object?> _keyOf = _ => null;
@@ -84,6 +84,9 @@ internal sealed class TypedGroups : ExpressionVisitor
         };
     }
 
+    private static ResultValue NotRandom(LambdaExpression value) =>
+        IsRandom(value.Body) ? throw Refuse(value.Body, "all objects would get one value") : new(value);
+
     /// <summary>LINQ begins with 0, so its sum is never -0.</summary>
     private static object SumOf(Total<object> total) => total.Value is null or 0d ? 0 : total.Value;
 
@@ -107,7 +110,7 @@ internal sealed class TypedGroups : ExpressionVisitor
             return loaded => several.Constructor!.Invoke(Array.ConvertAll(parts, part => part(loaded)));
         }
 
-        _keys.Add(new(Expression.Lambda(key, item)));
+        _keys.Add(NotRandom(Expression.Lambda(key, item)));
         return _keys[^1].Of;
     }
 
@@ -134,7 +137,7 @@ internal sealed class TypedGroups : ExpressionVisitor
     private UnaryExpression Total(MethodCallExpression call, TotalKind kind, LambdaExpression each, Func<Total<object>, object?> finish)
     {
         int position = _totals.Count;
-        _totals.Add((kind, new(each)));
+        _totals.Add((kind, NotRandom(each)));
         return OfGroup(call, group => finish(group.Totals[position]) ?? (call.Type.IsValueType && !IsNullable(call)
             ? throw BucketException.Invalid($"{call.Method.Name} has no value without a match; cast to a nullable type to get null")
             : null));

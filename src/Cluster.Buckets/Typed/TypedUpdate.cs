@@ -53,15 +53,17 @@ internal sealed class TypedUpdate(StoredMember root)
         var type = amount.GetType();
         var old = Expression.Coalesce(
             Expression.Convert(place.Body, typeof(Nullable<>).MakeGenericType(type)), Expression.Constant(Activator.CreateInstance(type)));
-        Compute(place, Expression.Lambda(Expression.AddChecked(old, Expression.Constant(amount)), place.Parameters));
+        var sum = Expression.Lambda(Expression.AddChecked(old, Expression.Constant(amount)), place.Parameters);
+        Compute(place, sum, allowsMissing: true);
     }
 
-    public void Compute(LambdaExpression place, LambdaExpression value)
+    /// <param name="allowsMissing">A value that the object lacks is null, and does not fail the update.</param>
+    public void Compute(LambdaExpression place, LambdaExpression value, bool allowsMissing = false)
     {
         var member = Target(place, readsOld: false);
         CheckComputable(member, place);
         var body = Chains.Balanced(value.Body);
-        var program = new TypedComputation(value, root, _read).Of(body);
+        var program = new TypedComputation(value, root, _read) { IsWritten = !allowsMissing }.Of(body);
         if (IsRandom(body)) RandomRefusal = Refuse(body, "all matches would get the same value; update each by its id").Message;
         Put("$set", member, new BsonDocument(Computation.Operator, new BsonArray { "strict", program, IsRequired(member) }));
     }
@@ -95,6 +97,15 @@ internal sealed class TypedUpdate(StoredMember root)
         else Put("$pull", list, new BsonDocument(element.Name, new BsonDocument("$in", values)));
     }
 
+    public void RemoveKey(LambdaExpression place, object key)
+    {
+        var dictionary = Target(place, readsOld: true);
+        if (dictionary.Kind != JsonTypeInfoKind.Dictionary) throw Refuse(place.Body, "it is not a stored dictionary");
+        var entry = dictionary.Item(key) ?? throw Refuse(place.Body, "the key must be a string, whole number, enum, Guid or DateOnly");
+        _changed[^1] = entry; // Other steps may change other keys.
+        Put("$unset", entry, true);
+    }
+
     public void ChangeElements(LambdaExpression place, TypedElements elements)
     {
         var list = List(place);
@@ -122,7 +133,8 @@ internal sealed class TypedUpdate(StoredMember root)
     public BsonDocument Close()
     {
         if (_changed is []) throw BucketException.Invalid("the update names no member");
-        DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes");
+        const string Advice = "; one update can change a member in only one way, so put several updates into a batch";
+        DocumentUpdate.SortDisjoint(_changed, member => new FieldPath(member.Path), "the update changes", Advice);
         return _update;
     }
 

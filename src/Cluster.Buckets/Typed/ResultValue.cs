@@ -5,17 +5,16 @@ using static Cluster.Buckets.Typed.ExpressionValues;
 namespace Cluster.Buckets.Typed;
 
 /// <summary>
-/// A part of a group's key, or the value of a total. A value that the object lacks is null, and a condition is false then. Any other type
-/// without null fails the query. So does whatever else would throw, because a total without that object would look right.
+/// The result of a Select, a part of a group's key, or the value of a total. A value that the object lacks is null, and a condition is
+/// false then. Any other type without null fails the query. So does whatever else would throw, because the result would look right.
 /// </summary>
-internal sealed class GroupValue
+internal sealed class ResultValue
 {
     private readonly Func<object, object?> _compute;
 
-    public GroupValue(LambdaExpression lambda)
+    public ResultValue(LambdaExpression lambda)
     {
         var body = lambda.Body;
-        if (IsRandom(body)) throw Refuse(body, "all objects would get one value");
         Lambda = body.Type == typeof(bool)
             ? Expression.Lambda(Expression.Condition(body, Expression.Constant(true), Expression.Constant(false)), lambda.Parameters)
             : lambda;
@@ -30,13 +29,11 @@ internal sealed class GroupValue
     {
         try
         {
-            return _compute(loaded) ?? (IsRequired
-                ? throw BucketException.Invalid($"{Lambda.Body} would throw for an object; leave that out, or cast it to a nullable type")
-                : null);
+            return _compute(loaded) ?? (IsRequired ? throw MissingValues.Refusal(Lambda.Body) : null);
         }
         catch (SystemException e) when (e is not (OutOfMemoryException or OperationCanceledException))
         {
-            throw new BucketException(BucketError.InvalidInput, $"{Lambda.Body} fails for an object: {e.Message}", e);
+            throw new BucketException(BucketError.InvalidInput, $"{Describe(Lambda.Body)} fails for an object: {e.Message}", e);
         }
     }
 

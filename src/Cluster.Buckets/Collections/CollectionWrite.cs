@@ -20,6 +20,9 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
     /// <summary>Runs before each attempt, and makes the steps that are sent in place of this one.</summary>
     public IDecidedWrite? Decided { get; init; }
 
+    /// <inheritdoc cref="RenamedFields.RulesFor"/>
+    public BsonDocument? RenameRules { get; init; }
+
     public string? Collection => Arguments.GetValue(CollectionCommands.Argument, null)?.AsString;
 
     /// <summary>Commits all writes or none. Returns their replies.</summary>
@@ -55,9 +58,12 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
         rules.ElementCount == 0 ? arguments : new BsonDocument(arguments.Elements).Add(LoadedKeys.Added, rules);
 
     /// <param name="rules">By collection.</param>
-    public BsonDocument AddRulesTo(BsonDocument rules) => Form?.TextRules.ElementCount > 0
-        ? rules.Set(Collection, rules.GetValue(Collection, new BsonDocument()).AsBsonDocument.Merge(Form.TextRules))
-        : rules;
+    public BsonDocument AddRulesTo(BsonDocument rules)
+    {
+        foreach (var own in (ReadOnlySpan<BsonDocument?>)[Form?.TextRules, RenameRules])
+            if (own?.ElementCount > 0) rules[Collection] = rules.GetValue(Collection, new BsonDocument()).AsBsonDocument.Merge(own);
+        return rules;
+    }
 
     private BsonDocument Finish(BsonDocument reply) => Complete is null ? reply : AfterCommit(() =>
     {

@@ -94,7 +94,8 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
     /// than the class.
     /// </summary>
     /// <param name="members">
-    /// <c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c>, <c>o => o.Lines.Select(l => l.Sku)</c> or <c>o => o.Mail.ToLower()</c>.
+    /// <c>o => o.Mail</c>, <c>o => new { o.City, o.Age }</c>, <c>o => o.Lines.Select(l => l.Sku)</c> or
+    /// <c>o => o.Mail.ToLowerInvariant()</c>.
     /// </param>
     /// <param name="unique">
     /// Refuse two objects with equal values. As in SQL, a null equals nothing. Documents that are older than a member may share its value.

@@ -93,9 +93,10 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
     private async Task<BsonDocument> ReadLoadRulesAsync()
     {
         var renamed = new List<StoredMember>();
-        foreach (var step in index.Members.SelectMany(member => member.FullSteps).Where(step => step.FormerName is not null))
+        foreach (var step in index.Members.SelectMany(member => member.FullSteps))
         {
-            var query = new BsonDocument { ["filter"] = LoadRules.HasFormerName(step), ["limit"] = 1 };
+            if (LoadRules.HasOtherSpelling(step) is not { } filter) continue;
+            var query = new BsonDocument { ["filter"] = filter, ["limit"] = 1 };
             if (await collection.ReadOneAsync("find", query, cancellation).ConfigureAwait(false) is not null) renamed.Add(step);
         }
 

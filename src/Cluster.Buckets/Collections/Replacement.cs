@@ -21,7 +21,8 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
         bool conflicts = ifVersion is not (null or DocumentVersion.Any) && ifVersion != version;
         var merged = conflicts ? written : collection.Form.Keep(stored, written);
         bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
-        return new([collection.Unchanged(Id, version)], [Step(merged)]) { MayFollowOwnWrites = keepsNothing };
+        var step = Step(merged) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) };
+        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing };
     }
 
     private CollectionWrite Step(BsonDocument document) => collection.ReplaceWhole(document, ifVersion);

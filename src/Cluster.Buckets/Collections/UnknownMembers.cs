@@ -73,7 +73,7 @@ internal static class UnknownMembers
             if (!FormerNames.StandsIn(stored, member, other) || !written.TryGetValue(member.Name, out var own)) continue;
             // The two spellings are one value, which takes a name that both classes can query. The store cannot tell whether a converter
             // reads the other field, so such a value goes under its own name.
-            bool keepsName = member.FormerName is not null && !member.IsOpaque;
+            bool keepsName = FormerNames.KeepsOtherSpelling(member);
             merged[keepsName ? other : member.Name] = Merge(member, stored[other], own, Below(path, other));
             merged.Remove(keepsName ? member.Name : other);
         }

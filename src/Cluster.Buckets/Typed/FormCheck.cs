@@ -41,7 +41,7 @@ internal static class FormCheck
                 $"a document has {path} in another form{spelling} than the class; check its attributes, or save the objects with it"),
         });
 
-        string? OtherSpelling() => checksSpelling && place is { FormerName: null, IsKey: false }
-            && FormerNames.OtherSpellingOf(place) is { } name && name != place.Name ? name : null;
+        string? OtherSpelling() =>
+            checksSpelling && place is { FormerName: null, IsKey: false } ? FormerNames.OtherSpellingOf(place) : null;
     }
 }

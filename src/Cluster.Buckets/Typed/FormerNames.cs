@@ -27,12 +27,12 @@ internal static class FormerNames
         return owner.Properties.Any(other => other.Name == former) ? null : former;
     }
 
-    /// <summary>The other of its two spellings, in a class with the attribute or without. Null if it has none.</summary>
+    /// <summary>The other of its two spellings, in a class with the attribute or without. Null if it has only one.</summary>
     public static string? OtherSpellingOf(StoredMember member)
     {
         if (member.FormerName is not null || member.Property is null) return member.FormerName;
         string? given = MemberRules.NameOf(member.Property);
-        bool isSpelling = given is not null && JsonNamingPolicy.CamelCase.ConvertName(given) == member.Name;
+        bool isSpelling = given is not null && given != member.Name && JsonNamingPolicy.CamelCase.ConvertName(given) == member.Name;
         return isSpelling && !member.Parent!.Contract.Properties.Any(other => other.Name == given) ? given : null;
     }
 
@@ -41,7 +41,7 @@ internal static class FormerNames
     [
         .. from member in new StoredMember(type).Members
            let other = OtherSpellingOf(member)
-           where other is not null && other != member.Name
+           where other is not null
            select (member, other),
     ]);
 
@@ -49,6 +49,9 @@ internal static class FormerNames
     public static bool StandsIn(BsonDocument owner, StoredMember member, string other) =>
         !owner.Contains(member.Name) && owner.TryGetValue(other, out var value)
         && (member.IsOpaque ? member.TryReload(value) is not null : Shapes.Fits(value, member.Shape));
+
+    /// <summary>Whether a replace leaves the value of a member under its other name.</summary>
+    public static bool KeepsOtherSpelling(StoredMember member) => member.FormerName is not null && !member.IsOpaque;
 
     /// <summary>Gives a field the name of a member, whose own field is missing.</summary>
     public static void TakeOver(BsonDocument owner, string former, string name)

@@ -11,7 +11,7 @@ internal static class LoadRules
     private const int PlacesMax = 1000;
 
     /// <param name="renamed">
-    /// The places whose former name some document has. With such a rule, each new key is compared with all documents that have null.
+    /// The places whose other spelling some document has. With such a rule, each new key is compared with all documents that have null.
     /// </param>
     public static BsonDocument Of(IEnumerable<StoredMember> members, IReadOnlyCollection<StoredMember> renamed)
     {
@@ -19,7 +19,7 @@ internal static class LoadRules
         foreach (var step in members.SelectMany(member => member.FullSteps).DistinctBy(step => step.FullPath))
         {
             var rule = new BsonDocument();
-            if (renamed.Contains(step)) rule.Add(LoadedKeys.Former, step.FormerName).Add(LoadedKeys.Shape, step.Shape);
+            if (renamed.Contains(step)) rule.Add(LoadedKeys.Former, FormerNames.OtherSpellingOf(step)).Add(LoadedKeys.Shape, step.Shape);
             // An initializer that makes a new value each time gives no two objects the same key.
             var value = step.Default();
             rule[LoadedKeys.Default] = !Initializers.IsUnknown(value, out _) && value == step.Default() ? value : BsonNull.Value;
@@ -48,9 +48,10 @@ internal static class LoadRules
         return rules;
     }
 
-    /// <summary>Finds the documents that have a place under its former name.</summary>
-    public static BsonDocument HasFormerName(StoredMember step) =>
-        new(step.FullPath[..^step.Name.Length] + step.FormerName, new BsonDocument("$exists", true));
+    /// <summary>Finds the documents that have a place in its other spelling. Null if it has only one.</summary>
+    public static BsonDocument? HasOtherSpelling(StoredMember step) => FormerNames.OtherSpellingOf(step) is { } other
+        ? new(step.FullPath[..^step.Name.Length] + other, new BsonDocument("$exists", true))
+        : null;
 
     /// <summary>A number or an enum that loads no text has no say in what the texts of another class mean.</summary>
     private static bool IsNumber(StoredMember member) => Type.GetTypeCode(member.ValueType) is >= TypeCode.SByte and <= TypeCode.Decimal;

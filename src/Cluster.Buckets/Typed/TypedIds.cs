@@ -12,11 +12,14 @@ internal static class TypedIds
 {
     private static readonly Type[] ValueTypes = [typeof(string), typeof(Guid), typeof(ObjectId)];
 
-    /// <summary>The methods of the framework that change no value. So do all of the reader and of exceptions.</summary>
+    /// <summary>
+    /// The methods of the framework that change no value. So do all of the reader and of exceptions. Parse is not among them, because it
+    /// reads one value from several texts, such as "7" and "007".
+    /// </summary>
     private static readonly string[] Harmless =
     [
-        "Parse", "TryParse", "IsNullOrEmpty", "IsNullOrWhiteSpace", "get_Length", "get_Value", "get_HasValue", "get_InvariantCulture",
-        "GetValueOrDefault", "GetTypeFromHandle", nameof(ToString), nameof(JsonSerializer.Deserialize),
+        "IsNullOrEmpty", "IsNullOrWhiteSpace", "get_Length", "get_Value", "get_HasValue", "get_InvariantCulture", "GetValueOrDefault",
+        "GetTypeFromHandle", nameof(ToString), nameof(JsonSerializer.Deserialize),
     ];
 
     private static readonly ConcurrentDictionary<(Type Id, Type Converter), bool> Keeping = [];
@@ -52,6 +55,6 @@ internal static class TypedIds
 
     private static bool IsHarmless(MethodBase method) => method.DeclaringType is not { } owner || !ExpressionValues.IsOfFramework(owner)
         || owner == typeof(Utf8JsonReader) || owner.IsAssignableTo(typeof(Exception)) || Harmless.Contains(method.Name)
-        || (method.IsConstructor && owner != typeof(string))
+        || (method.IsConstructor && !ValueTypes.Contains(owner))
         || (method.Name is "op_Equality" or "op_Inequality" && owner != typeof(string));
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace Cluster.Buckets.Tests.Collections;
@@ -32,16 +33,16 @@ public sealed class ExpressionIndexTests : StoreTest
     public async Task An_index_on_an_expression_serves_its_comparisons_and_its_order()
     {
         await Users.InsertManyAsync(Enumerable.Range(1, 100).Select(i => new User(i, $"U{i}", Age: i, Joined: Start.AddHours(12 * i))));
-        await Users.EnsureIndexAsync(u => u.Mail!.ToLower());
+        await Users.EnsureIndexAsync(u => u.Mail!.ToLowerInvariant());
         await Users.EnsureIndexAsync(u => new { u.Deleted, Twice = u.Age * 2 });
         await Users.EnsureIndexAsync(u => u.Joined.Date);
         string[] some = ["u7", "u9", "U8"];
         await AssertReadsAsync(2, Users.Where(u => u.Joined.Date == Start.AddDays(3)), 6, 7);
-        await AssertReadsAsync(1, Users.Where(u => u.Mail!.ToLower() == "u7"), 7);
-        await AssertReadsAsync(2, Users.Where(u => some.Contains(u.Mail!.ToLower())), 7, 9);
-        await AssertReadsAsync(2, Users.Where(u => u.Mail!.ToLower().StartsWith("u10")), 10, 100);
+        await AssertReadsAsync(1, Users.Where(u => u.Mail!.ToLowerInvariant() == "u7"), 7);
+        await AssertReadsAsync(2, Users.Where(u => some.Contains(u.Mail!.ToLowerInvariant())), 7, 9);
+        await AssertReadsAsync(2, Users.Where(u => u.Mail!.ToLowerInvariant().StartsWith("u10")), 10, 100);
         await AssertReadsAsync(3, Users.Where(u => !u.Deleted && 10 < u.Age * 2 && u.Age * 2 <= 14), 6, 7);
-        await AssertReadsAsync(2, Users.OrderByDescending(u => u.Mail!.ToLower()).Take(2), 99, 98);
+        await AssertReadsAsync(2, Users.OrderByDescending(u => u.Mail!.ToLowerInvariant()).Take(2), 99, 98);
         await AssertReadsAsync(100, Users.Where(u => u.Mail!.ToUpper() == "U7"), 7);
     }
 
@@ -66,7 +67,7 @@ public sealed class ExpressionIndexTests : StoreTest
     public async Task A_unique_index_on_a_part_counts_only_its_objects_as_they_load()
     {
         await Store.Collection<Older>(nameof(User)).InsertAsync(new(1, "Ada"));
-        await Users.EnsureIndexAsync(u => new { u.Age, Mail = u.Mail!.ToLower() }, unique: true, where: u => !u.Deleted);
+        await Users.EnsureIndexAsync(u => new { u.Age, Mail = u.Mail!.ToLowerInvariant() }, unique: true, where: u => !u.Deleted);
         await FailsAsync(BucketError.DuplicateKey, () => Users.InsertAsync(new(2, "ada")));
         await Users.InsertManyAsync([new(2, "ada", Deleted: true), new(3, "ada", Deleted: true), new(4, "ada", Age: 1)]);
         await FailsAsync(BucketError.DuplicateKey, () => Users.ReplaceAsync(new(2, "ada")));
@@ -101,8 +102,11 @@ public sealed class ExpressionIndexTests : StoreTest
     {
         await RefusesAsync("differs each time", () => Users.EnsureIndexAsync(u => u.Age, u => u.Mail != Guid.NewGuid().ToString()));
         await RefusesAsync("Regex", () => Users.EnsureIndexAsync(u => Regex.IsMatch(u.Mail!, "a")));
+        await RefusesAsync("use ToLowerInvariant", () => Users.EnsureIndexAsync(u => u.Mail!.ToLower(), unique: true));
+        await RefusesAsync("use ToUpperInvariant", () => Users.EnsureIndexAsync(u => u.Age, u => u.Mail!.ToUpper(null) == "A"));
+        Assert.True(await Users.EnsureIndexAsync(u => u.Mail!.ToLower(CultureInfo.InvariantCulture), u => u.Age < 0));
         await RefusesAsync("does not depend", () => Users.EnsureIndexAsync(u => 1));
-        await RefusesAsync("cannot run your code", () => Store.Collection<Newer>("c").EnsureIndexAsync(u => u.Mail.ToLower()));
+        await RefusesAsync("cannot run your code", () => Store.Collection<Newer>("c").EnsureIndexAsync(u => u.Mail.ToLowerInvariant()));
         await RefusesAsync("cannot run your code", () => Store.Collection<Newer>("c").EnsureIndexAsync(u => u.Age, u => u.Mail == ""));
         await Store.Collection<Numbered>(nameof(User)).EnsureIndexAsync(u => u.Mail + 1);
         await RefusesAsync("the index $x => (x.Mail + 1) cannot take the document 1", () => Users.InsertAsync(new(1, "a")));

@@ -51,7 +51,8 @@ public sealed class ClassRuleScenarios
         await items.UpdateAllAsync(Take(2));
         Assert.Equal([2, 8], (await items.OrderBy(item => item.Id).ToListAsync()).Select(item => item.Stock));
 
-        refusal = await Assert.ThrowsAsync<BucketException>(() => items.EnsureIndexAsync(item => item.Note!.ToLower(), unique: true));
+        refusal = await Assert.ThrowsAsync<BucketException>(
+            () => items.EnsureIndexAsync(item => item.Note!.ToLowerInvariant(), unique: true));
         Assert.Contains("cluster level raise", refusal.Message);
     }
 

@@ -16,8 +16,8 @@ internal sealed class IndexesProgram(Run run, string place, DocumentCollection<I
 
     private static readonly Expression<Func<User, object?>>[] Keys =
     [
-        u => u.Mail, u => u.Age, u => u.Mail!.ToLower(), u => u.Mail!.Trim().ToUpperInvariant(), u => u.Age % 7, u => u.Joined.Date,
-        u => new { u.Age, Mail = u.Mail!.ToLower() },
+        u => u.Mail, u => u.Age, u => u.Mail!.ToLowerInvariant(), u => u.Mail!.Trim().ToUpperInvariant(), u => u.Age % 7,
+        u => u.Joined.Date, u => new { u.Age, Mail = u.Mail!.ToLowerInvariant() },
     ];
 
     private static readonly Expression<Func<User, bool>>[] Parts =
@@ -64,11 +64,13 @@ internal sealed class IndexesProgram(Run run, string place, DocumentCollection<I
     private static Expression<Func<User, bool>> FilterOf(Random random)
     {
         var (text, number, day) = (random.Pick(Mails[1..])!, random.Next(7), Start.AddDays(random.Next(9)));
-        List<string> some = [text.ToLower(), "ada"];
+        List<string> some = [text.ToLowerInvariant(), "ada"];
         return random.Pick<Expression<Func<User, bool>>>(
-            u => u.Mail == text, u => u.Age < 6 * number, u => u.Mail!.ToLower() == text.ToLower(), u => some.Contains(u.Mail!.ToLower()),
+            u => u.Mail == text, u => u.Age < 6 * number, u => u.Mail!.ToLowerInvariant() == text.ToLowerInvariant(),
+            u => some.Contains(u.Mail!.ToLowerInvariant()),
             u => u.Mail!.Trim().ToUpperInvariant() == "ADA", u => u.Age % 7 >= number, u => number > u.Age % 7, u => u.Joined.Date == day,
-            u => u.Age == 5 * number && u.Mail!.ToLower() == "ada", u => u.Age % 7 == number || u.Joined.Date == day, u => u.Id > number);
+            u => u.Age == 5 * number && u.Mail!.ToLowerInvariant() == "ada", u => u.Age % 7 == number || u.Joined.Date == day,
+            u => u.Id > number);
     }
 
     private async Task IndexAsync(Random random)

@@ -22,7 +22,8 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
         var merged = conflicts ? written : collection.Form.Keep(stored, written);
         if (!conflicts) MovedObjects.Check(collection.Form, stored, written, merged);
         bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
-        return new([collection.Unchanged(Id, version)], [Step(merged)]) { MayFollowOwnWrites = keepsNothing };
+        var step = Step(merged) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) };
+        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing };
     }
 
     private CollectionWrite Step(BsonDocument document) => collection.ReplaceWhole(document, ifVersion);

@@ -19,8 +19,8 @@ public class GroupStepsTests : BucketTest
     {
         var random = new Random(1);
         Bucket grouped = Open("grouped", Stepped), alone = Open("alone", Stepped);
-        int compared = 0;
-        for (int round = 0; round < Loops.Of(40); round++)
+        int rounds = Loops.Of(40), compared = 0;
+        for (int round = 0; round < rounds; round++)
         {
             using var committed = grouped.OpenState();
             using var group = new WriteGroup(grouped);
@@ -44,7 +44,7 @@ public class GroupStepsTests : BucketTest
             compared += _steps.Count;
         }
 
-        Assert.True(compared > 40);
+        Assert.InRange(compared, rounds, int.MaxValue);
     }
 
     [Fact]

@@ -113,6 +113,7 @@ public sealed class SeededRowUndoTests(ArchivingNode node) : IClassFixture<Archi
     {
         var now = await ReadAsync(story.Name);
         var dry = await node.UndoAsync(story.Name, story.Span, "--dry-run");
+        dry.Expect(dry.Items("conflict").Length > 0 ? 1 : 0, "reverted");
         Assert.Empty(Differences(now, await ReadAsync(story.Name)));
 
         using (var proxy = new RewriteProxy(node.Http, request => Task.FromResult(request == 1)))

@@ -10,7 +10,7 @@ namespace Cluster.Node.Tests.Verbs.Sqlite.Rows;
 [Trait("Tier", "2")]
 public sealed class SeededRowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNode>
 {
-    private const int Customers = 40, Orders = 560;
+    private const int Customers = 40, Orders = 800;
 
     private static readonly string Start = $"""
         CREATE TABLE customers(

@@ -23,7 +23,7 @@ public class TwinTests(ITestOutputHelper output)
     public Task Redis_keys_on_several_shards_agree_with_their_twins() =>
         RunAsync(Plan.Of([1], nodes: 3, "redis.keys", scale: 6) with { Settings = ["cluster.shards=4"] });
 
-    /// <summary>Each is in another time zone. They are fresh only where .ci/full asks for that, so that a turn of CI repeats.</summary>
+    /// <summary>Each is in another time zone. They are fresh only where .ci/full asks for that, so that other runs repeat.</summary>
     private static int[] FurtherSeeds(int count)
     {
         int first = Environment.GetEnvironmentVariable("CLUSTER_FRESH_SEEDS") == "yes" ? Random.Shared.Next(1, 1_000_000) : 1;

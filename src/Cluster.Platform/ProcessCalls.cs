@@ -36,6 +36,9 @@ internal static partial class ProcessCalls
     /// </summary>
     public static string? RunAgain() => CurrentPlatform.IsPortable ? null : LinuxProgram.Replace();
 
+    /// <summary>Names the network namespace of this process, in which its addresses hold. Null on a system that has none.</summary>
+    public static string? NetworkName() => OperatingSystem.IsLinux() ? new FileInfo("/proc/self/ns/net").LinkTarget : null;
+
     /// <summary>The exit code of a process that died of the signal.</summary>
     public static int ExitCodeOf(int signal) => OperatingSystem.IsWindows() ? unchecked((int)0xC000013A) : 128 + signal;
 

@@ -89,6 +89,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <inheritdoc cref="StoredKeys.FindArchiveKey"/>
     public Func<string?>? FindArchiveKey { get; set; }
 
+    /// <summary>Verbs on this machine reach the node through a <see cref="NodeSocket"/>.</summary>
+    public bool HasSocket { get; set; }
+
     /// <summary>A cluster without an archive gets the one that this node's files name.</summary>
     public bool BringsArchive { get; set; }
 
@@ -126,7 +129,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             _log.LogInformation("cluster.identity has no effect, because CLUSTER IDENTITY has chosen the other one");
 
         _resp = CreateRespServices(_machine);
-        _telemetry.Add(_machine.Watch(_health, _topology, _resp.Failures, _log));
+        _telemetry.Add(_machine.Watch(_health, _topology, _resp.Failures, hasData: stored is not null, _log));
 
         _pageLogs = new HostedPageLogs(_settings, _resp.Node, _peers, _machine.Clocks, _telemetry, _logs);
         _health.AlarmSources.Enqueue(() => _pageLogs.AlarmsOf(_settings.NodeName));
@@ -270,7 +273,8 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>The listeners and remoting open side by side. If remoting fails, the listeners are still kept, to be closed.</summary>
     private async Task OpenPortsAsync(NodeMachine machine, ActorSystemRunner actors)
     {
-        var listening = Task.Run(() => Listeners.StartAsync(_settings, _resp!, _api!, _peers, _logs, machine.Certificate, machine.Memory));
+        var listening = Task.Run(() =>
+            Listeners.StartAsync(_settings, _resp!, _api!, _peers, _logs, machine.Certificate, machine.Memory, HasSocket));
         try
         {
             actors.Open();

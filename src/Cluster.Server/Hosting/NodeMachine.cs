@@ -65,13 +65,14 @@ internal sealed class NodeMachine : IAsyncDisposable
     }
 
     /// <summary>Begins to watch the clock, the disk and the certificate, and gives their alarms to the node's health.</summary>
-    public MachineMonitor Watch(NodeHealth health, ITopologyView topology, LastingFailures failures, ILogger log)
+    /// <param name="hasData">No flaw of its certificate then ends the start.</param>
+    public MachineMonitor Watch(NodeHealth health, ITopologyView topology, LastingFailures failures, bool hasData, ILogger log)
     {
         _clockService = new ClockService(Clocks, Storage, failures, _logs.CreateLogger("clock"));
         var probeInterval = _settings.Get(ReplicationSection.DiskCheckInterval);
         if (probeInterval > TimeSpan.Zero) _diskProbe = new DiskProbe(Storage.Folder, probeInterval);
         if (_settings.Authority is { IssuesOwn: true }) Issuer = new CertificateIssuer(_settings, log, TimeProvider.System);
-        if (_settings.Tls.AreGiven) Certificate = new NodeCertificate(_settings.Tls, log);
+        if (_settings.Tls.AreGiven) Certificate = new NodeCertificate(_settings.Tls, log, mustStart: hasData);
 
         var monitor = new MachineMonitor(Storage, Memory, Clocks, Certificate, topology) { Issuer = Issuer, Probe = _diskProbe };
         var self = Storage.State.NodeId;

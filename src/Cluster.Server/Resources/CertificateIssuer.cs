@@ -30,6 +30,7 @@ internal sealed class CertificateIssuer : IDisposable
     private readonly Lock _renewing = new();
     private DateTimeOffset? _triedAt;
     private string? _failure;
+    private volatile string? _flaw;
 
     /// <exception cref="SettingsException">There is no certificate, and none can be issued.</exception>
     public CertificateIssuer(ClusterSettings settings, ILogger log, TimeProvider time)
@@ -44,6 +45,9 @@ internal sealed class CertificateIssuer : IDisposable
 
     /// <summary>Why the last attempt has failed, or null.</summary>
     public string? Failure => Volatile.Read(ref _failure);
+
+    /// <summary>Why strict clients refuse the certificates of the authority, or null.</summary>
+    public string? Flaw => _flaw;
 
     /// <exception cref="IOException">A file cannot be read.</exception>
     public static NodeAuthority Read(AuthorityFiles files) =>
@@ -96,8 +100,13 @@ internal sealed class CertificateIssuer : IDisposable
         _triedAt = now;
         try
         {
-            string issued = Read(_settings.Authority!).Issue(_settings.NodeName, HostsOf(_settings), now, alsoAt);
+            var authority = Read(_settings.Authority!);
+            string issued = authority.Issue(_settings.NodeName, HostsOf(_settings), now, alsoAt);
+            // Without an earlier certificate the node takes this one, so that it can start and be given another authority.
+            if (File.Exists(_settings.Tls.Certificate) && NodeAuthority.WhyNoHandshakeWith(issued) is { } cause)
+                throw new CryptographicException($"{cause}. The node keeps its previous certificate");
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
+            _flaw = authority.Besides([])!.WhyNotStrict();
             Volatile.Write(ref _failure, null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException

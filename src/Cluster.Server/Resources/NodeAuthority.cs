@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cluster.Actors.Remoting;
@@ -70,6 +71,15 @@ internal sealed class NodeAuthority(string certificates, string? key)
         return new(certificates, (key ?? throw new CryptographicException("its key is neither ECDSA nor RSA")).ExportPkcs8PrivateKeyPem());
     }
 
+    /// <inheritdoc cref="CertificateTrial.WhyNoHandshake"/>
+    /// <param name="issued">What <see cref="Issue"/> has returned.</param>
+    public static string? WhyNoHandshakeWith(string issued)
+    {
+        using var own = NodeCertificate.ForTls(X509Certificate2.CreateFromPem(issued, issued));
+        var all = new NodeAuthority(issued, key: null).Roots();
+        return CertificateTrial.WhyNoHandshake(SslStreamCertificateContext.Create(own, all, offline: true));
+    }
+
     /// <exception cref="CryptographicException">There is none, or one is damaged.</exception>
     public X509Certificate2Collection Roots()
     {
@@ -92,15 +102,49 @@ internal sealed class NodeAuthority(string certificates, string? key)
         return fingerprints.All(known.ContainsKey) ? Parse(TextOf(fingerprints.Select(wanted => known[wanted])) + key) : null;
     }
 
-    /// <summary>Issues a certificate for trial, and checks it as clients will.</summary>
+    /// <summary>The first authority within this one that has its key and is none of those, up to its root. Null if there is none.</summary>
+    public NodeAuthority? Besides(string[] fingerprints)
+    {
+        // Two authorities may share a root, or have roots of one name.
+        List<X509Certificate2> rest = [.. Roots().OrderBy(IsExcluded)];
+        List<X509Certificate2> chain = [];
+        var next = rest.Find(certificate => !IsExcluded(certificate) && HasKeyOf(certificate));
+        while (next is not null)
+        {
+            var last = next;
+            chain.Add(last);
+            rest.Remove(last);
+            next = last.Subject == last.Issuer ? null : rest.Find(certificate => certificate.Subject == last.Issuer);
+        }
+
+        return chain is [] ? null : Parse(TextOf(chain) + key);
+
+        bool IsExcluded(X509Certificate2 certificate) => fingerprints.Contains(FingerprintOf(certificate));
+    }
+
+    /// <summary>It has all certificates of the other, and each key that the other has for one of them.</summary>
+    public bool Includes(NodeAuthority other) =>
+        !other.Fingerprints.Except(Fingerprints).Any() && other.Roots().Where(other.HasKeyOf).All(HasKeyOf);
+
+    /// <summary>Why Python and other strict clients refuse its certificates, or null.</summary>
+    public string? WhyNotStrict() => CertificateTrial.WhyNotStrict([.. Roots()]);
+
+    /// <summary>For an authority that a cluster is about to choose. One that it has already needs only <see cref="Try"/>.</summary>
+    /// <exception cref="CryptographicException">Some clients would refuse its certificates.</exception>
+    public void TryStrictly(IEnumerable<string> hosts, DateTimeOffset now)
+    {
+        if (WhyNotStrict() is { } flaw) throw new CryptographicException($"Python and other strict clients would refuse it: {flaw}");
+        Try(hosts, now);
+    }
+
+    /// <summary>Issues a certificate for trial, shakes hands with it, and checks it as clients will.</summary>
     /// <exception cref="CryptographicException">They would refuse it.</exception>
     public void Try(IEnumerable<string> hosts, DateTimeOffset now)
     {
         string[] names = [.. hosts.Prepend(SharedName).Distinct(StringComparer.OrdinalIgnoreCase)];
-        if (!Roots()[0].Extensions.OfType<X509KeyUsageExtension>().Any())
-            throw new CryptographicException("it names no key usage, so Python and other strict clients would refuse it. "
-                + "With openssl, add -addext keyUsage=critical,keyCertSign");
-        var issued = new NodeAuthority(Issue("trial", names, now, alsoAt: now), key: null).Roots();
+        string trial = Issue("trial", names, now, alsoAt: now);
+        if (WhyNoHandshakeWith(trial) is { } failure) throw new CryptographicException(failure);
+        var issued = new NodeAuthority(trial, key: null).Roots();
         using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(Roots())! };
         chain.ChainPolicy.ExtraStore.AddRange(issued);
         chain.ChainPolicy.DisableCertificateDownloads = true;
@@ -147,22 +191,30 @@ internal sealed class NodeAuthority(string certificates, string? key)
     }
 
     /// <summary>The first certificate with its key.</summary>
-    private X509Certificate2 Issuer()
+    private X509Certificate2 Issuer() =>
+        WithKey(Roots()[0]) ?? throw new CryptographicException("it lacks the key of its first certificate");
+
+    private bool HasKeyOf(X509Certificate2 certificate)
     {
-        Exception? mismatch = null;
+        using var pair = WithKey(certificate);
+        return pair is not null;
+    }
+
+    private X509Certificate2? WithKey(X509Certificate2 certificate)
+    {
         foreach (string one in Keys())
         {
             try
             {
-                return X509Certificate2.CreateFromPem(certificates, one);
+                return X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), one);
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException)
             {
-                mismatch = e;
+                // That is the key of another certificate.
             }
         }
 
-        throw new CryptographicException("it lacks the key of its first certificate", mismatch);
+        return null;
     }
 
     private static CertificateRequest RequestOf(string node, IEnumerable<string> hosts, ECDsa key)

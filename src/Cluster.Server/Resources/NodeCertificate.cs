@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Cluster.Server.Resources;
 
 /// <summary>
-/// The node's TLS certificate, reloaded when its files change. An unreadable or invalid one is logged, and the previous one
-/// stays in use. Thread-safe.
+/// The node's TLS certificate, reloaded when its files change. One that is unreadable, has expired or fails a handshake is logged,
+/// and the previous one stays in use. Thread-safe.
 /// </summary>
 internal sealed class NodeCertificate : IDisposable
 {
@@ -35,19 +35,23 @@ internal sealed class NodeCertificate : IDisposable
     private readonly Lock _judging = new();
     private X509Certificate2Collection? _roots;
     private volatile bool _isUntrusted;
+    private volatile string? _handshakeFailure;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
     private int _checks;
     private volatile Task _judgingAgain = Task.CompletedTask;
 
-    /// <param name="mayHaveExpired">An expired certificate is only logged at the start.</param>
+    /// <param name="mustStart">The node starts also with a certificate that has expired or fails a handshake, and logs that.</param>
     /// <exception cref="SettingsException">It cannot be used.</exception>
-    public NodeCertificate(TlsFiles files, ILogger log, TimeProvider? time = null, bool mayHaveExpired = false)
+    public NodeCertificate(TlsFiles files, ILogger log, TimeProvider? time = null, bool mustStart = false)
     {
         _time = time ?? TimeProvider.System;
         _files = files;
         _log = log;
-        _chain = Load(files, mayHaveExpired);
+        _chain = mustStart ? Load(files) : LoadTried(files);
+        if (mustStart) _handshakeFailure = CertificateTrial.WhyNoHandshake(_chain);
+        if (_handshakeFailure is { } failure)
+            log.LogError("nobody can connect with the certificate {File}: {Cause}", files.Certificate, failure);
         _validity = ChainValidity.Of(_chain);
 
         // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
@@ -62,6 +66,9 @@ internal sealed class NodeCertificate : IDisposable
 
     /// <inheritdoc cref="WatchedFile.Problem"/>
     public string? Problem => _watch.Problem;
+
+    /// <summary>Why no handshake succeeds with the certificate that the node has started with, or null.</summary>
+    public string? HandshakeFailure => _handshakeFailure;
 
     /// <summary>Until then new connections to this node fail.</summary>
     public DateTime NotBefore => _validity.NotBefore;
@@ -97,11 +104,12 @@ internal sealed class NodeCertificate : IDisposable
         using var onlyOne = _reloading.EnterScope();
         try
         {
-            var renewed = Load(_files, mayHaveExpired: false);
+            var renewed = LoadTried(_files);
             if (ThumbprintsOf(renewed).SequenceEqual(ThumbprintsOf(_chain))) return null;
             var (nameBefore, name) = (RemotingTls.NameOf(_chain), RemotingTls.NameOf(renewed));
             _chain = renewed; // handshakes in progress still use the previous one
             _validity = ChainValidity.Of(renewed);
+            _handshakeFailure = null;
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
             if (Verify && name != nameBefore)
                 _log.LogWarning("the first DNS name of the certificate {File} is now {Name}, not {Before}: new connections between nodes "
@@ -207,9 +215,8 @@ internal sealed class NodeCertificate : IDisposable
     private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>
         chain.IntermediateCertificates.Prepend(chain.TargetCertificate).Select(certificate => certificate.Thumbprint);
 
-    private static SslStreamCertificateContext Load(TlsFiles files, bool mayHaveExpired)
+    private static SslStreamCertificateContext Load(TlsFiles files)
     {
-        SslStreamCertificateContext chain;
         try
         {
             var all = IsPem(files.Certificate)
@@ -217,18 +224,24 @@ internal sealed class NodeCertificate : IDisposable
                 : X509CertificateLoader.LoadPkcs12CollectionFromFile(files.Certificate, files.Password);
             var own = all.FirstOrDefault(one => one.HasPrivateKey)
                 ?? throw new SettingsException($"cluster.tls: {files.Certificate} has no private key: name its file in cluster.tls.key");
-            chain = SslStreamCertificateContext.Create(own, all, offline: true);
+            return SslStreamCertificateContext.Create(own, all, offline: true);
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException)
         {
             throw new SettingsException($"cluster.tls: {files.Certificate} cannot be used: {e.Message}", e);
         }
+    }
 
+    private static SslStreamCertificateContext LoadTried(TlsFiles files)
+    {
+        var chain = Load(files);
         var certificate = chain.TargetCertificate;
-        if (!mayHaveExpired && certificate.NotAfter.ToUniversalTime() <= DateTime.UtcNow)
+        if (certificate.NotAfter.ToUniversalTime() <= DateTime.UtcNow)
             throw new SettingsException($"cluster.tls: the certificate {files.Certificate} expired at "
                 + $"{certificate.NotAfter.ToUniversalTime():u}: other nodes would reject it; renew it");
+        if (CertificateTrial.WhyNoHandshake(chain) is { } failure)
+            throw new SettingsException($"cluster.tls: {files.Certificate} cannot be used, because {failure}");
         return chain;
     }
 

@@ -25,6 +25,13 @@ internal enum RotationStage
 /// <param name="Forgotten">How many nodes were forgotten when it began. Those never get the new key.</param>
 internal sealed record Rotation(string Id, RotationStage Stage, int Forgotten)
 {
+    /// <summary>In place of <see cref="Forgotten"/>. A forgotten node has the key that such a rotation returns to.</summary>
+    public const int Cancellation = -1;
+
+    /// <summary>It leads back to the key that was in use before a rotation that the operator has cancelled.</summary>
+    [JsonIgnore]
+    public bool IsCancellation => Forgotten == Cancellation;
+
     /// <summary>The names of the keys that it ends.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? Replaced { get; init; }
@@ -50,6 +57,16 @@ internal sealed record KeyState(
     public static readonly KeyState None = new(
         0, 0, ImmutableSortedDictionary<string, Rotation>.Empty, ImmutableSortedDictionary<string, string>.Empty);
 
+    /// <summary>The fingerprints that were retired before the last rotation of the authority, or before a restore.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Retired { get; init; }
+
+    /// <summary>The fingerprints of all authorities that the nodes have stopped using (M65).</summary>
+    [JsonIgnore]
+    public string[] RetiredAuthorities => Rotations.GetValueOrDefault(Authority) is { Stage: >= RotationStage.Use } last
+        ? [.. (Retired ?? []).Union(last.Replaced ?? []).Except(last.Id.Split(' '))]
+        : Retired ?? [];
+
     [JsonIgnore]
     public IEnumerable<KeyValuePair<string, Rotation>> Unfinished => Rotations.Where(one => one.Value.Stage != RotationStage.Done);
 
@@ -67,7 +84,14 @@ internal sealed record KeyState(
         : this with { Reminders = detail is null ? Reminders.Remove(topic) : Reminders.SetItem(topic, detail) };
 
     public KeyState Beginning(string kind, string id, string[]? replaced = null) =>
-        this with { Rotations = Rotations.SetItem(kind, new(id, RotationStage.Accept, Forgotten) { Replaced = replaced }) };
+        With(kind, new(id, RotationStage.Accept, Forgotten) { Replaced = replaced });
+
+    /// <summary>Every node accepts the old authority until the stage End, so the way back begins with its use.</summary>
+    public KeyState Cancelling(string oldId, string[] replaced) =>
+        With(Authority, new(oldId, RotationStage.Use, Rotation.Cancellation) { Replaced = replaced });
+
+    /// <summary>All that a restored cluster keeps. Null if that is nothing.</summary>
+    public KeyState? ForRestoredCluster() => RetiredAuthorities is [_, ..] retired ? None with { Retired = retired } : null;
 
     /// <summary>A node that was forgotten during the rotation may have the new key, so its reminder stays.</summary>
     public KeyState Advancing(string kind)
@@ -80,8 +104,14 @@ internal sealed record KeyState(
             _ => rotation.Stage + 1,
         };
         var next = this with { Rotations = Rotations.SetItem(kind, rotation with { Stage = stage }) };
-        if (stage != RotationStage.Done) return next;
+        if (stage != RotationStage.Done || rotation.IsCancellation) return next;
         if (kind == Authority) next = next.Reminding(Keep, "");
         return rotation.Forgotten == Forgotten ? next.Reminding(kind, null) : next;
     }
+
+    private KeyState With(string kind, Rotation rotation) => this with
+    {
+        Rotations = Rotations.SetItem(kind, rotation),
+        Retired = kind == Authority && RetiredAuthorities is [_, ..] retired ? retired : Retired,
+    };
 }

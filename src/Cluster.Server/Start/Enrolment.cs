@@ -48,7 +48,8 @@ internal sealed class Enrolment(
         if (!folder.IsMember && topology is not null)
             new Founding(folder, given, host, authority).Secure(topology, Identity());
         if (authority is null || !Path.Exists(authority)) return;
-        if (HeldAuthority().Fingerprints.Contains(OwnAuthority.Read(authority).Fingerprints[0])) return;
+        var (held, named) = (HeldAuthority().Fingerprints, OwnAuthority.Read(authority).Fingerprints);
+        if (held.Contains(named[0]) || named.Contains(held[0])) return;
         if (SharedDocument.Read(topology?.SharedConfig).Keys?.Rotations.ContainsKey(KeyState.Authority) != true)
             throw new NodeRefusedException($"--authority: the cluster has another, in {folder.AuthorityFile}. Leave the option out, "
                 + $"and change it with `cluster rotate authority --authority {ShellWord.Of(authority)}`");

@@ -1,4 +1,5 @@
 using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
@@ -18,7 +19,9 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
     private const string Guide = "docs/operations/seed-nodes.md";
 
     /// <summary>One that lies in the folder keep is from an earlier start, or the operator has put it there.</summary>
-    private string? GivenAuthority => authorityFile ?? (folder.Keep.HasAuthority ? folder.Keep.Folder : null);
+    private string? GivenAuthority => WantsNewAuthority ? null : authorityFile ?? (folder.Keep.HasAuthority ? folder.Keep.Folder : null);
+
+    private bool WantsNewAuthority => authorityFile == OwnAuthority.New && !Path.Exists(authorityFile);
 
     /// <summary>For a node that is in no cluster yet.</summary>
     public async Task FoundAsync(Dictionary<string, string> identity)
@@ -35,7 +38,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
             throw new NodeRefusedException("--listen would make new secrets, which the seed nodes lack. To join their cluster, add "
                 + "--join TOKEN. To create one with them, run `cluster secrets` once, and give every node that folder as "
                 + $"{SecretSection.SecretsDir.Key} ({Guide})");
-        var authority = CheckedAuthority(GivenAuthority);
+        var authority = CheckedAuthority(GivenAuthority, topology: null);
         await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: true).ConfigureAwait(false);
         await EarlierCluster.RefuseIfDialledAsync(host, given.Port("akka.remote.dot-netty.tcp.port")).ConfigureAwait(false);
         var first = folder.Keep.FirstSettings(needsArchiveKey: given.TextList(KeepFolder.RecipientsKey, "a list").Count == 0);
@@ -63,10 +66,10 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
         }
 
         string? kept = GivenAuthority;
-        if (source is not null && kept is null)
+        if (source is not null && kept is null && !WantsNewAuthority)
             throw new NodeRefusedException($"a restored cluster takes nothing from {cause}, whose keys a rotation may have ended. "
                 + "Add --authority with your folder keep. Then add the other nodes with --join TOKEN");
-        var authority = CheckedAuthority(kept);
+        var authority = CheckedAuthority(kept, topology);
         if (kept is null) folder.Keep.Write(authority);
         folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);
     }
@@ -76,22 +79,24 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
         if (authorityFile is not null)
             throw new NodeRefusedException($"{SecretSection.SecretsDir.Key} and --authority are both set: remove one");
         var shared = source.Read();
-        Check(shared.Authority, SecretSection.SecretsDir.Key);
+        Check(shared.Authority, SecretSection.SecretsDir.Key, isNew: true);
         return shared;
     }
 
     /// <param name="path">Null makes a new one.</param>
-    private NodeAuthority CheckedAuthority(string? path)
+    /// <param name="topology">Null for a new cluster. A restored one may keep an authority that only strict clients refuse.</param>
+    private NodeAuthority CheckedAuthority(string? path, TopologyContent? topology)
     {
-        var authority = path is null ? NodeAuthority.Create(DateTimeOffset.UtcNow) : OwnAuthority.Read(path);
-        Check(authority, path is null ? "the new authority" : $"--authority {path}");
+        string[]? retired = SharedDocument.Read(topology?.SharedConfig).Keys?.RetiredAuthorities;
+        var authority = path is null ? NodeAuthority.Create(DateTimeOffset.UtcNow) : OwnAuthority.Read(path, retired: retired);
+        Check(authority, path is null ? "the new authority" : $"--authority {path}", isNew: topology?.RestoredFrom is null);
         return authority;
     }
 
-    private void Check(NodeAuthority authority, string origin)
+    private void Check(NodeAuthority authority, string origin, bool isNew)
     {
         var checks = new StartChecks(given, host);
-        checks.Try(authority, origin);
+        checks.Try(authority, origin, isNew);
         checks.TryPorts();
     }
 }

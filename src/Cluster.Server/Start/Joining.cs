@@ -38,7 +38,7 @@ internal static class Joining
         };
         var credentials = admission.Credentials.Where(setting => SettingScopes.ArchiveCredentials.Contains(setting.Key));
         var whole = new NodeAuthority(authority.Certificates, admission.AuthorityKey);
-        checks.Try(whole, "the cluster's authority");
+        checks.Try(whole, "the cluster's authority", isNew: false);
         folder.WriteFirst(admission.Settings.Where(setting => SettingScopes.Stored.Contains(setting.Key)));
         folder.WriteMember(admission.Secret, whole, member.Concat(credentials), hasJoined: true);
     }

@@ -68,6 +68,36 @@ internal sealed class KeepFolder(string path)
             + "Move it away with its authority.key, or name another folder with --keep, and repeat this command");
     }
 
+    /// <summary>Whether the files have all certificates and keys of that authority.</summary>
+    /// <exception cref="NodeRefusedException">They cannot be read.</exception>
+    public bool Has(NodeAuthority authority)
+    {
+        try
+        {
+            return File.Exists(AuthorityFile) && Read().Includes(authority);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            throw new NodeRefusedException($"{AuthorityFile}: {e.Message}");
+        }
+    }
+
+    /// <summary>Writes and deletes a file in the folder, or where the folder would be created.</summary>
+    /// <exception cref="NodeRefusedException">That fails.</exception>
+    public void TryWrite()
+    {
+        string existing = Path.GetFullPath(path);
+        while (!Path.Exists(existing) && Path.GetDirectoryName(existing) is { } parent) existing = parent;
+        try
+        {
+            File.Create(Path.Combine(existing, $".trial-{Guid.NewGuid():N}"), 1, FileOptions.DeleteOnClose).Dispose();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new NodeRefusedException($"{path} cannot be written: {e.Message}");
+        }
+    }
+
     /// <summary>
     /// The key's file has the key of the first certificate at every moment, if it had that before. An unrelated authority is set aside,
     /// because this may be the only copy of its key.

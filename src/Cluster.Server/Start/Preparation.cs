@@ -149,12 +149,28 @@ internal sealed class Preparation
             return LoadToJoin();
         }
 
+        // A node with peers may be joining a cluster that has this authority already.
+        if (!hasPeers && !_folder.IsMember && settings.Authority is { IssuesOwn: true } files) TryAuthority(files, settings);
+
         // A first node that makes its secrets has looked before it made them.
         bool hasLooked = _folder.IsMember && SecretsFolder.NamedBy(_given) is null;
         if (!hasPeers && !hasLooked) await EarlierCluster.RefuseIfArchivedAsync(settings.Archive, _folder.IsMember).ConfigureAwait(false);
         if (!OpenPort.RequiresPassword(settings.Resp.Host, settings.AllowInsecure) || !WouldNeedNoPassword()) return loaded;
         if (!hasPeers && !_folder.IsMember && TryGeneratePassword()) return SettingsLoader.Load(_layers);
         throw new NodeRefusedException(OpenPort.RefusalOf(settings.Resp.Host, topology: null));
+    }
+
+    private static void TryAuthority(AuthorityFiles files, ClusterSettings settings)
+    {
+        try
+        {
+            var authority = CertificateIssuer.Read(files);
+            OwnAuthority.Try(authority, CertificateIssuer.HostsOf(settings), AuthorityFiles.CertificatesKey, isNew: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new NodeRefusedException($"{AuthorityFiles.CertificatesKey}: {e.Message}");
+        }
     }
 
     private bool WouldNeedNoPassword() => OpenPort.NeedsNoPassword(SettingsLoader.Peek(_layers), topology: null);

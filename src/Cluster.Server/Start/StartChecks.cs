@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
@@ -23,22 +22,16 @@ internal sealed class StartChecks(SettingsReader given, ListenHost host)
     }
 
     /// <param name="origin">Names the authority in a message.</param>
+    /// <param name="isNew">No cluster has it yet, so strict clients must accept it too.</param>
     /// <exception cref="NodeRefusedException">The node would have no certificate that its clients accept.</exception>
-    public void Try(NodeAuthority authority, string origin)
+    public void Try(NodeAuthority authority, string origin, bool isNew)
     {
         if (given.Get(SecuritySection.Certificate).Length > 0) return;
         if (authority.Key is null)
             throw new NodeRefusedException($"{origin}: the authority has come without its key. Put that into the file of --authority on "
                 + "the first node, or give each node -D cluster.tls.certificate=FILE");
         string[] names = [HostOf(StartFolder.HostKey), HostOf(RespHostKey), HostOf(HttpHostKey), given.Text("cluster.resp.announce-host")];
-        try
-        {
-            authority.Try(CertificateIssuer.HostsOf([.. names, .. given.Get(SecuritySection.Hosts)]), DateTimeOffset.UtcNow);
-        }
-        catch (Exception e) when (e is CryptographicException or ArgumentException)
-        {
-            throw new NodeRefusedException($"{origin}: {e.Message}");
-        }
+        OwnAuthority.Try(authority, CertificateIssuer.HostsOf([.. names, .. given.Get(SecuritySection.Hosts)]), origin, isNew);
     }
 
     private string HostOf(string key) => given.IsGiven(key) ? given.Text(key) : host.Name;

@@ -105,6 +105,7 @@ call("cancelReshard", move=1, status=400)
 call("createToken", seconds=60, status=404)
 call("getAuthority", status=404)
 call("rotate", {"kind": "secret"}, status=400)
+call("cancelRotation", status=400)
 call("dismiss", topics="secret")
 call("join", {"token": ""}, status=404)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]

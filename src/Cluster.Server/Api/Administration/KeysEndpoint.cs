@@ -17,7 +17,7 @@ namespace Cluster.Server.Api.Administration;
 /// <param name="keys">Null for a port that has no node behind it.</param>
 internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
 {
-    public const string Path = ControlPaths.Rotations, DismissalPath = "/api/advice/dismissal";
+    public const string Path = ControlPaths.Rotations, CancellationPath = Path + "/cancellation", DismissalPath = "/api/advice/dismissal";
 
     private const int RequestBytesMax = 64 << 10;
 
@@ -27,6 +27,7 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
     [
         new(HttpRoute.Get, Path, Replying(GetAsync), Right.Admin),
         new(HttpRoute.Post, Path, Replying(RotateAsync), Right.Admin),
+        new(HttpRoute.Post, CancellationPath, Replying(CancelAsync), Right.Admin),
         new(HttpRoute.Post, DismissalPath, Replying(DismissAsync), Right.Admin),
     ];
 
@@ -69,6 +70,13 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
         return await DescribeAsync().ConfigureAwait(false);
     }
 
+    private async Task<KeysDocument> CancelAsync(ConsoleRequest request)
+    {
+        request.RequireAllRights();
+        await Keys.Rotations.CancelAsync(request.Aborted).ConfigureAwait(false);
+        return await DescribeAsync().ConfigureAwait(false);
+    }
+
     private async Task<KeysDocument> DismissAsync(ConsoleRequest request)
     {
         request.RequireAllRights();
@@ -83,8 +91,8 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
     {
         if (Keys.Stored.Current is not { } view) return new([], []);
         var rows = await Task.WhenAll(view.State.Rotations.Select(async one => new KeysDocument.RotationRow(
-            one.Key, ApiJson.NameOf(one.Value.Stage), await Keys.Rotations.WaitsForAsync(view, one.Key).ConfigureAwait(false))))
-            .ConfigureAwait(false);
+            one.Key, ApiJson.NameOf(one.Value.Stage), await Keys.Rotations.WaitsForAsync(view, one.Key).ConfigureAwait(false),
+            one.Value.IsCancellation ? true : null))).ConfigureAwait(false);
         return new(rows, Advice.LinesOf([.. Keys.Advice()]) ?? []);
     }
 }

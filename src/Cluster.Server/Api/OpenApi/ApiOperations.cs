@@ -74,6 +74,7 @@ internal static class ApiOperations
         "POST /api/join" => new("join", "Trade a token for all that a node needs", Of<JoinDocument>()) { Request = Of<JoinRequest>() },
         "GET /api/rotations" => new("getRotations", "The rotations of keys, and what they wait for", Of<KeysDocument>()),
         "POST /api/rotations" => new("rotate", "Begin or finish a rotation", Of<KeysDocument>()) { Request = Of<RotationRequest>() },
+        "POST /api/rotations/cancellation" => new("cancelRotation", "Return to the old authority", Of<KeysDocument>()),
         "POST /api/advice/dismissal" => new(
             "dismiss", "End advice about keys", Of<KeysDocument>(), Text("topics", "As the advice names them, with commas.").Required()),
         "GET /replication" => new("getReplicationAlias", "The same as /api/replication", Of<ReplicationDocument>()),

@@ -60,8 +60,8 @@ internal enum AlarmKind
     /// <remarks>Renew it. See docs/operations/security.md.</remarks>
     CertificateExpires,
 
-    /// <summary>Other nodes will refuse a node's certificate.</summary>
-    /// <remarks>Replace it, or set `SSL_CERT_FILE`.</remarks>
+    /// <summary>Other nodes or strict clients refuse a node's certificate.</summary>
+    /// <remarks>Replace it or its authority, or set `SSL_CERT_FILE`.</remarks>
     CertificateUntrusted,
 
     /// <summary>A replica has stopped after an error.</summary>

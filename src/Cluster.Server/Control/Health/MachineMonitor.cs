@@ -30,11 +30,18 @@ internal sealed class MachineMonitor(
             yield return Alarm.Of(AlarmKind.Clock, "the wall clock disagrees with the other nodes",
                 $"Set the clock of {node}. If it is right, start the other nodes and set theirs: a majority must agree.");
         if (Issuer?.Failure is { } failure)
-            yield return Alarm.Of(AlarmKind.CertificateExpires, failure, $"Fix that cause on {node}, which tries again each minute.");
+            yield return Alarm.Of(AlarmKind.CertificateExpires, failure,
+                $"Fix that cause on {node}, which tries again each minute. `cluster rotate authority` replaces the authority.");
+        if (certificate?.HandshakeFailure is { } refusal)
+            yield return Alarm.Of(AlarmKind.CertificateUntrusted, $"nobody can connect with its certificate, because {refusal}",
+                Issuer is null ? ReplaceFileOn(node) : $"Run `cluster rotate authority` on the machine of {node}, where it needs no TLS.");
+        else if (Issuer?.Flaw is { } flaw)
+            yield return Alarm.Of(AlarmKind.CertificateUntrusted, $"Python and other strict clients refuse its authority: {flaw}",
+                "Replace it on all nodes with `cluster rotate authority` (docs/operations/security.md).");
         if (certificate?.NotAfter.ToUniversalTime() is { } end && end - DateTime.UtcNow < CertificateNotice)
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid after {end:u}",
                 Issuer is null
-                    ? $"Replace the file of `cluster.tls.certificate` on {node}, which reloads it."
+                    ? ReplaceFileOn(node)
                     : "The authority ends then. Replace it on all nodes with `cluster rotate authority` (docs/operations/security.md).");
         if (certificate?.NotBefore is { } begin && begin > DateTime.UtcNow)
             yield return Alarm.Of(AlarmKind.CertificateExpires, $"the certificate is not valid before {begin:u}",
@@ -53,4 +60,6 @@ internal sealed class MachineMonitor(
         to.Gauge("cluster_certificate_expiry_timestamp_seconds", "When the certificate for remoting expires.")
             .Sample(new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
     }
+
+    private static string ReplaceFileOn(string node) => $"Replace the file of `cluster.tls.certificate` on {node}, which reloads it.";
 }

@@ -27,14 +27,18 @@ internal sealed class AuthorityKeys(LoadedSettings loaded, PeerClient peers, Cer
 
     private AuthorityFiles Files => loaded.Settings.Authority!;
 
+    private IEnumerable<string> Hosts => CertificateIssuer.HostsOf(loaded.Settings);
+
+    public static string[] FingerprintsIn(string id) => id.Split(Separator);
+
     public override Task<NewKey> CreateAsync(RotationRequest request, CancellationToken cancellation)
     {
         try
         {
             var now = DateTimeOffset.UtcNow;
             var next = request.Authority is { } pem ? NodeAuthority.Parse(pem) : NodeAuthority.Create(now);
-            Try(next);
-            return Task.FromResult(new NewKey(string.Join(Separator, next.Fingerprints), next.Certificates + next.Key));
+            next.TryStrictly(Hosts, now);
+            return Task.FromResult(KeyOf(next));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -42,16 +46,47 @@ internal sealed class AuthorityKeys(LoadedSettings loaded, PeerClient peers, Cer
         }
     }
 
-    public override string? Find(string id) =>
-        CertificateIssuer.Read(Files).Part(id.Split(Separator)) is { } found ? found.Certificates + found.Key : null;
+    /// <summary>The authority in the files that is none of those. It is tried, because it may have expired meanwhile.</summary>
+    /// <exception cref="Http.Serving.RequestRefusedException">There is none that works.</exception>
+    public NewKey FindOld(string[] others)
+    {
+        try
+        {
+            var old = CertificateIssuer.Read(Files).Besides(others) ?? throw new CryptographicException("this node no longer has it");
+            old.Try(Hosts, DateTimeOffset.UtcNow);
+            return KeyOf(old);
+        }
+        catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
+        {
+            throw Invalid($"the nodes cannot go back to the old authority: {e.Message}. `cluster rotate authority` goes on");
+        }
+    }
 
-    public override string[] NamesBeside(NewKey key) => [.. CertificateIssuer.Read(Files).Fingerprints.Except(key.Id.Split(Separator))];
+    /// <summary>Months may have passed since the first step.</summary>
+    /// <exception cref="Http.Serving.RequestRefusedException">It no longer works.</exception>
+    public void TryAgain(string id)
+    {
+        try
+        {
+            var next = CertificateIssuer.Read(Files).Part(FingerprintsIn(id)) ?? throw new CryptographicException("this node lacks it");
+            next.TryStrictly(Hosts, DateTimeOffset.UtcNow);
+        }
+        catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
+        {
+            throw Invalid($"the new authority is refused: {e.Message}. `cluster rotate authority --cancel` ends this rotation");
+        }
+    }
+
+    public override string? Find(string id) =>
+        CertificateIssuer.Read(Files).Part(FingerprintsIn(id)) is { } found ? found.Certificates + found.Key : null;
+
+    public override string[] NamesBeside(NewKey key) => [.. CertificateIssuer.Read(Files).Fingerprints.Except(FingerprintsIn(key.Id))];
 
     public override void Take(RotationStage stage, NewKey key)
     {
         var (held, next) = (CertificateIssuer.Read(Files), NodeAuthority.Parse(key.Text));
         // Each node has other names, which the authority may not permit.
-        if (stage == RotationStage.Accept) Try(next);
+        if (stage == RotationStage.Accept) next.TryStrictly(Hosts, DateTimeOffset.UtcNow);
         var both = held.Beside(next);
         var wanted = stage switch
         {
@@ -68,5 +103,6 @@ internal sealed class AuthorityKeys(LoadedSettings loaded, PeerClient peers, Cer
         _ = certificate!.ShowToPeers(wanted.Roots());
     }
 
-    private void Try(NodeAuthority authority) => authority.Try(CertificateIssuer.HostsOf(loaded.Settings), DateTimeOffset.UtcNow);
+    private static NewKey KeyOf(NodeAuthority authority) =>
+        new(string.Join(Separator, authority.Fingerprints), authority.Certificates + authority.Key);
 }

@@ -9,7 +9,7 @@ internal static class KeyAdvice
     /// <param name="isInFolder">Whether data folders have keys of that kind.</param>
     public static IEnumerable<Advice> Of(KeyState state, Func<string, bool> isInFolder)
     {
-        foreach (var (kind, rotation) in state.Unfinished) yield return OnUnfinished(kind, rotation.Stage);
+        foreach (var (kind, rotation) in state.Unfinished) yield return OnUnfinished(kind, rotation);
 
         // The advice above has the next step of a rotation that is under way.
         var resting = KeyState.Kinds.Except(state.Unfinished.Select(rotation => rotation.Key));
@@ -32,10 +32,15 @@ internal static class KeyAdvice
     /// <summary>The detail of the reminder <see cref="KeyState.ArchiveKey"/>.</summary>
     public static string PlaceOfArchiveKey(string node, string folder) => $"{node} still has the archive's private key. Move {folder}";
 
-    private static Advice OnUnfinished(string kind, RotationStage stage) => stage == RotationStage.Pause
-        ? new("the nodes still use the old authority", "",
-            "Give all clients the file that `cluster rotate authority` writes, and then run `cluster rotate authority --finish`.")
-        : new($"the rotation of the {kind} is not finished", "", $"`cluster rotate {kind}` says what it waits for.");
+    private static Advice OnUnfinished(string kind, Rotation rotation) => rotation switch
+    {
+        { IsCancellation: true } =>
+            new("the cancelled authority has not ended on all nodes", "", "`cluster rotate authority --cancel` says what it waits for."),
+        { Stage: RotationStage.Pause } => new("the nodes still use the old authority", "",
+            "Run `cluster rotate authority` where your folder keep is, give all clients the file that it writes, and then run "
+            + "`cluster rotate authority --finish`. With --cancel in its place, the old authority stays."),
+        _ => new($"the rotation of the {kind} is not finished", "", $"`cluster rotate {kind}` says what it waits for."),
+    };
 
     private static Advice OnExposed(string[] kinds) => new(
         $"the folder of a forgotten node may still have {string.Join(" and ", kinds.Select(NameOf))}", "",

@@ -6,9 +6,10 @@ namespace Cluster.Server.Control.Keys;
 /// <param name="Finish">The clients have both authorities, so the old one may end.</param>
 /// <param name="Authority">Certificates and key in PEM format. Without it the cluster makes one.</param>
 /// <param name="FromEnvironment">No keys: each node finds its credentials as the cloud's own tools do.</param>
+/// <param name="Held">With Finish: the SHA-256 of each certificate in the caller's file for clients, in hexadecimal.</param>
 internal sealed record RotationRequest(
     string Kind, bool? Finish = null, string? Authority = null, string? AccessKey = null, string? SecretKey = null,
-    bool? FromEnvironment = null)
+    bool? FromEnvironment = null, string[]? Held = null)
 {
     public override string ToString() => Kind;
 }
@@ -18,7 +19,8 @@ internal sealed record KeysDocument(KeysDocument.RotationRow[] Rotations, string
 {
     /// <param name="Stage">accept, pause, use, end or done.</param>
     /// <param name="WaitsFor">Each node that has not taken that stage, with the cause.</param>
-    public sealed record RotationRow(string Kind, string Stage, string[] WaitsFor);
+    /// <param name="Cancelled">Present if the stages lead back to the old key.</param>
+    public sealed record RotationRow(string Kind, string Stage, string[] WaitsFor, bool? Cancelled = null);
 }
 
 /// <summary>What a node tells another about one kind of keys.</summary>

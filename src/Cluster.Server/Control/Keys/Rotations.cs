@@ -12,21 +12,16 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
     /// <summary>The follower keeps one offer of each kind.</summary>
     private readonly SemaphoreSlim _oneOrder = new(1);
 
+    private AuthorityKeys Authority => (AuthorityKeys)follower.Files[KeyState.Authority];
+
     /// <summary>A rotation that is under way goes on, so the order can be repeated.</summary>
     /// <exception cref="RequestRefusedException">The message says why.</exception>
-    public async Task OrderAsync(RotationRequest request, CancellationToken cancellation)
-    {
-        await _oneOrder.WaitAsync(cancellation).ConfigureAwait(false);
-        try
-        {
-            var view = stored.Require();
-            await (request.Finish == true ? FinishAsync(view) : BeginAsync(view, request, cancellation)).ConfigureAwait(false);
-        }
-        finally
-        {
-            _oneOrder.Release();
-        }
-    }
+    public Task OrderAsync(RotationRequest request, CancellationToken cancellation) => OneAtATimeAsync(
+        view => request.Finish == true ? FinishAsync(view, request.Held ?? []) : BeginAsync(view, request, cancellation), cancellation);
+
+    /// <summary>Returns to the old authority. It can be repeated.</summary>
+    /// <exception cref="RequestRefusedException">The message says why.</exception>
+    public Task CancelAsync(CancellationToken cancellation) => OneAtATimeAsync(GoBackAsync, cancellation);
 
     /// <summary>Returns true if it has stored a stage.</summary>
     /// <exception cref="RequestRefusedException">It could not.</exception>
@@ -57,10 +52,24 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
         ];
     }
 
+    private async Task OneAtATimeAsync(Func<KeysView, Task> order, CancellationToken cancellation)
+    {
+        await _oneOrder.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            await order(stored.Require()).ConfigureAwait(false);
+        }
+        finally
+        {
+            _oneOrder.Release();
+        }
+    }
+
     private async Task BeginAsync(KeysView view, RotationRequest request, CancellationToken cancellation)
     {
         string kind = request.Kind;
-        var last = view.State.Rotations.GetValueOrDefault(kind);
+        // The first stage only adds a key, so it may follow any stage of a cancellation.
+        var last = view.State.Rotations.GetValueOrDefault(kind) is { IsCancellation: false } rotation ? rotation : null;
         bool isGiven = (request.Authority ?? request.SecretKey) is not null || request.FromEnvironment == true;
         bool isInUse = last?.Stage is RotationStage.Use or RotationStage.End;
         bool isUnused = last?.Stage is RotationStage.Accept or RotationStage.Pause;
@@ -73,19 +82,45 @@ internal sealed class Rotations(NodeHandle self, PeerClient peers, StoredKeys st
             return;
         if (isInUse) throw Invalid($"another {kind} is coming into use: finish that with `cluster rotate {kind}` first");
         if (!isUnused && follower.Files[kind].Find(key.Id) is not null)
+        {
+            // The order repeats the rotation that has brought this key.
+            if (key.Id == last?.Id) return;
             throw Invalid($"the cluster has that {kind} already");
+        }
+
         follower.Offer(kind, key);
         await stored.ChangeAsync(view, view.State.Beginning(kind, key.Id, follower.Files[kind].NamesBeside(key))).ConfigureAwait(false);
     }
 
     /// <summary>The pause lasts while a member does not answer. The reply then names it.</summary>
-    private async Task FinishAsync(KeysView view)
+    /// <param name="held">The fingerprints that the caller has (M64).</param>
+    private async Task FinishAsync(KeysView view, string[] held)
     {
-        var stage = view.State.Rotations.GetValueOrDefault(KeyState.Authority)?.Stage;
-        if (stage is null or RotationStage.Accept)
+        var rotation = view.State.Rotations.GetValueOrDefault(KeyState.Authority);
+        if (rotation is null or { Stage: RotationStage.Accept } or { IsCancellation: true })
             throw Invalid("the first step is not complete: run `cluster rotate authority` without --finish");
-        if (stage == RotationStage.Pause && await WaitsForAsync(view, KeyState.Authority).ConfigureAwait(false) is [])
-            await stored.ChangeAsync(view, view.State.Advancing(KeyState.Authority)).ConfigureAwait(false);
+        if (rotation.Stage != RotationStage.Pause) return;
+        if (AuthorityKeys.FingerprintsIn(rotation.Id).Except(held, StringComparer.OrdinalIgnoreCase).Any())
+            throw Invalid("the request does not show that you have the new authority, so clients may lack it. Run "
+                + "`cluster rotate authority` with the release of the nodes, hand out the file that it writes, and then add --finish");
+        if (await WaitsForAsync(view, KeyState.Authority).ConfigureAwait(false) is not []) return;
+        Authority.TryAgain(rotation.Id);
+        await stored.ChangeAsync(view, view.State.Advancing(KeyState.Authority)).ConfigureAwait(false);
+    }
+
+    /// <summary>A node that fails to use the new authority holds up the stage Use, so that one can be cancelled too.</summary>
+    private async Task GoBackAsync(KeysView view)
+    {
+        var rotation = view.State.Rotations.GetValueOrDefault(KeyState.Authority);
+        if (rotation is null) throw Invalid("no rotation of the authority has begun");
+        if (rotation.IsCancellation) return;
+        if (rotation.Stage > RotationStage.Use)
+            throw Invalid("the old authority has ended, so there is nothing to cancel. `cluster rotate authority` changes to another");
+        if (Authority.Obstacle is { } obstacle) throw Invalid($"this node cannot rotate the authority: {obstacle}");
+        string[] abandoned = AuthorityKeys.FingerprintsIn(rotation.Id);
+        var old = Authority.FindOld([.. abandoned, .. view.State.Retired ?? []]);
+        string[] replaced = [.. abandoned.Except(AuthorityKeys.FingerprintsIn(old.Id)).Union(Authority.NamesBeside(old))];
+        await stored.ChangeAsync(view, view.State.Cancelling(old.Id, replaced)).ConfigureAwait(false);
     }
 
     private async Task RefuseObstaclesAsync(KeysView view, string kind)

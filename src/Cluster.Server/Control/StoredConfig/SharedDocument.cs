@@ -74,12 +74,16 @@ internal sealed class SharedDocument
     private static Dictionary<string, string> LinesOf(IEnumerable<UserRules> users) =>
         users.OrderBy(user => user.Name, StringComparer.Ordinal).ToDictionary(user => user.Name, user => user.ToString());
 
-    public static SharedConfig ForRestoredCluster(SharedConfig archived)
+    public static SharedConfig ForRestoredCluster(SharedConfig archived) => ForRestoredCluster(archived, newest: null);
+
+    /// <param name="newest">That of the archive's last state, if an earlier one is restored. It knows of later rotations (M65).</param>
+    public static SharedConfig ForRestoredCluster(SharedConfig archived, SharedDocument? newest)
     {
         var document = Read(archived);
-        if (document.Config is null) return archived;
-        document.Config = document.Config.ForRestoredCluster();
-        document.Keys = null;
+        var keys = (newest ?? document).Keys?.ForRestoredCluster();
+        if (document.Config is null && keys is null) return archived;
+        document.Config = document.Config?.ForRestoredCluster();
+        document.Keys = keys;
         return document.Write();
     }
 

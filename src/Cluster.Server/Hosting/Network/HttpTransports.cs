@@ -7,12 +7,13 @@ using Microsoft.Extensions.Options;
 
 namespace Cluster.Server.Hosting.Network;
 
-/// <summary>Where Kestrel gets its connections: from the HTTP port, and from the links to other nodes.</summary>
+/// <summary>Kestrel gets its connections from the HTTP port, from the data folder's socket, and from the links to other nodes.</summary>
 internal sealed class HttpTransports(ConnectionGate gate, ILoggerFactory logs) : IConnectionListenerFactory
 {
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         if (endpoint is LinkListener links) return links;
+        if (endpoint is NodeSocket local) return await ListenAsync(local, cancellationToken).ConfigureAwait(false);
         var options = new SocketTransportOptions
         {
             MaxReadBufferSize = Math.Max(64 << 10, MemoryBudget.Scale(1 << 20)),
@@ -23,5 +24,12 @@ internal sealed class HttpTransports(ConnectionGate gate, ILoggerFactory logs) :
         };
         var sockets = new SocketTransportFactory(Options.Create(options), logs);
         return gate.Limit(await sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <summary>It has no gate, so the operator gets in also while the port is full.</summary>
+    private ValueTask<IConnectionListener> ListenAsync(NodeSocket local, CancellationToken cancellation)
+    {
+        var options = new SocketTransportOptions { CreateBoundListenSocket = _ => local.Bound };
+        return new SocketTransportFactory(Options.Create(options), logs).BindAsync(local.Bound.LocalEndPoint!, cancellation);
     }
 }

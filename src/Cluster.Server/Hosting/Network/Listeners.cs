@@ -55,10 +55,11 @@ internal sealed class Listeners : IAsyncDisposable
 
     public int HttpPort { get; }
 
+    /// <param name="hasSocket">The node also listens on a <see cref="NodeSocket"/>.</param>
     /// <exception cref="SettingsException">An address cannot be listened on.</exception>
     public static async Task<Listeners> StartAsync(
         ClusterSettings settings, RespServices resp, NodeApi api, PeerClient peers, ILoggerFactory logs,
-        NodeCertificate? certificate = null, NodeMemory? memory = null)
+        NodeCertificate? certificate = null, NodeMemory? memory = null, bool hasSocket = false)
     {
         var httpAddress = Resolve("cluster.http.host", settings.Http);
         ListenOptions? httpOptions = null;
@@ -78,6 +79,8 @@ internal sealed class Listeners : IAsyncDisposable
             if (settings.EnableSsl) OfferTlsForHttp(listen, peers);
         });
         kestrel.Listen(new LinkListener(peers.Links));
+        var socket = hasSocket ? TryBindSocket(settings.DataDir, logs) : null;
+        if (socket is not null) kestrel.Listen(socket, listen => listen.Use(NodeSocket.Serving(resp)));
 
         HttpServer server;
         try
@@ -88,6 +91,7 @@ internal sealed class Listeners : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException or SettingsException)
         {
             tlsServices?.Dispose();
+            socket?.Dispose();
             foreach (var port in clients) await port.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
             if (e is SettingsException) throw;
             throw Occupied(e, "cluster.http", settings.Http);
@@ -95,7 +99,7 @@ internal sealed class Listeners : IAsyncDisposable
 
         var ticks = ThreadTimers.OfSystem.CreateTimer(
             _ => Tick(resp, sentinel, memory), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable?[] owned = [ticks, tlsServices];
+        IDisposable?[] owned = [ticks, tlsServices, socket];
         return new Listeners(server, resp, clients, owned, httpOptions!.IPEndPoint!.Port);
 
         ClientPort OpenClientPort(string key, int port, RespServices services)
@@ -142,6 +146,21 @@ internal sealed class Listeners : IAsyncDisposable
         if (resp.Withdrawal is { IsActive: true }) context.Response.Headers.Connection = "close";
         return handle(context);
     };
+
+    /// <summary>The node serves without it.</summary>
+    private static NodeSocket? TryBindSocket(string dataFolder, ILoggerFactory logs)
+    {
+        try
+        {
+            return NodeSocket.Bind(dataFolder);
+        }
+        catch (IOException e)
+        {
+            logs.CreateLogger("node").LogWarning(
+                "commands on this machine need TLS, because no socket can be made in {Folder}: {Cause}", dataFolder, e.Message);
+            return null;
+        }
+    }
 
     private static void Tick(RespServices resp, RespServices? sentinel, NodeMemory? memory)
     {

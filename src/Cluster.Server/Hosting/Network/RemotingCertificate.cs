@@ -41,7 +41,7 @@ internal sealed class RemotingCertificate : IDisposable
                 if (ssl.GetString("certificate.path") is { Length: > 0 } path)
                 {
                     var files = new TlsFiles(Path.GetFullPath(path), "", ssl.GetString("certificate.password") ?? "", verifies);
-                    _owned = new NodeCertificate(files, log, mayHaveExpired: true);
+                    _owned = new NodeCertificate(files, log, mustStart: true);
                 }
 
                 var file = _owned ?? ofNode

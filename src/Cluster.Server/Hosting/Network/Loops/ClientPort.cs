@@ -24,7 +24,7 @@ internal sealed class ClientPort
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     /// <summary>If startup takes longer than this, a waiting client gets LOADING.</summary>
-    private static readonly TimeSpan AdmissionWaitMax = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan AdmissionWaitMax = TimeSpan.FromSeconds(15);
 
     /// <summary>A connection that was reset still waits for its shards. The stop does not.</summary>
     private static readonly TimeSpan AbortTime = TimeSpan.FromSeconds(1);

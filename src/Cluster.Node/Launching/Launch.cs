@@ -68,6 +68,7 @@ internal sealed record Launch(StartRequest Request)
     private void Guide(NodeHost host, PreparedStart start)
     {
         var guide = new StartGuide(start.Folder);
+        host.HasSocket = start.Folder.IsMember;
         if (start.Folder.IsMember || !WithParent) host.Greeting = guide.Lines;
         if (start.Folder is { IsMember: true, JoinedPin: null }) host.FindArchiveKey = () => guide.FindArchiveKey(host.Settings.NodeName);
     }

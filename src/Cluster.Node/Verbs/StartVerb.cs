@@ -31,7 +31,7 @@ internal static class StartVerb
         var authority = new Option<string?>("--authority")
         {
             Description = "Your own certificate authority for a new cluster, in PEM format. With its key, nodes issue their certificates. "
-                + "After a restore, name your folder keep.",
+                + "After a restore, name your folder keep, or write `new` for one that your clients lack.",
             HelpName = "FILE",
         };
         var nodes = new Option<int?>("--nodes") { Description = "Runs 1 to 9 nodes on loopback, for trials and tests.", HelpName = "N" };

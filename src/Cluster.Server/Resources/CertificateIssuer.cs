@@ -106,7 +106,7 @@ internal sealed class CertificateIssuer : IDisposable
             if (File.Exists(_settings.Tls.Certificate) && NodeAuthority.WhyNoHandshakeWith(issued) is { } cause)
                 throw new CryptographicException($"{cause}. The node keeps its previous certificate");
             StateFile.Replace(CurrentPlatform.Files, _settings.Tls.Certificate, Encoding.ASCII.GetBytes(issued));
-            _flaw = authority.Besides([])!.WhyNotStrict();
+            _flaw = authority.WhyNotStrict();
             Volatile.Write(ref _failure, null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException

@@ -19,7 +19,7 @@ public class PlanTests
         "archive verify", "archive find", "archive status", "slot", "slot list", "slot history", "journal", "journal list", "journal ids",
         "journal events", "journal offset", "sqlite", "sqlite query", "sqlite ltx", "sqlite validate", "sqlite export", "sqlite version",
         "bucket", "bucket export", "bucket find", "bucket count", "bucket explain", "bucket distinct", "bucket status", "bucket verify",
-        "placement", "level", "version",
+        "placement", "level", "version", "keep check",
     ];
 
     /// <summary>They back up or restore a SQLite file, and change no cluster.</summary>

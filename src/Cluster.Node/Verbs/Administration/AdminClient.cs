@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Cluster.ObjectStores;
@@ -41,12 +42,13 @@ internal static class AdminClient
 
     /// <param name="ifAbsent">What it means if the server has no such route.</param>
     /// <param name="document">The body, which is sent as JSON.</param>
+    /// <exception cref="AuthenticationException">The given access does not trust the node.</exception>
     /// <exception cref="ApiErrorException">The node has sent an error in place of the document.</exception>
     public static async Task<T> AskAsync<T>(
         Uri node, HttpMethod method, string target, TimeSpan patience, CancellationToken cancellation, string? ifAbsent = null,
-        object? document = null)
+        object? document = null, GivenAccess? given = null)
     {
-        using var client = OpenHttp(node, patience, followsRedirects: true);
+        using var client = OpenHttp(node, patience, followsRedirects: true, given);
         try
         {
             using var request = new HttpRequestMessage(method, target.TrimStart('/'));
@@ -57,6 +59,7 @@ internal static class AdminClient
             if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict) return ApiJson.Read<T>(body);
             throw response.StatusCode switch
             {
+                HttpStatusCode.Unauthorized when given is not null => Refusal($"refuses the password of {given.User}"),
                 HttpStatusCode.Unauthorized when Environment.GetEnvironmentVariable(UserVariable)?.Contains(':') == true =>
                     Refusal($"needs credentials, and HTTP's Basic scheme cannot carry the colon in {UserVariable}: use another name"),
                 HttpStatusCode.Unauthorized =>
@@ -71,6 +74,10 @@ internal static class AdminClient
         {
             throw new NodeRefusedException(
                 $"no node answers at {node.Authority} within {patience.TotalSeconds:0} s", "It may be starting, overloaded or unreachable");
+        }
+        catch (HttpRequestException e) when (given is not null && e.InnerException is AuthenticationException untrusted)
+        {
+            throw untrusted;
         }
         catch (Exception e) when (e is HttpRequestException or JsonException && !cancellation.IsCancellationRequested)
         {
@@ -139,7 +146,11 @@ internal static class AdminClient
         try
         {
             var (host, port) = parsed;
-            channel = new(await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, cancellation).ConfigureAwait(false));
+            // The socket would take commands for either address, and the caller wants that of the client port.
+            var local = LocalAccess.At(host, port);
+            if (local?.HasHttpAt(host, port) == true) return null;
+            channel = new(local?.TryConnect()
+                ?? await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, null, cancellation).ConfigureAwait(false));
             var (user, password) = SecretFor(host, port) is { } secret
                 ? (User.SecretName, secret)
                 : (Environment.GetEnvironmentVariable(UserVariable), PasswordIn(Environment.GetEnvironmentVariable(PasswordVariable)));
@@ -192,31 +203,37 @@ internal static class AdminClient
             ? LocalAccess.For(host, port)?.ReadSecret()
             : null;
 
-    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects) =>
-        new(NewHandler(followsRedirects)) { BaseAddress = root, Timeout = patience };
+    private static HttpClient OpenHttp(Uri root, TimeSpan patience, bool followsRedirects, GivenAccess? given = null) =>
+        new(NewHandler(followsRedirects, given)) { BaseAddress = root, Timeout = patience };
 
     /// <summary>For the requests to one node.</summary>
-    public static HttpMessageHandler NewHandler(bool followsRedirects)
+    public static HttpMessageHandler NewHandler(bool followsRedirects, GivenAccess? given = null)
     {
-        var credentials = new CredentialsHandler(NewTransport(followsRedirects), Environment.GetEnvironmentVariable)
-        {
-            SecretFor = url => SecretFor(url.IdnHost, url.Port),
-        };
-        return new HttpPortHandler(credentials);
+        var transport = NewTransport(followsRedirects, given);
+        var credentials = given is not null
+            ? new CredentialsHandler(transport, given.Variable)
+            : new CredentialsHandler(transport, Environment.GetEnvironmentVariable) { SecretFor = url => SecretFor(url.IdnHost, url.Port) };
+        return new HttpPortHandler(credentials, given);
     }
 
-    public static HttpMessageHandler NewTransport(bool followsRedirects)
+    public static HttpMessageHandler NewTransport(bool followsRedirects, GivenAccess? given = null)
     {
         var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = followsRedirects };
         handler.ConnectCallback = (context, cancellation) =>
         {
             var url = context.InitialRequestMessage.RequestUri!;
-            return ConnectAsync(url.IdnHost, url.Port, hasTls: url.Scheme == "https", mayBeProxy: true, cancellation);
+            bool hasTls = url.Scheme == Uri.UriSchemeHttps;
+            return !hasTls && given is null && LocalAccess.At(url.IdnHost, url.Port)?.TryConnect() is { } socket
+                ? ValueTask.FromResult(socket)
+                : ConnectAsync(url.IdnHost, url.Port, hasTls, mayBeProxy: true, given?.Roots, cancellation);
         };
-        return new SocketErrorHandler(handler);
+        var transport = new SocketErrorHandler(handler);
+        return given is null ? new LocalSocketHandler(transport) : transport;
     }
 
-    private static async ValueTask<Stream> ConnectAsync(string host, int port, bool hasTls, bool mayBeProxy, CancellationToken cancellation)
+    /// <param name="roots">Null: those of this machine's cluster for its ports, and those of the machine for others.</param>
+    private static async ValueTask<Stream> ConnectAsync(
+        string host, int port, bool hasTls, bool mayBeProxy, X509Certificate2Collection? roots, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
@@ -224,7 +241,7 @@ internal static class AdminClient
             await socket.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
             var plain = new NetworkStream(socket, ownsSocket: true);
             // The ports of this machine's cluster get its secret, so they get TLS whatever the address says.
-            var roots = LocalAccess.For(host, port)?.ReadRoots();
+            roots ??= LocalAccess.For(host, port)?.ReadRoots();
             return hasTls || roots is not null
                 ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy, roots).ConfigureAwait(false)
                 : plain;

@@ -3,7 +3,7 @@ using System.Net;
 namespace Cluster.Node.Verbs.Administration;
 
 /// <summary>Takes a request that met a client port to that node's HTTP port. The client port has run nothing of it.</summary>
-internal sealed class HttpPortHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
+internal sealed class HttpPortHandler(HttpMessageHandler inner, GivenAccess? given = null) : DelegatingHandler(inner)
 {
     private Uri? _httpPort;
 
@@ -27,7 +27,10 @@ internal sealed class HttpPortHandler(HttpMessageHandler inner) : DelegatingHand
         request.RequestUri = new Uri(_httpPort!, url.PathAndQuery);
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
 
-        async Task<bool> FindAsync() =>
-            (_httpPort ??= await NodePorts.OtherAsync(url, wantsClientPort: false, cancellationToken).ConfigureAwait(false)) is not null;
+        async Task<bool> FindAsync()
+        {
+            _httpPort ??= await NodePorts.OtherAsync(url, wantsClientPort: false, cancellationToken, given).ConfigureAwait(false);
+            return _httpPort is not null;
+        }
     }
 }

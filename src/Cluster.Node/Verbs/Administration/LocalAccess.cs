@@ -6,8 +6,10 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers.Security;
+using Cluster.Platform;
 using Cluster.Platform.Files;
 using Cluster.Server.Control.Keys;
+using Cluster.Server.Hosting.Network;
 using Cluster.Server.Start;
 using Cluster.Storage;
 using Cluster.Storage.State;
@@ -17,10 +19,12 @@ namespace Cluster.Node.Verbs.Administration;
 
 /// <summary>
 /// How verbs reach a node of --listen or cluster.secrets-dir on this machine, and its cluster. They use the secret and the authority
-/// in its data folder, so only whoever may read that folder gets in. The secret goes only to servers that this authority vouches for.
+/// in its data folder, so only whoever may read that folder gets in. The secret goes only to the socket in that folder, and to servers that
+/// this authority vouches for.
 /// </summary>
 /// <param name="Client">HOST:PORT. Null if that port has no TLS.</param>
-internal sealed record LocalAccess(string? Client, string Http, string SecretFile, string AuthorityFile)
+/// <param name="Network">The node's network namespace. In another, the same addresses may belong to another cluster.</param>
+internal sealed record LocalAccess(string? Client, string Http, string SecretFile, string AuthorityFile, string? Network = null)
 {
     private const string FileName = "access.json";
 
@@ -31,6 +35,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 
     private string[] _addresses = [];
     private Guid? _cluster;
+    private string _dataFolder = "";
 
     /// <summary>Has a file with the path of each data folder that this user has started.</summary>
     private static string PointerFolder => Path.Combine(
@@ -39,7 +44,11 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 
     /// <summary>Null unless that is a port of a node of this machine's cluster.</summary>
     public static LocalAccess? For(string host, int port) =>
-        Array.Find(Running.Value, local => local._addresses.Contains($"{host.Trim('[', ']')}:{port}", StringComparer.OrdinalIgnoreCase));
+        At(host, port) ?? Array.Find(Running.Value, local => local._addresses.Any(address => Names(address, host, port)));
+
+    /// <summary>The node on this machine that has this port itself, or null.</summary>
+    public static LocalAccess? At(string host, int port) =>
+        Array.Find(Running.Value, local => Names(local.Client, host, port) || local.HasHttpAt(host, port));
 
     /// <summary>
     /// What a verb without an address may mean: one address for each cluster with a node here. A node that listens at the address on
@@ -63,7 +72,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         string host = settings.Remoting.Host;
         var access = new LocalAccess(
             settings.RespTls ? $"{host}:{settings.Resp.Port}" : null, $"{host}:{settings.Http.Port}", settings.SecretFile,
-            settings.Authority?.Certificates ?? folder.AuthorityFile);
+            settings.Authority?.Certificates ?? folder.AuthorityFile, ProcessCalls.NetworkName());
         StartFolder.Write(folder.In(FileName), ApiJson.Indented(access) + "\n");
         if (UsualFolders.Contains(folder.Data)) return null;
         try
@@ -88,9 +97,17 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         return $"{(address == Client ? AdminClient.TlsScheme : "https://")}{HostAndPort.InUrl(address)}";
     }
 
+    public bool HasHttpAt(string host, int port) => Names(Http, host, port);
+
+    /// <summary>Null if the node has no socket: it is of an earlier release, or its file system allows none.</summary>
+    public Stream? TryConnect() => NodeSocket.TryConnect(_dataFolder);
+
     public string ReadSecret() => SharedSecrets.WordsOf(TextFile.Read(SecretFile)).FirstOrDefault("");
 
     public X509Certificate2Collection ReadRoots() => new NodeAuthority(File.ReadAllText(AuthorityFile), key: null).Roots();
+
+    private static bool Names(string? address, string host, int port) =>
+        string.Equals(address, $"{host.Trim('[', ']')}:{port}", StringComparison.OrdinalIgnoreCase);
 
     private static LocalAccess[] Find()
     {
@@ -111,7 +128,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         }
     }
 
-    /// <summary>Null if the folder is absent, is another user's, or has no running node.</summary>
+    /// <summary>Null if the folder is absent, is another user's, or has no node that runs in this network namespace.</summary>
     private static LocalAccess? TryRead(string dataFolder)
     {
         string file = new StartFolder(dataFolder).In(FileName);
@@ -121,6 +138,8 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
             string pid = File.ReadAllText(Path.Combine(dataFolder, DataFolderLock.PidFileName));
             using var running = Process.GetProcessById(int.Parse(pid, System.Globalization.CultureInfo.InvariantCulture));
             var access = ApiJson.Read<LocalAccess>(File.ReadAllBytes(file));
+            if (access.Network is { } network && network != ProcessCalls.NetworkName()) return null;
+            access._dataFolder = dataFolder;
             var topology = StoredTopology.In(dataFolder);
             var nodes = topology?.Nodes ?? [];
             access._cluster = topology?.ClusterId;

@@ -10,9 +10,9 @@ internal static class NodePorts
 
     /// <summary>The scheme https stands for TLS on either port. Null if that is the wanted port, or the server does not tell.</summary>
     /// <exception cref="NodeRefusedException">The other port cannot be reached, or lacks the TLS of the given one.</exception>
-    public static async Task<Uri?> OtherAsync(Uri given, bool wantsClientPort, CancellationToken cancellation)
+    public static async Task<Uri?> OtherAsync(Uri given, bool wantsClientPort, CancellationToken cancellation, GivenAccess? access = null)
     {
-        if (await AskAsync(given, cancellation).ConfigureAwait(false) is not { } ports || ports.IsClientPort == wantsClientPort)
+        if (await AskAsync(given, access, cancellation).ConfigureAwait(false) is not { } ports || ports.IsClientPort == wantsClientPort)
             return null;
         bool hadTls = given.Scheme == Uri.UriSchemeHttps;
         var (kind, port, hasTls) = wantsClientPort
@@ -21,14 +21,14 @@ internal static class NodePorts
         var other = new UriBuilder(hasTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp, given.Host, port).Uri;
         string needed = $"this command needs the node's {kind} port, and {other.Host}:{port}";
         if (hadTls && !hasTls && !given.IsLoopback) throw new NodeRefusedException($"{needed} has no TLS: name it to use it anyway");
-        return (await AskAsync(other, cancellation).ConfigureAwait(false))?.Cluster == ports.Cluster
+        return (await AskAsync(other, access, cancellation).ConfigureAwait(false))?.Cluster == ports.Cluster
             ? other
             : throw new NodeRefusedException($"{needed} does not lead there{(hasTls ? " with trusted TLS" : "")}: name its address");
     }
 
-    private static async Task<PortsDocument?> AskAsync(Uri port, CancellationToken cancellation)
+    private static async Task<PortsDocument?> AskAsync(Uri port, GivenAccess? access, CancellationToken cancellation)
     {
-        using var client = new HttpClient(AdminClient.NewTransport(followsRedirects: false)) { Timeout = Patience };
+        using var client = new HttpClient(AdminClient.NewTransport(followsRedirects: false, access)) { Timeout = Patience };
         try
         {
             using var response = await client.GetAsync(new Uri(port, PortsDocument.Path), cancellation).ConfigureAwait(false);

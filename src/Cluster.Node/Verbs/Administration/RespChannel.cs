@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Text;
 using ClusterConnections;
 
@@ -21,7 +22,8 @@ internal sealed class RespChannel : IDisposable
 
     public ByteSource Input { get; }
 
-    public bool HasTls => _stream is SslStream;
+    /// <summary>Whether the client port has TLS. A node's socket stands only for a port that has.</summary>
+    public bool HasTls => _stream is SslStream or NetworkStream { Socket.AddressFamily: AddressFamily.Unix };
 
     /// <param name="words">Bytes, text or numbers.</param>
     /// <param name="more">The arguments that the caller appends.</param>

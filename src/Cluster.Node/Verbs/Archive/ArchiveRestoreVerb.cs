@@ -131,14 +131,15 @@ internal static class ArchiveRestoreVerb
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);
+                bool isNewest = request.IsLatest && !source.NamesGeneration(parsed);
+                var later = isNewest ? null : await RestoredPast.ReadAsync(archive, token).ConfigureAwait(false);
                 long began = TimeProvider.System.GetTimestamp();
                 var report = await ArchiveRestore.RunAsync(
-                    OptionsOf(archive, folder, writers, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap),
-                        progress) with { Waiting = parsed.InvocationConfiguration.Error.WriteLine }, request, token).ConfigureAwait(false);
+                    OptionsOf(archive, folder, writers, parsed.GetValue(keepExpired), parsed.GetValue(acceptGap), progress, later?.Newest)
+                        with { Waiting = parsed.InvocationConfiguration.Error.WriteLine }, request, token).ConfigureAwait(false);
                 progress.Dispose();
                 var took = TimeProvider.System.GetElapsedTime(began);
-                bool isNewest = request.IsLatest && !source.NamesGeneration(parsed);
-                string[] past = isNewest ? [] : await RestoredPast.FindAsync(archive, folder, token).ConfigureAwait(false);
+                string[] past = later?.LinesFor(folder) ?? [];
                 output.WriteLine(parsed.GetValue(json)
                     ? Json(request, report, past)
                     : Describe(request, report, past, Path.GetFullPath(folder), took));
@@ -171,12 +172,15 @@ internal static class ArchiveRestoreVerb
     };
 
     internal static RestoreOptions OptionsOf(OpenArchive archive, string folder, WriterPool writers, bool keepExpired, bool acceptGap,
-        ProgressLine progress) => new()
+        ProgressLine progress, SharedDocument? newest = null) => new()
     {
         Store = archive.Store,
         Root = archive.Root,
         Folder = Path.GetFullPath(folder),
-        Identity = new RestoredIdentity(FeatureRange.OfThisProcess()) { CarryOver = SharedDocument.ForRestoredCluster },
+        Identity = new RestoredIdentity(FeatureRange.OfThisProcess())
+        {
+            CarryOver = archived => SharedDocument.ForRestoredCluster(archived, newest),
+        },
         FolderOf = ShardFolders.NameOf,
         HashSlots = ArchiveHosting.HashSlotsOf,
         Environment = StorageEnvironment.ForProcess(writers),

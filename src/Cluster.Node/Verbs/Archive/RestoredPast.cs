@@ -10,23 +10,32 @@ using Cluster.Storage.Threading;
 namespace Cluster.Node.Verbs.Archive;
 
 /// <summary>Which users and settings a restore brings back that the newest state in the archive no longer has.</summary>
-internal static class RestoredPast
+internal sealed class RestoredPast
 {
     private const string RecipientsKey = "cluster.archive.recipients";
 
-    /// <summary>One line for each difference. The restore itself is complete, so a failure here is a line too.</summary>
-    public static async Task<string[]> FindAsync(OpenArchive archive, string folder, CancellationToken cancellation)
+    /// <summary>Null if the newest state cannot be read.</summary>
+    public SharedDocument? Newest { get; private init; }
+
+    private string? Failure { get; init; }
+
+    /// <summary>The restore of an earlier moment needs no later object, so a failure here is only a line of its report.</summary>
+    public static async Task<RestoredPast> ReadAsync(OpenArchive archive, CancellationToken cancellation)
     {
         try
         {
-            var restored = SharedDocument.Read(StoredTopology.In(folder)?.SharedConfig);
-            return [.. Between(restored, await ReadNewestAsync(archive, cancellation).ConfigureAwait(false))];
+            return new() { Newest = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false) };
         }
         catch (Exception e) when (e is StorageException or AgeException)
         {
-            return [$"its users and settings could not be compared with the newest ({e.Message.ReplaceLineEndings(" ")})"];
+            return new() { Failure = e.Message.ReplaceLineEndings(" ") };
         }
     }
+
+    /// <summary>One line for each difference.</summary>
+    public string[] LinesFor(string folder) => Newest is null
+        ? [$"its users, settings and authority could not be compared with the newest ({Failure})"]
+        : [.. Between(SharedDocument.Read(StoredTopology.In(folder)?.SharedConfig), Newest)];
 
     /// <summary>It shows no password's hash.</summary>
     public static IEnumerable<string> Between(SharedDocument restored, SharedDocument newest)
@@ -59,7 +68,7 @@ internal static class RestoredPast
     }
 
     /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
-    private static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
+    public static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
     {
         var roots = await ArchiveRoots.FindAsync(archive.Store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
         var newest = archive with { Root = ArchiveRoots.Choose(roots, archive.Address.Text, archive.Root.Cluster, generation: null) };

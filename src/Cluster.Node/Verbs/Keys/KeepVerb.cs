@@ -7,9 +7,9 @@ namespace Cluster.Node.Verbs.Keys;
 /// <summary>`keep`: brings the authority in the operator's folder up to date.</summary>
 internal static class KeepVerb
 {
-    public static Option<string> Folder() => new("--keep")
+    public static Option<string> Folder(string? description = null) => new("--keep")
     {
-        Description = "Your folder keep, which gets authority.pem and authority.key.",
+        Description = description ?? "Your folder keep, which gets authority.pem and authority.key.",
         HelpName = "DIR",
         DefaultValueFactory = _ => "keep",
     };
@@ -18,7 +18,7 @@ internal static class KeepVerb
     {
         var (http, folder) = (SharedOptions.Http(), Folder());
         var command = new Command("keep", "Writes the authority and its key into your folder keep, so that a restore serves your clients.")
-            { folder, http };
+            { folder, http, KeepCheckVerb.Create(folder) };
         command.SetAction(async (parsed, cancellation) =>
         {
             var client = new KeysClient(parsed.GetValue(http)!, cancellation);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Control.Keys;
@@ -7,7 +8,7 @@ using Cluster.Server.Control.Keys;
 namespace Cluster.Node.Verbs.Keys;
 
 /// <summary>The requests of `rotate`, `keep` and `dismiss`. A refusal is an exception, as with <see cref="AdminClient"/>.</summary>
-internal sealed class KeysClient(string address, CancellationToken cancellation)
+internal sealed class KeysClient(string address, CancellationToken cancellation, GivenAccess? given = null)
 {
     private const string TooOld = "runs a release without rotations: upgrade all nodes, and run `cluster level raise`";
 
@@ -22,6 +23,9 @@ internal sealed class KeysClient(string address, CancellationToken cancellation)
 
     public Task<KeysDocument> OrderAsync(RotationRequest request) =>
         AskAsync<KeysDocument>(HttpMethod.Post, KeysEndpoint.Path, TooOld, request);
+
+    public Task<KeysDocument> CancelAsync() => AskAsync<KeysDocument>(
+        HttpMethod.Post, KeysEndpoint.CancellationPath, "runs a release that cannot cancel a rotation: upgrade it");
 
     public Task<KeysDocument> DismissAsync(params string[] topics) =>
         AskAsync<KeysDocument>(HttpMethod.Post, $"{KeysEndpoint.DismissalPath}?topics={string.Join(',', topics)}", TooOld);
@@ -46,6 +50,20 @@ internal sealed class KeysClient(string address, CancellationToken cancellation)
         }
     }
 
-    private Task<T> AskAsync<T>(HttpMethod method, string target, string ifAbsent, object? document = null) =>
-        AdminClient.AskAsync<T>(AdminClient.RootOf(address), method, target, Patience, cancellation, ifAbsent, document);
+    /// <summary>Whether this command, with the trust that it has now, will still connect once the nodes have only the new one.</summary>
+    /// <param name="both">The old authority and the new one.</param>
+    public bool WillTrust(NodeAuthority both)
+    {
+        var url = AdminClient.UrlOf(address);
+        if (url.Scheme != Uri.UriSchemeHttps || LocalAccess.For(url.IdnHost, url.Port) is not null) return true;
+        using var chain = new X509Chain();
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        chain.ChainPolicy.ExtraStore.AddRange(both.Roots());
+        return both.Roots().All(chain.Build);
+    }
+
+    public Task<T> AskAsync<T>(HttpMethod method, string target, string? ifAbsent = null, object? document = null) =>
+        AdminClient.AskAsync<T>(AdminClient.RootOf(address), method, target, Patience, cancellation, ifAbsent, document, given);
 }

@@ -34,6 +34,17 @@ internal sealed class RotateVerb
             : throw new NodeRefusedException($"--config: {file} has no {ArchiveSection.SecretKey.Key}");
     }
 
+    private static KeysDocument.RotationRow? RowOf(KeysDocument keys, string kind) => Array.Find(keys.Rotations, row => row.Kind == kind);
+
+    /// <summary>Refuses a folder that the command could not write after its order. Returns the authority that the nodes have.</summary>
+    private static async Task<NodeAuthority> TryKeepAsync(KeysClient client, KeepFolder keep)
+    {
+        var authority = await client.FetchAuthorityAsync().ConfigureAwait(false);
+        keep.RefuseOther(authority);
+        keep.TryWrite();
+        return authority;
+    }
+
     private Command CreateSecret()
     {
         var command = new Command(KeyState.Secret, "Replaces the nodes' secret. The connections and join tokens of the old one end.")
@@ -75,31 +86,79 @@ internal sealed class RotateVerb
     {
         var folder = KeepVerb.Folder();
         var finish = new Option<bool>("--finish") { Description = "The second step, once all clients have the file of the first." };
+        var cancel = new Option<bool>("--cancel") { Description = "In place of --finish: the nodes drop the new authority." };
         var own = new Option<string?>("--authority") { Description = "Your own new authority, with its key.", HelpName = "FILE" };
         var command = new Command(KeyState.Authority, "Adds a new certificate authority, and writes a file with both for your clients. "
-            + "With --finish, the nodes change to the new one and drop the old.") { finish, own, folder, _timeout, _http };
-        command.SetAction(async (parsed, cancellation) =>
+            + "With --finish, the nodes change to the new one and drop the old.") { finish, cancel, own, folder, _timeout, _http };
+        command.SetAction((parsed, cancellation) =>
         {
-            var (output, keep) = (parsed.InvocationConfiguration.Output, new KeepFolder(parsed.GetValue(folder)!));
+            var keep = new KeepFolder(parsed.GetValue(folder)!);
             var client = new KeysClient(parsed.GetValue(_http)!, cancellation);
-            var given = parsed.GetValue(own) is { } file ? OwnAuthority.Read(file) : null;
-            if (given is not null && parsed.GetValue(finish)) throw new NodeRefusedException("--authority goes with the first step");
-            if (given is { Key: null }) throw new NodeRefusedException("--authority: the key is missing, which the nodes need");
-            string? pem = given is null ? null : given.Certificates + given.Key;
-            var request = new RotationRequest(KeyState.Authority, parsed.GetValue(finish), pem);
-            if (await FollowAsync(client, parsed, request, cancellation).ConfigureAwait(false) is not { } keys) return ExitCode.Failed;
-
-            bool isDone = Array.Exists(keys.Rotations, row => row is { Kind: KeyState.Authority, Stage: Done });
-            keys = await KeepVerb.WriteAsync(client, keep, output).ConfigureAwait(false);
-            output.WriteLine(isDone
-                ? $"All nodes have only the new authority. Give every client {keep.AuthorityFile} once more: "
-                    + "until then it also trusts whoever has the old key."
-                : $"The nodes accept both authorities, and still use the old one. Give every client {keep.AuthorityFile}, which has both. "
-                    + "Then run `cluster rotate authority --finish`.");
-            if (isDone) KeysClient.WriteAdvice(keys, parsed);
-            return ExitCode.Ok;
+            return (parsed.GetValue(finish), parsed.GetValue(cancel), parsed.GetValue(own)) switch
+            {
+                (false, false, var file) => BeginAuthorityAsync(client, keep, file, parsed, cancellation),
+                (_, _, not null) => throw new NodeRefusedException("--authority goes with the first step"),
+                (true, false, _) => FinishAuthorityAsync(client, keep, parsed, cancellation),
+                (false, true, _) => CancelAuthorityAsync(client, keep, parsed, cancellation),
+                _ => throw new NodeRefusedException("give either --finish or --cancel"),
+            };
         });
         return command;
+    }
+
+    private async Task<int> BeginAuthorityAsync(
+        KeysClient client, KeepFolder keep, string? file, ParseResult parsed, CancellationToken cancellation)
+    {
+        var given = file is null ? null : OwnAuthority.Read(file);
+        if (given is { Key: null }) throw new NodeRefusedException("--authority: the key is missing, which the nodes need");
+        await TryKeepAsync(client, keep).ConfigureAwait(false);
+        var request = new RotationRequest(KeyState.Authority, Authority: given is null ? null : given.Certificates + given.Key);
+        return await RotateAuthorityAsync(client, keep, request, parsed, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<int> FinishAuthorityAsync(KeysClient client, KeepFolder keep, ParseResult parsed, CancellationToken cancellation)
+    {
+        bool isPaused = RowOf(await client.ReadAsync().ConfigureAwait(false), KeyState.Authority)?.Stage == Paused;
+        var both = await TryKeepAsync(client, keep).ConfigureAwait(false);
+        bool isKept = keep.Has(both);
+        if (isPaused && !isKept)
+            throw new NodeRefusedException($"{keep.Folder} lacks the new authority, so your clients cannot have it, and nothing was "
+                + $"changed. Run this command without --finish, give every client {keep.AuthorityFile}, and then finish");
+        if (isPaused && !client.WillTrust(both))
+            throw new NodeRefusedException("this machine does not trust the new authority yet, so the command would lock itself out, and "
+                + $"nothing was changed. Set SSL_CERT_FILE to {keep.AuthorityFile}, and check that every client has that file");
+        var request = new RotationRequest(KeyState.Authority, Finish: true, Held: isKept ? both.Fingerprints : []);
+        return await RotateAuthorityAsync(client, keep, request, parsed, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<int> RotateAuthorityAsync(
+        KeysClient client, KeepFolder keep, RotationRequest request, ParseResult parsed, CancellationToken cancellation)
+    {
+        if (await FollowAsync(client, parsed, request, cancellation).ConfigureAwait(false) is not { } keys) return ExitCode.Failed;
+        var output = parsed.InvocationConfiguration.Output;
+        bool isDone = RowOf(keys, KeyState.Authority)?.Stage == Done;
+        keys = await KeepVerb.WriteAsync(client, keep, output).ConfigureAwait(false);
+        output.WriteLine(isDone
+            ? $"All nodes have only the new authority. Give every client {keep.AuthorityFile} once more: "
+                + "until then it also trusts whoever has the old key."
+            : $"The nodes accept both authorities, and still use the old one. Give every client {keep.AuthorityFile}, which has both. "
+                + "Then run `cluster rotate authority --finish`, or go back with --cancel.");
+        if (isDone) KeysClient.WriteAdvice(keys, parsed);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>It needs no folder keep, and creates none.</summary>
+    private async Task<int> CancelAuthorityAsync(KeysClient client, KeepFolder keep, ParseResult parsed, CancellationToken cancellation)
+    {
+        var output = parsed.InvocationConfiguration.Output;
+        bool hasKeep = File.Exists(keep.AuthorityFile);
+        if (hasKeep) await TryKeepAsync(client, keep).ConfigureAwait(false);
+        var following = FollowAsync(client, parsed, new(KeyState.Authority), cancellation, cancels: true);
+        if (await following.ConfigureAwait(false) is not { } keys) return ExitCode.Failed;
+        if (hasKeep) keys = await KeepVerb.WriteAsync(client, keep, output).ConfigureAwait(false);
+        output.WriteLine("The rotation is cancelled. All nodes have only the old authority, and clients with the file of both still work.");
+        KeysClient.WriteAdvice(keys, parsed);
+        return ExitCode.Ok;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, RotationRequest request, string success, CancellationToken cancellation)
@@ -111,25 +170,33 @@ internal sealed class RotateVerb
         return ExitCode.Ok;
     }
 
-    /// <summary>Orders the rotation, and waits until it is done or needs the operator. Null if the time is over before.</summary>
+    /// <summary>Orders the rotation, and waits until it is done or needs the operator. Null if it has not come that far.</summary>
     private async Task<KeysDocument?> FollowAsync(
-        KeysClient client, ParseResult parsed, RotationRequest request, CancellationToken cancellation)
+        KeysClient client, ParseResult parsed, RotationRequest request, CancellationToken cancellation, bool cancels = false)
     {
         var limit = _timeout.Read(parsed);
         var errors = parsed.InvocationConfiguration.Error;
-        var keys = await client.OrderAsync(request).ConfigureAwait(false);
+        var keys = await (cancels ? client.CancelAsync() : client.OrderAsync(request)).ConfigureAwait(false);
         long begin = TimeProvider.System.GetTimestamp();
         string? failure = null, shown = null;
         while (true)
         {
-            var row = Array.Find(keys.Rotations, one => one.Kind == request.Kind);
+            var row = RowOf(keys, request.Kind);
+            if (row is not null && (row.Cancelled == true) != cancels)
+            {
+                errors.WriteLine($"cluster: another command has {(cancels ? "begun a" : "cancelled the")} rotation meanwhile");
+                return null;
+            }
+
             if (row?.Stage == Done || (row?.Stage == Paused && request.Finish != true)) return keys;
             string cause = failure ?? (row?.WaitsFor is [_, ..] nodes ? string.Join("; ", nodes) : "the meta shard");
             var waited = TimeProvider.System.GetElapsedTime(begin);
             if (waited >= limit)
             {
-                errors.WriteLine($"cluster: the rotation is not finished, so the old key may still hold. It waits for {cause}. "
-                    + "Repeat this command afterwards");
+                string state = cancels
+                    ? "the cancellation is not finished, so the new key may still hold"
+                    : "the rotation is not finished, so the old key may still hold";
+                errors.WriteLine($"cluster: {state}. It waits for {cause}. Repeat this command afterwards");
                 return null;
             }
 
@@ -142,7 +209,9 @@ internal sealed class RotateVerb
             await Task.Delay(Poll, cancellation).ConfigureAwait(false);
             try
             {
-                keys = await (row?.Stage == Paused ? client.OrderAsync(request) : client.ReadAsync()).ConfigureAwait(false);
+                keys = await client.ReadAsync().ConfigureAwait(false);
+                if (request.Finish == true && RowOf(keys, request.Kind)?.Stage == Paused)
+                    keys = await client.OrderAsync(request).ConfigureAwait(false);
                 failure = null;
             }
             catch (Exception e) when (e is NodeRefusedException or ApiErrorException)

@@ -53,6 +53,7 @@ internal static class SecretsVerb
             throw new NodeRefusedException("--keep: no node may get that folder, so it cannot lie within that of --to");
         RefuseUnlessEmpty(secrets.Folder, "--to");
         if (authorityFile is null || FullPathOf(authorityFile) != keep.Folder) RefuseUnlessEmpty(keep.Folder, "--keep");
+        if (own is { Key: not null }) OwnAuthority.Try(own, CertificateIssuer.HostsOf([]), $"--authority {authorityFile}", isNew: true);
         secrets.Create(keep, own ?? NodeAuthority.Create(DateTimeOffset.UtcNow));
         output.WriteLine($"secrets: copy {secrets.Folder} to every node, and name it in {SecretSection.SecretsDir.Key}");
         output.WriteLine($"credentials: {keep.Folder} has the passwords of {KeepFolder.Administrator} and {KeepFolder.Scraper}, "

@@ -54,7 +54,7 @@ public class CertificateScenarios(ITestOutputHelper output)
         string at = folder.Path;
         IssueForThird(days: 90);
 
-        // A node refuses to start with an expired certificate in cluster.tls, but not with one in Akka's own settings.
+        // A new node refuses to start with an expired certificate in cluster.tls, but not with one in Akka's own settings.
         using var cluster = new EncryptedNodes(at, 3, $"akka.remote.dot-netty.tcp.ssl.certificate.path={at}/third.pem");
         var (third, others) = (cluster.All[2], cluster.All[..2]);
         try

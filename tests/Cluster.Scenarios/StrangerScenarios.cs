@@ -82,7 +82,7 @@ public class StrangerScenarios(ITestOutputHelper output)
             Assert.Equal(process, nodes[0].Process!.Id);
             Assert.True(nodes[0].Runs);
 
-            // An expired certificate needs Akka's own settings, since a node refuses to start with one in cluster.tls.
+            // An expired certificate needs Akka's own settings, since a new node refuses to start with one in cluster.tls.
             Issue(folder.Path, days: 0);
             using var refused = Trusting("node-4", Path.Combine(folder.Path, "4"), 0, common);
             Assert.Equal(2, await refused.Start().ExitCodeAsync());

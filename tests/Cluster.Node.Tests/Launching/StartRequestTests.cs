@@ -8,6 +8,7 @@ using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
 using Cluster.Server.Users;
+using Cluster.TestSupport;
 using Xunit;
 
 namespace Cluster.Node.Tests.Launching;
@@ -160,6 +161,7 @@ public sealed class StartRequestTests : IDisposable
         var request = new CertificateRequest("CN=corp", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         byte[] onlyOneDomain = [0x30, 0x12, 0xA0, 0x10, 0x30, 0x0E, 0x82, 0x0C, .. "corp.example"u8];
         if (fault == "constrained") request.CertificateExtensions.Add(new X509Extension("2.5.29.30", onlyOneDomain, critical: true));
         var now = DateTimeOffset.UtcNow;
@@ -171,6 +173,23 @@ public sealed class StartRequestTests : IDisposable
 
         Assert.Contains(cause, await RequestedFolder.RefusalAsync(start));
         Assert.Empty(Directory.GetDirectories(_folder.Data));
+    }
+
+    [Fact]
+    public async Task An_authority_that_strict_clients_refuse_founds_no_cluster_and_still_serves_a_restored_one()
+    {
+        string file = _folder.Beside("corp.pem");
+        File.WriteAllText(file, FlawedAuthority.With(FlawedAuthority.NotCritical));
+        var start = _folder.Request("cluster.resp.password=secret") with { Listen = "127.0.0.1", Authority = file };
+        var byHand = _folder.Request(
+            $"cluster.tls.authority={Definition.Quote(file)}", $"cluster.tls.authority-key={Definition.Quote(file)}");
+
+        Assert.Contains("not marked critical", await RequestedFolder.RefusalAsync(start));
+        Assert.Contains("not marked critical", await RequestedFolder.RefusalAsync(byHand));
+        Assert.Empty(Directory.GetDirectories(_folder.Data));
+
+        _folder.StoreTopology(stored: null, isRestored: true);
+        Assert.True((await start.PrepareAsync()).Folder.IsMember);
     }
 
     [Fact]

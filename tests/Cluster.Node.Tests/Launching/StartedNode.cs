@@ -19,7 +19,9 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public int RemotingPort { get; } = Ports.Take();
 
-    public string Data => Path.Combine(_folder.Path, "data");
+    public string DataName { get; init; } = "data";
+
+    public string Data => Path.Combine(_folder.Path, DataName);
 
     public string Seed => $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{RemotingPort}\"]";
 
@@ -73,12 +75,15 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     public async Task<(int Code, string Output)> TryVerbAsync(params string[] words)
     {
         string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
-        using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password)]);
+        using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
         string output = await verb.RestAsync();
         int code = await verb.ExitCodeAsync();
         VerbErrors = verb.Errors;
         return (code, code == 2 ? verb.Errors : output);
     }
+
+    /// <summary>They override the others in the environment of each verb.</summary>
+    public (string, string)[] VerbVariables { get; set; } = [];
 
     /// <summary>What the last verb has written to stderr.</summary>
     public string VerbErrors { get; private set; } = "";

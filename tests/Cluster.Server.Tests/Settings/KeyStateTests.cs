@@ -41,6 +41,28 @@ public sealed class KeyStateTests
         Assert.Empty(KeyAdvice.Of(state, _ => false));
     }
 
+    [Fact]
+    public void An_authority_is_retired_from_the_use_of_the_next_and_stays_so_through_rotations_and_restores()
+    {
+        var paused = KeyState.None.Beginning(KeyState.Authority, "second", ["first"]).Advancing(KeyState.Authority);
+        Assert.Null(paused.ForRestoredCluster());
+        Assert.Equal(["first"], paused.Advancing(KeyState.Authority).RetiredAuthorities);
+
+        var restored = Finished(Finished(paused).Beginning(KeyState.Authority, "third", ["second"])).ForRestoredCluster()!;
+        Assert.Equal(["first", "second"], restored.ForRestoredCluster()!.RetiredAuthorities);
+        Assert.Equal(["second", "third"], Finished(restored.Beginning(KeyState.Authority, "first", ["third"])).RetiredAuthorities);
+    }
+
+    [Fact]
+    public void A_cancellation_retires_the_new_authority_and_keeps_the_reminder_of_a_forgotten_node()
+    {
+        var begun = KeyState.None.WithForgotten(1).Beginning(KeyState.Authority, "new", ["old"]);
+        var cancelled = Finished(begun.Advancing(KeyState.Authority).Advancing(KeyState.Authority).Cancelling("old", ["new"]));
+        Assert.Equal(["new"], cancelled.RetiredAuthorities);
+        Assert.Equal(["new"], cancelled.Beginning(KeyState.Authority, "next", ["old"]).RetiredAuthorities);
+        Assert.Equal(begun.Reminders, cancelled.Reminders);
+    }
+
     private static KeyState Finished(KeyState state) =>
         state.Unfinished.FirstOrDefault().Key is { } kind ? Finished(state.Advancing(kind)) : state;
 }

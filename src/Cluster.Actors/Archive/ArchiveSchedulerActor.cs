@@ -90,7 +90,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     private bool _wantsCheck;
     private bool _hasNewShards;
     private bool _failing;
-    private bool _missingReported;
+    private IReadOnlyList<string>? _loggedMissing;
 
     public ArchiveSchedulerActor(NodeContext node, NodeShards shards, ArchiveContext archive)
     {
@@ -317,14 +317,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             if (ended.More) Begin(ended.Round);
             if (ended.Round == _lease) LeaseKnown();
             if (_hasNewShards && ended.Round == _takeover) PublishHeadsSoon();
-            if (!_missingReported && _archiver.Address is { } address)
-            {
-                _missingReported = true;
-                _log.Info("archiving to {Address}", address);
-                foreach (string missing in _archiver.MissingProtections)
-                    _log.Warning("the archive's store lacks a protection: {Protection}", missing);
-            }
-
+            LogStore();
             WakeForRounds();
             return;
         }
@@ -339,6 +332,17 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         _warnedAt = _clock.Now;
         _log.Warning("archiving is stalled: {Cause} ({Step}); retrying in {Seconds:F1} s. Nothing is lost, because the log is retained. "
             + "CLUSTER ARCHIVE STATUS shows the backlog", ended.Error.Message, ended.Round.Name, pause.TotalSeconds);
+    }
+
+    /// <summary>Each rotation of the credentials probes the store again.</summary>
+    private void LogStore()
+    {
+        if (_archiver.Address is not { } address) return;
+        if (_loggedMissing is null) _log.Info("archiving to {Address}", address);
+        var missing = _archiver.MissingProtections;
+        foreach (string one in missing.Except(_loggedMissing ?? []))
+            _log.Warning("the archive's store lacks a protection: {Protection}", one);
+        _loggedMissing = missing;
     }
 
     private void OnVerified()

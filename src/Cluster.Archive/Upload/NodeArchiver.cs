@@ -117,6 +117,13 @@ internal sealed class NodeArchiver : IAsyncDisposable
             rests.ForEach(static stored => stored.Shard.RestStored(stored.Value));
     }
 
+    /// <summary>Sends a request with the credentials in force. If they are new, that opens and probes the store again.</summary>
+    internal async Task ReachAsync(CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation).ConfigureAwait(false);
+        await _context!.Store.FindAsync(_context.Root.Path + ArchiveNames.Lease(_context.Node), cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Finds the resume position of newly led shards.</summary>
     public async Task TakeOverAsync(CancellationToken cancellation)
     {
@@ -297,7 +304,7 @@ internal sealed class NodeArchiver : IAsyncDisposable
     /// <summary>First awaits an upload that is under way, because its tail may have a lower sequence than a deleted one.</summary>
     private async Task SkipDeletedAsync(CancellationToken cancellation)
     {
-        if (_context!.Store is not TailSkippingStore store)
+        if (_context!.Store is not TailSkippingStore { Protections.DeniesDeletes: true } store)
             return;
         await _tailRound.WaitAsync(cancellation).ConfigureAwait(false);
         _tailRound.Release();
@@ -453,8 +460,8 @@ internal sealed class NodeArchiver : IAsyncDisposable
                 return;
             var store = await _options.Open(cancellation).ConfigureAwait(false);
             _requests = (store as RetryingObjectStore)?.Requests;
-            if (store is RetryingObjectStore { Protections.DeniesDeletes: true } keeping)
-                store = new TailSkippingStore(keeping, _options.Root.Path, _options.Node, _options.Retries);
+            if (store is RetryingObjectStore retrying)
+                store = new TailSkippingStore(retrying, _options.Root.Path, _options.Node, _options.Retries);
             var ended = PreviousProcesses.Read(_options.SpoolFolder);
             var context = new UploadContext
             {

@@ -6,7 +6,8 @@ using Cluster.Storage.Archive.Stores;
 namespace Cluster.Archive.Upload;
 
 /// <summary>
-/// An archiver's view of a bucket that denies deletes, in which a deleted tail is no longer listed. Any thread.
+/// An archiver's view of its store. While that denies deletes, a deleted tail is no longer listed. Otherwise calls pass through. New
+/// credentials can change that at any call. Any thread.
 /// Invariants:
 /// K1 A <see cref="TailSkip"/> covers only tails that a listing has shown and whose deletion was denied. So it needs no proof of its own.
 /// K2 No later tail gets a name within a skip, because sequences continue after <see cref="OwnSequence"/>.
@@ -38,27 +39,26 @@ internal sealed class TailSkippingStore(RetryingObjectStore inner, string root, 
     public Task<ObjectDownload> OpenAsync(string name, long offset = 0, CancellationToken cancellation = default) =>
         inner.OpenAsync(name, offset, cancellation);
 
+    public Task<ObjectDownload> OpenRangeAsync(string name, long offset, long count, CancellationToken cancellation = default) =>
+        inner.OpenRangeAsync(name, offset, count, cancellation);
+
+    public string? LocalPath(string name) => inner.LocalPath(name);
+
     public Task<StoredObject?> FindAsync(string name, CancellationToken cancellation = default) => inner.FindAsync(name, cancellation);
 
-    public async IAsyncEnumerable<StoredObject> ListAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation = default)
-    {
-        // No other name of an archive sorts after the tails.
-        var hasTails = prefix == root || prefix == _tails;
-        foreach (var item in prefix == _tails ? []
-            : await inner.ListWhileAsync(prefix, "", (item, _) => !hasTails || !IsTail(item.Name), cancellation).ConfigureAwait(false))
-            yield return item;
-        foreach (var (item, span) in hasTails ? await ScanAsync(_tails, cancellation).ConfigureAwait(false) : [])
-        {
-            if (item.Name != span?.Name)
-                yield return item;
-        }
-    }
+    public IAsyncEnumerable<StoredObject> ListAsync(string prefix, CancellationToken cancellation = default) =>
+        Protections.DeniesDeletes ? ListUnskippedAsync(prefix, cancellation) : inner.ListAsync(prefix, cancellation);
+
+    IAsyncEnumerable<StoredObject> IObjectStore.ListSharedAsync(string prefix, Predicate<string> isOwn, CancellationToken cancellation) =>
+        Protections.DeniesDeletes
+            ? ListUnskippedAsync(prefix, cancellation)
+            : ((IObjectStore)inner).ListSharedAsync(prefix, isOwn, cancellation);
 
     public async Task DeleteAsync(string name, CancellationToken cancellation = default)
     {
         // The content must stay with its side object.
         var tail = IsTail(name) ? TailSkip.Of(name) : null;
-        if (tail is not null && _denied.ContainsKey((tail.Value.Folder, tail.Value.First)))
+        if (tail is not null && Protections.DeniesDeletes && _denied.ContainsKey((tail.Value.Folder, tail.Value.First)))
             return;
         try
         {
@@ -98,6 +98,20 @@ internal sealed class TailSkippingStore(RetryingObjectStore inner, string root, 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
     private bool IsTail(string name) => name.StartsWith(_tails, StringComparison.Ordinal);
+
+    private async IAsyncEnumerable<StoredObject> ListUnskippedAsync(string prefix, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        // No other name of an archive sorts after the tails.
+        var hasTails = prefix == root || prefix == _tails;
+        foreach (var item in prefix == _tails ? []
+            : await inner.ListWhileAsync(prefix, "", (item, _) => !hasTails || !IsTail(item.Name), cancellation).ConfigureAwait(false))
+            yield return item;
+        foreach (var (item, span) in hasTails ? await ScanAsync(_tails, cancellation).ConfigureAwait(false) : [])
+        {
+            if (item.Name != span?.Name)
+                yield return item;
+        }
+    }
 
     /// <summary>The objects that no earlier skip covers, in order. A page that ends within a skip is followed by one after it.</summary>
     private async Task<List<(StoredObject Item, TailSkip? Span)>> ScanAsync(string prefix, CancellationToken cancellation)

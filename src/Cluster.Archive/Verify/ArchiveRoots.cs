@@ -24,6 +24,16 @@ internal static class ArchiveRoots
         return [.. found.Select(item => new ArchiveRoot(prefix, item.Cluster, item.Generation))];
     }
 
+    /// <summary>The other clusters that this one would begin to archive beside. None if it has begun already.</summary>
+    /// <param name="own">Null for a cluster that is yet to be founded.</param>
+    /// <param name="replaced">Those that the operator has declared gone.</param>
+    public static async Task<Guid[]> StrangersAsync(
+        IObjectStore store, string prefix, Guid? own, IEnumerable<Guid> replaced, CancellationToken cancellation)
+    {
+        var roots = await FindAsync(store, prefix, cancellation).ConfigureAwait(false);
+        return roots.Any(root => root.Cluster == own) ? [] : [.. roots.Select(static root => root.Cluster).Except(replaced)];
+    }
+
     /// <summary>Selects the given cluster, or the only one; and the given generation, or the newest.</summary>
     /// <exception cref="ObjectStoreException">No archive matches, or the choice is ambiguous.</exception>
     public static ArchiveRoot Choose(IReadOnlyList<ArchiveRoot> roots, string address, Guid? cluster, long? generation)

@@ -35,6 +35,11 @@ internal static class AzureConnection
         }
     }
 
+    /// <summary>Null for an identity. The application may have the last variable for an account of its own.</summary>
+    public static string? SecretOf(StoreLocation location) =>
+        location.SecretKey?.Trim() ?? SecretVariables.Select(location.Variable).FirstOrDefault(value => value is not null)
+        ?? (location is { Account: null, AccessKey: null, Endpoint: null } ? location.Variable("AZURE_STORAGE_CONNECTION_STRING") : null);
+
     private static BlobServiceClient OpenService(StoreLocation location, BlobClientOptions options)
     {
         var account = location.Account ?? location.AccessKey;
@@ -43,9 +48,7 @@ internal static class AzureConnection
         if (location.AccessKey is not null && location.AccessKey != account)
             throw StoreUrl.Invalid("for abs:// the access key is the account's name, and the URL names another account");
 
-        // The application may have the last variable for an account of its own.
-        var secret = location.SecretKey?.Trim() ?? SecretVariables.Select(location.Variable).FirstOrDefault(value => value is not null)
-            ?? (account is null && location.Endpoint is null ? location.Variable("AZURE_STORAGE_CONNECTION_STRING") : null);
+        var secret = SecretOf(location);
         if (secret is not null && StoreUrl.IsConnectionString(secret))
         {
             var service = new BlobServiceClient(secret, options);

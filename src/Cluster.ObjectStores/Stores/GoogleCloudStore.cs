@@ -32,8 +32,8 @@ internal sealed class GoogleCloudStore : HttpObjectStore
         _server = server.AbsoluteUri.TrimEnd('/');
 
         // The machine's own credentials go neither to an emulator nor over plain HTTP.
-        var tokens = location.Parameters.TryGetValue("credentials", out var file) || (emulator is null && server.Scheme == "https")
-            ? new GoogleTokens(file ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS"), location)
+        var tokens = location.Parameters.ContainsKey("credentials") || (emulator is null && server.Scheme == "https")
+            ? new GoogleTokens(GoogleTokens.NamedFile(location), location)
             : null;
         _service = new StorageService(new()
         {

@@ -17,6 +17,10 @@ internal sealed class GoogleTokens(string? named, StoreLocation location)
 
     private ITokenAccess? _credential;
 
+    /// <summary>The file of credentials that the address or the environment names, or null.</summary>
+    public static string? NamedFile(StoreLocation location) =>
+        location.Parameters.GetValueOrDefault("credentials") ?? location.Variable("GOOGLE_APPLICATION_CREDENTIALS");
+
     /// <summary>The library caches a token, and renews it before it expires.</summary>
     public async Task<string> GetAsync(CancellationToken cancellation)
     {

@@ -50,7 +50,7 @@ internal static class ApiWiring
             Metrics = metrics,
             Status = new StatusEndpoint(self.Topology, status, topology),
             SharedConfig = new SharedConfigEndpoint(self, () => sharedConfig?.Refresh()),
-            Config = new ConfigEndpoint(self, resp.Access, health.Settings),
+            Config = new ConfigEndpoint(self, resp.Access, health.Settings, resp.Config.Trials),
             Join = new JoinEndpoint(self, resp.Config.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
             Keys = new KeysEndpoint(self, keys),

@@ -24,9 +24,12 @@ internal static class ArchiveHosting
 
         // Few immediate attempts: the archiver retries with its own backoff.
         var retries = new RetryPolicy { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20), Time = time };
+        var restoredFrom = storage.Bootstrap.Load().Committed?.RestoredFrom;
         var archiver = new NodeArchiver(new ArchiverOptions
         {
-            Open = cancellation => target.OpenAsync(retries, cancellation),
+            Open = cancellation => restoredFrom is null
+                ? target.OpenAsync(retries, cancellation)
+                : OpenForRestoredAsync(target, root.Cluster, retries, cancellation),
             Root = root,
             Node = storage.State.NodeId,
             Process = Guid.NewGuid(),
@@ -37,7 +40,7 @@ internal static class ArchiveHosting
             Identities = target.TestRestoreIdentities,
             Retries = retries,
             Retention = target.Retention,
-            Info = Describe(root, settings, shards, storage.Bootstrap.Load().Committed?.RestoredFrom),
+            Info = Describe(root, settings, shards, restoredFrom),
         });
         return new ArchiveContext(archiver, target.Settings);
     }
@@ -48,6 +51,25 @@ internal static class ArchiveHosting
     public static IReadOnlyList<ArchivedHashSlots> HashSlotsOf(int shards) =>
         [.. Enumerable.Range(0, shards).Select(shard =>
             new ArchivedHashSlots(HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1, shard))];
+
+    /// <summary>A restored cluster that stores no URL has that of its files, which may be those of a running cluster.</summary>
+    private static async Task<IObjectStore> OpenForRestoredAsync(
+        ArchiveTarget target, Guid own, RetryPolicy retries, CancellationToken cancellation)
+    {
+        var store = await target.OpenAsync(retries, cancellation).ConfigureAwait(false);
+        try
+        {
+            if (await target.StrangersInAsync(store, own, cancellation).ConfigureAwait(false) is not [var first, ..] others) return store;
+            throw new ObjectStoreException(ObjectStoreProblem.Invalid, "open", target.Address.Text,
+                $"it has the archive of cluster {first}. Give this restored cluster another cluster.archive.url, or none. If that one "
+                + $"is gone for good, set cluster.archive.replaces = {target.Replacing(others)}. Then restart the nodes");
+        }
+        catch
+        {
+            await store.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
 
     private static ArchiveInfo Describe(ArchiveRoot root, ClusterSettings settings, int shards, Guid? restoredFrom) => new()
     {

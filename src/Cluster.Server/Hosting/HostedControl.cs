@@ -54,9 +54,14 @@ internal sealed class HostedControl : IAsyncDisposable
         };
         resp.Config.Share = Config.CommitAsync;
         resp.Config.ShareChangedLines = Config.StoreChangedLinesAsync;
+        Trials = new SettingTrials(resp.Node, peers, _configuration);
+        Trials.Add(new ArchiveTrial(_configuration, () => topology()?.ClusterId));
+        resp.Config.Trials = Trials;
     }
 
     public SharedConfigService Config { get; }
+
+    public SettingTrials Trials { get; }
 
     /// <summary>Null before <see cref="OpenKeys"/>.</summary>
     public NodeKeys? Keys { get; private set; }
@@ -71,7 +76,7 @@ internal sealed class HostedControl : IAsyncDisposable
     public NodeKeys OpenKeys(NodeHandle self, PeerClient peers, NodeMachine machine, Func<string?>? findArchiveKey, ILogger log)
     {
         _secretFile = new SecretFile(Settings, EndRemovedSecrets, _log);
-        var credentials = new CredentialsFile(_configuration);
+        var credentials = new CredentialsFile(self, _configuration);
         credentials.Load(log);
         var files = new Dictionary<string, KeyFiles>
         {

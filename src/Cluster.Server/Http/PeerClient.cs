@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Remoting;
@@ -29,13 +30,15 @@ internal sealed class PeerClient
     public RemotingTls? Tls { get; set; }
 
     /// <summary>Null if the node does not answer in time, or not with such a document.</summary>
-    public async Task<T?> AskAsync<T>(NodeView node, HttpMethod method, string target, TimeSpan? patience = null)
+    /// <param name="document">The body, which is sent as JSON.</param>
+    public async Task<T?> AskAsync<T>(NodeView node, HttpMethod method, string target, TimeSpan? patience = null, object? document = null)
         where T : class
     {
         using var client = CreateClient(patience ?? Patience);
         try
         {
             using var request = new HttpRequestMessage(method, UrlOf(node, target));
+            if (document is not null) request.Content = new StringContent(ApiJson.Indented(document), Encoding.UTF8, "application/json");
             using var response = await client.SendAsync(request).ConfigureAwait(false);
             return ApiJson.Read<T>(await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync().ConfigureAwait(false));
         }
@@ -55,6 +58,17 @@ internal sealed class PeerClient
         var others = self.Topology.Current.Nodes.Where(node => !context.IsLocalView() && node.Id != self.NodeId);
         return Task.WhenAll(others.Select(async node =>
             (node, await AskAsync<T>(node, HttpMethod.Get, target, BusyPatience).ConfigureAwait(false))));
+    }
+
+    /// <summary>Sends the document to each node that has a link with this one. Those without an answer are left out.</summary>
+    public async Task<(string Node, T Answer)[]> PostToOthersAsync<T>(NodeHandle self, string target, object document, TimeSpan patience)
+        where T : class
+    {
+        var others = self.Topology.Current.Nodes.Where(node => node.Id != self.NodeId && Links.RequestsTo(node.Id) is not null);
+        var answers = await Task.WhenAll(others.Select(async node =>
+            (node.Name, Answer: await AskAsync<T>(node, HttpMethod.Post, target, patience, document).ConfigureAwait(false))))
+            .ConfigureAwait(false);
+        return [.. answers.Where(one => one.Answer is not null).Select(one => (one.Name, one.Answer!))];
     }
 
     public static string UrlOf(NodeView node, string target) => $"http://{node.Id}{LinkDomain}{target}";

@@ -1,5 +1,7 @@
 using Cluster.Actors.Archive;
 using Cluster.Archive.Retention;
+using Cluster.Archive.Upload;
+using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
 using Cluster.Platform.Files;
@@ -53,6 +55,31 @@ internal sealed record ArchiveTarget
     /// <summary>Opens the store for an archiver.</summary>
     public Task<IObjectStore> OpenAsync(RetryPolicy retries, CancellationToken cancellation) =>
         Address.OpenAsync(() => Keys, UploadSockets.CreateHandler, retries, cancellation);
+
+    /// <summary>The one check of a store, for a founder, a new URL and new credentials. The caller disposes the result.</summary>
+    /// <exception cref="Cluster.Storage.StorageException">An archiver would fail there.</exception>
+    internal async Task<StoreTrial> TryAsync(CancellationToken cancellation)
+    {
+        var retries = new RetryPolicy { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20) };
+        var trial = new StoreTrial(await OpenAsync(retries, cancellation).ConfigureAwait(false), Address.Prefix, retries);
+        try
+        {
+            await trial.RunAsync(cancellation).ConfigureAwait(false);
+            return trial;
+        }
+        catch
+        {
+            await trial.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="ArchiveRoots.StrangersAsync"/>
+    internal Task<Guid[]> StrangersInAsync(IObjectStore store, Guid? own, CancellationToken cancellation) =>
+        ArchiveRoots.StrangersAsync(store, Address.Prefix, own, Replaces, cancellation);
+
+    /// <summary>The value of cluster.archive.replaces that also declares those clusters gone.</summary>
+    internal string Replacing(IEnumerable<Guid> others) => Definition.ListOf(Replaces.Concat(others).Select(cluster => $"{cluster}"));
 
     /// <summary>Reads every key even if archiving is off, so that mistakes are reported early.</summary>
     internal static ArchiveTarget? Read(SettingsReader reader)

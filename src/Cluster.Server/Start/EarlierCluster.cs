@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Cluster.Archive.Verify;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage.Archive.Stores;
@@ -44,7 +43,7 @@ internal static class EarlierCluster
     /// <exception cref="NodeRefusedException">Another cluster has archived there.</exception>
     public static async Task RefuseIfArchivedAsync(ArchiveTarget? archive, bool mayJoin)
     {
-        if (await OthersAtAsync(archive).ConfigureAwait(false) is [var other, ..])
+        if (await OthersAtAsync(archive, own: null).ConfigureAwait(false) is [var other, ..])
             throw new NodeRefusedException(Archived(archive!, other, mayJoin ? $"{HowToJoin}. " : ""));
     }
 
@@ -54,7 +53,7 @@ internal static class EarlierCluster
     {
         try
         {
-            return await OthersAtAsync(archive).ConfigureAwait(false) is [var other, ..]
+            return await OthersAtAsync(archive, own: null).ConfigureAwait(false) is [var other, ..]
                 ? Archived(archive!, other, "This node joins through its seed nodes, or waits for them. ")
                 : null;
         }
@@ -69,20 +68,12 @@ internal static class EarlierCluster
     /// A restored cluster may be a trial, so it goes beside another's archive only on the operator's word. Returns what is missing, or
     /// null.
     /// </summary>
+    /// <exception cref="ObjectStoreException">An archiver would fail on that store.</exception>
     public static async Task<string?> WhyNotBesideAsync(ArchiveTarget archive, Guid restored)
     {
-        Guid[] others;
-        try
-        {
-            others = [.. (await OthersAtAsync(archive).ConfigureAwait(false)).Where(cluster => cluster != restored)];
-        }
-        catch (ObjectStoreException e)
-        {
-            return $"the archive cannot be checked for another cluster: {e.Message}";
-        }
-
+        var others = await OthersAtAsync(archive, restored).ConfigureAwait(false);
         if (others is []) return null;
-        string ids = Definition.ListOf(archive.Replaces.Concat(others).Select(cluster => $"{cluster}"));
+        string ids = archive.Replacing(others);
         return $"{archive.Address.Text} has the archive of cluster {others[0]}. If that is gone for good, add "
             + $"-D {ShellWord.Of($"cluster.archive.replaces={ids}")}, and retention will delete its archive in time. "
             + $"Once other nodes have joined, run `cluster config set archive.url URL archive.replaces {ShellWord.Of(ids)} --restart`. "
@@ -94,15 +85,12 @@ internal static class EarlierCluster
         + "If all its nodes are lost, use `cluster archive restore`. For a new, empty cluster, give the archive another URL";
 
     /// <summary>It also proves the address and the credentials, before the cluster stores the one and hands out the others.</summary>
-    private static async Task<Guid[]> OthersAtAsync(ArchiveTarget? archive)
+    private static async Task<Guid[]> OthersAtAsync(ArchiveTarget? archive, Guid? own)
     {
         if (archive is null) return [];
-        var store = await archive.OpenAsync(new RetryPolicy { Attempts = 2 }, CancellationToken.None).ConfigureAwait(false);
-        await using (store.ConfigureAwait(false))
-        {
-            var roots = await ArchiveRoots.FindAsync(store, archive.Address.Prefix).ConfigureAwait(false);
-            return [.. roots.Select(root => root.Cluster).Except(archive.Replaces)];
-        }
+        var trial = await archive.TryAsync(CancellationToken.None).ConfigureAwait(false);
+        await using (trial.ConfigureAwait(false))
+            return await archive.StrangersInAsync(trial.Store, own, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <summary>A health check or a port scan sends no handshake.</summary>

@@ -6,6 +6,7 @@ using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Cluster.Shards.Topology;
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.State;
 
 namespace Cluster.Server.Start;
@@ -107,16 +108,26 @@ internal sealed class Preparation
 
     /// <summary>
     /// For a single node. If its cluster cannot take the archive of a command line, that line is refused. A file may be shared with other
-    /// nodes, or date from before a restore, so the node then runs with an alarm.
+    /// nodes, or date from before a restore, so the node then runs with an alarm. So it does if the store fails.
     /// </summary>
     private async Task<bool> BringsArchiveAsync(TopologyContent topology)
     {
         bool hasNone = SharedDocument.SettingsOf(topology).Values.GetValueOrDefault(Protection.ArchiveKey) == "";
         if (!hasNone || _given.Text(Protection.ArchiveKey).Length == 0) return false;
-        string? obstacle = topology.RestoredFrom is null
-            ? "the cluster has no archive, and a start does not change its settings. "
-                + "Start it without one, run `cluster config set archive.url URL`, and restart it"
-            : await EarlierCluster.WhyNotBesideAsync(ArchiveTarget.Read(_given)!, topology.ClusterId).ConfigureAwait(false);
+        string? obstacle;
+        try
+        {
+            obstacle = topology.RestoredFrom is null
+                ? "the cluster has no archive, and a start does not change its settings. "
+                    + "Start it without one, run `cluster config set archive.url URL`, and restart it"
+                : await EarlierCluster.WhyNotBesideAsync(ArchiveTarget.Read(_given)!, topology.ClusterId).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException e)
+        {
+            _notes.Add($"the node runs without a backup, because it cannot archive there: {e.Message}");
+            return false;
+        }
+
         if (obstacle is null) return true;
         if (!_layers.First(layer => layer.Config.HasPath(Protection.ArchiveKey)).IsFile) throw new NodeRefusedException(obstacle);
         _notes.Add($"the node runs without a backup: {obstacle}");

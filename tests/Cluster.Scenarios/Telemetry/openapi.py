@@ -106,6 +106,8 @@ call("createToken", seconds=60, status=404)
 call("getAuthority", status=404)
 call("rotate", {"kind": "secret"}, status=400)
 call("dismiss", topics="secret")
+call("trySettings", {"id": "00000000-0000-0000-0000-000000000001", "values": {}})
+call("tryCredentials", {"url": "", "keys": {"accessKey": "a", "secretKey": "b"}})
 call("join", {"token": ""}, status=404)
 headers["Authorization"] = "Bearer " + call("signIn", {"user": "", "password": sys.argv[2]})["token"]
 

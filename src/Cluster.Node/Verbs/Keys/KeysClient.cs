@@ -13,6 +13,9 @@ internal sealed class KeysClient(string address, CancellationToken cancellation)
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
+    /// <summary>That of the last order.</summary>
+    public CredentialsOutcome? CredentialsOutcome { get; private set; }
+
     public static void WriteAdvice(KeysDocument keys, ParseResult parsed)
     {
         foreach (string advice in keys.Advice) parsed.InvocationConfiguration.Output.WriteLine($"advice: {advice}");
@@ -20,8 +23,12 @@ internal sealed class KeysClient(string address, CancellationToken cancellation)
 
     public Task<KeysDocument> ReadAsync() => AskAsync<KeysDocument>(HttpMethod.Get, KeysEndpoint.Path, TooOld);
 
-    public Task<KeysDocument> OrderAsync(RotationRequest request) =>
-        AskAsync<KeysDocument>(HttpMethod.Post, KeysEndpoint.Path, TooOld, request);
+    public async Task<KeysDocument> OrderAsync(RotationRequest request)
+    {
+        var keys = await AskAsync<KeysDocument>(HttpMethod.Post, KeysEndpoint.Path, TooOld, request).ConfigureAwait(false);
+        CredentialsOutcome = keys.Credentials;
+        return keys;
+    }
 
     public Task<KeysDocument> DismissAsync(params string[] topics) =>
         AskAsync<KeysDocument>(HttpMethod.Post, $"{KeysEndpoint.DismissalPath}?topics={string.Join(',', topics)}", TooOld);

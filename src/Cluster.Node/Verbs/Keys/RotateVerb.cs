@@ -26,7 +26,7 @@ internal sealed class RotateVerb
         new RotateVerb().CreateSecret(), new RotateVerb().CreateAuthority(), new RotateVerb().CreateCredentials(),
     };
 
-    private static RotationRequest CredentialsIn(string file)
+    public static RotationRequest CredentialsIn(string file)
     {
         var given = SettingsLoader.Peek([ConfigLayer.FromFile(file)]);
         return given.Get(ArchiveSection.SecretKey) is [_, ..] secretKey
@@ -57,18 +57,46 @@ internal sealed class RotateVerb
         {
             Description = "In place of keys: each node uses its machine's role, or the variables and profile of the cloud's own tools.",
         };
-        var command = new Command(KeyState.Credentials, "Tries new credentials on the archive's store, and gives them to all nodes.")
-            { config, fromEnvironment, _timeout, _http };
-        command.SetAction((parsed, cancellation) => (parsed.GetValue(config), parsed.GetValue(fromEnvironment)) switch
+        var fewerRights = new Option<bool>("--allow-fewer-rights")
         {
-            ({ } file, false) => RunAsync(parsed, CredentialsIn(file),
-                "All nodes use the new credentials. Now revoke the old ones at the store: they are valid until you do.", cancellation),
-            (null, true) => RunAsync(parsed, new(KeyState.Credentials, FromEnvironment: true),
-                "All nodes use the credentials of their environment. Only the asked node has tried its own, so check the other "
-                + "machines before you revoke the old ones at the store.", cancellation),
-            _ => throw new NodeRefusedException("give either --config FILE or --from-environment"),
+            Description = "Takes them also if the store denies them something that it allows the present ones, such as deletes.",
+        };
+        var command = new Command(KeyState.Credentials, "Has every node try new credentials on the archive's store, and then use them. "
+            + "Without options, it waits for a rotation that is under way.") { config, fromEnvironment, fewerRights, _timeout, _http };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var client = new KeysClient(parsed.GetValue(_http)!, cancellation);
+            var request = (parsed.GetValue(config), parsed.GetValue(fromEnvironment)) switch
+            {
+                ({ } file, false) => CredentialsIn(file),
+                (null, true) => new(KeyState.Credentials, FromEnvironment: true),
+                (null, false) => await UnderWayAsync(client).ConfigureAwait(false),
+                _ => throw new NodeRefusedException("give either --config FILE or --from-environment"),
+            };
+            request = request with { AllowFewerRights = parsed.GetValue(fewerRights) };
+            var output = parsed.InvocationConfiguration.Output;
+            var keys = await FollowAsync(client, parsed, request, cancellation).ConfigureAwait(false);
+            var outcome = client.CredentialsOutcome;
+            foreach (string lost in outcome?.Lost ?? []) output.WriteLine($"Warning: the store now lacks a protection: {lost}");
+            if (keys is null) return ExitCode.Failed;
+            output.WriteLine(outcome?.Unchanged is [_, ..] nodes
+                ? $"All nodes use these credentials, and {string.Join(", ", nodes)} did so before this command. "
+                    + "Revoke only other ones at the store."
+                : "All nodes use the new credentials. Now revoke the old ones at the store: they are valid until you do.");
+            if (request.FromEnvironment == true)
+                output.WriteLine("A node has the variables of its start, which only a restart by its service manager changes.");
+            KeysClient.WriteAdvice(keys, parsed);
+            return ExitCode.Ok;
         });
         return command;
+
+        static async Task<RotationRequest> UnderWayAsync(KeysClient client)
+        {
+            var keys = await client.ReadAsync().ConfigureAwait(false);
+            return Array.Exists(keys.Rotations, row => row is { Kind: KeyState.Credentials, Stage: not Done })
+                ? new(KeyState.Credentials)
+                : throw new NodeRefusedException("no rotation is under way. To begin one, give either --config FILE or --from-environment");
+        }
     }
 
     private Command CreateAuthority()

@@ -16,13 +16,17 @@ namespace Cluster.Server.Api.Administration;
 
 /// <summary>/api/config: the cluster's settings and users.</summary>
 /// <param name="watch">Null for a port that has no node behind it.</param>
-internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SettingsWatch? watch)
+internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, SettingsWatch? watch, SettingTrials? trials)
 {
     public const string Path = ControlPaths.Config;
 
     private NodeValues Own => watch?.Own ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
 
-    public HttpRoute[] Routes() => [new(HttpRoute.Get, Path, Replying(GetAsync), Right.View)];
+    public HttpRoute[] Routes() =>
+    [
+        new(HttpRoute.Get, Path, Replying(GetAsync), Right.View),
+        new(HttpRoute.Post, ControlPaths.ConfigTrial, Replying(TryAsync), Right.Admin),
+    ];
 
     private static ConfigDocument.UserRow RowOf(UserRules user)
     {
@@ -49,6 +53,16 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
             Silent = SilentBesides(nodes) is [_, ..] silent ? silent : null,
             Warnings = request.Context.Request.Query["with"] is [_, ..] changes ? WarningsOf(changes!) : null,
         };
+    }
+
+    private async Task<SettingTrialDocument> TryAsync(ConsoleRequest request)
+    {
+        request.RequireAllRights();
+        var asked = await request.ReadAsync<SettingTrialRequest>("an id and values").ConfigureAwait(false);
+        if (!asked.Values.All(setting => SettingScopes.Stored.Contains(setting.Key) && setting.Value is not null))
+            throw Invalid("values: expected texts for settings that belong to the cluster");
+        if (trials is null) throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
+        return new(await trials.OwnRefusalAsync(asked, request.Aborted).ConfigureAwait(false));
     }
 
     /// <summary>Other keys are not checked here, because the check of some would tell a viewer which files exist.</summary>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Backend;
 using Cluster.Server.Control;
@@ -19,34 +18,18 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
 {
     public const string Path = ControlPaths.Rotations, DismissalPath = "/api/advice/dismissal";
 
-    private const int RequestBytesMax = 64 << 10;
-
     private NodeKeys Keys => keys ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
 
     public HttpRoute[] Routes() =>
     [
         new(HttpRoute.Get, Path, Replying(GetAsync), Right.Admin),
         new(HttpRoute.Post, Path, Replying(RotateAsync), Right.Admin),
+        new(HttpRoute.Post, ControlPaths.CredentialsTrial, Replying(TryCredentialsAsync), Right.Admin),
         new(HttpRoute.Post, DismissalPath, Replying(DismissAsync), Right.Admin),
     ];
 
     private static string OneOf(string[] known, string text) =>
         known.Contains(text) ? text : throw Invalid($"expected one of {string.Join(", ", known)}");
-
-    private static async Task<RotationRequest> ReadAsync(ConsoleRequest request)
-    {
-        var body = new byte[RequestBytesMax];
-        int length = await request.Context.Request.Body.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, request.Aborted)
-            .ConfigureAwait(false);
-        try
-        {
-            return ApiJson.Read<RotationRequest>(body[..length]);
-        }
-        catch (JsonException)
-        {
-            throw Invalid($"expected a JSON object with a kind, of at most {RequestBytesMax} bytes");
-        }
-    }
 
     private async Task<object> GetAsync(ConsoleRequest request)
     {
@@ -59,14 +42,27 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
     private async Task<KeysDocument> RotateAsync(ConsoleRequest request)
     {
         request.RequireAllRights();
-        var order = await ReadAsync(request).ConfigureAwait(false);
+        var order = await request.ReadAsync<RotationRequest>("a kind").ConfigureAwait(false);
         OneOf(KeyState.Kinds, order.Kind);
         if (order.Kind != KeyState.Authority && (order.Finish == true || order.Authority is not null))
             throw Invalid("finish and authority go only with the kind authority");
         if (order.Kind != KeyState.Credentials && ((order.AccessKey ?? order.SecretKey) is not null || order.FromEnvironment == true))
             throw Invalid("accessKey, secretKey and fromEnvironment go only with the kind credentials");
+        if (order.Kind == KeyState.Credentials)
+        {
+            var outcome = await Keys.Credentials.OrderAsync(order, request.Aborted).ConfigureAwait(false);
+            return await DescribeAsync().ConfigureAwait(false) with { Credentials = outcome };
+        }
+
         await Keys.Rotations.OrderAsync(order, request.Aborted).ConfigureAwait(false);
         return await DescribeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<CredentialsTrial> TryCredentialsAsync(ConsoleRequest request)
+    {
+        request.RequireAllRights();
+        var asked = await request.ReadAsync<CredentialsTrialRequest>("a url and keys").ConfigureAwait(false);
+        return await Keys.Credentials.File.TryAsync(asked, request.Aborted).ConfigureAwait(false);
     }
 
     private async Task<KeysDocument> DismissAsync(ConsoleRequest request)

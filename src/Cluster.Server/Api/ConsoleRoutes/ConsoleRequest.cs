@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Http;
@@ -14,6 +15,8 @@ internal sealed class ConsoleRequest(HttpContext context)
 {
     /// <summary>Longer names are not listed, because their escaped form may not fit in a URL.</summary>
     public const int KeyBytesMax = 1024;
+
+    private const int BodyBytesMax = 64 << 10;
 
     public HttpContext Context => context;
 
@@ -57,6 +60,22 @@ internal sealed class ConsoleRequest(HttpContext context)
     public string Text(string name) => context.Query(name) ?? throw Invalid($"the parameter {name} is missing");
 
     public long Number(string name) => context.TryNumber(name, out long value) ? value : throw Invalid($"{name}: expected a whole number");
+
+    /// <param name="fields">What the body must have, for the message.</param>
+    public async Task<T> ReadAsync<T>(string fields)
+    {
+        var body = new byte[BodyBytesMax];
+        int length = await context.Request.Body.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, Aborted)
+            .ConfigureAwait(false);
+        try
+        {
+            return ApiJson.Read<T>(body[..length]);
+        }
+        catch (JsonException)
+        {
+            throw Invalid($"expected a JSON object with {fields}, of at most {BodyBytesMax} bytes");
+        }
+    }
 
     public void RequireAllRights()
     {

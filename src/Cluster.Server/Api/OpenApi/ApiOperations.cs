@@ -64,6 +64,10 @@ internal static class ApiOperations
         "GET /api/config" => new(
             "getConfig", "The settings that belong to the cluster, and its users", Of<ConfigDocument>(),
             Text("with", "KEY=VALUE, also repeated: warn as if that were set.")),
+        "POST /api/config/trial" => new("trySettings", "Try settings on this node, as the asked node does", Of<SettingTrialDocument>())
+        {
+            Request = Of<SettingTrialRequest>(),
+        },
         "GET /api/restart" => new("getRestart", "Whether a node may restart, or is back", Of<RestartDocument>(), OneNode),
         "POST /api/restart" => new(
             "restartNode", "Restart a node if it gets its permit now", Of<RestartDocument>(), OneNode,
@@ -74,6 +78,10 @@ internal static class ApiOperations
         "POST /api/join" => new("join", "Trade a token for all that a node needs", Of<JoinDocument>()) { Request = Of<JoinRequest>() },
         "GET /api/rotations" => new("getRotations", "The rotations of keys, and what they wait for", Of<KeysDocument>()),
         "POST /api/rotations" => new("rotate", "Begin or finish a rotation", Of<KeysDocument>()) { Request = Of<RotationRequest>() },
+        "POST /api/rotations/trial" => new("tryCredentials", "Try credentials of the archive on this node", Of<CredentialsTrial>())
+        {
+            Request = Of<CredentialsTrialRequest>(),
+        },
         "POST /api/advice/dismissal" => new(
             "dismiss", "End advice about keys", Of<KeysDocument>(), Text("topics", "As the advice names them, with commas.").Required()),
         "GET /replication" => new("getReplicationAlias", "The same as /api/replication", Of<ReplicationDocument>()),

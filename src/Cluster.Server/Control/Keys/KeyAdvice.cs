@@ -39,7 +39,8 @@ internal static class KeyAdvice
 
     private static Advice OnExposed(string[] kinds) => new(
         $"the folder of a forgotten node may still have {string.Join(" and ", kinds.Select(NameOf))}", "",
-        $"Run {string.Join(" and ", kinds.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
+        $"Run {string.Join(" and ", kinds.Select(CommandOf))}, where your folder keep is. "
+        + (kinds.Contains(KeyState.Credentials) ? "FILE must have new credentials, which you create at the store. " : "")
         + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', kinds)}` ends this advice.");
 
     private static Advice OnArchiveKeyAt(string place) => new(
@@ -50,6 +51,8 @@ internal static class KeyAdvice
     private static Advice OnLeftArchiveKey() => new(
         "check that you have the archive's private key, because a node that has left may have had the only copy", "",
         $"If you do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.");
+
+    private static string CommandOf(string kind) => $"`cluster rotate {kind}{(kind == KeyState.Credentials ? " --config FILE" : "")}`";
 
     private static string NameOf(string kind) => kind switch
     {

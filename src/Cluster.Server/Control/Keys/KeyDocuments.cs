@@ -6,15 +6,17 @@ namespace Cluster.Server.Control.Keys;
 /// <param name="Finish">The clients have both authorities, so the old one may end.</param>
 /// <param name="Authority">Certificates and key in PEM format. Without it the cluster makes one.</param>
 /// <param name="FromEnvironment">No keys: each node finds its credentials as the cloud's own tools do.</param>
+/// <param name="AllowFewerRights">Takes credentials also if the store denies them something that it allows the present ones.</param>
 internal sealed record RotationRequest(
     string Kind, bool? Finish = null, string? Authority = null, string? AccessKey = null, string? SecretKey = null,
-    bool? FromEnvironment = null)
+    bool? FromEnvironment = null, bool? AllowFewerRights = null)
 {
     public override string ToString() => Kind;
 }
 
 /// <summary>The last rotation of each kind, and what the operator has yet to do. It holds no key.</summary>
-internal sealed record KeysDocument(KeysDocument.RotationRow[] Rotations, string[] Advice)
+/// <param name="Credentials">Only in the reply to an order for that kind.</param>
+internal sealed record KeysDocument(KeysDocument.RotationRow[] Rotations, string[] Advice, CredentialsOutcome? Credentials = null)
 {
     /// <param name="Stage">accept, pause, use, end or done.</param>
     /// <param name="WaitsFor">Each node that has not taken that stage, with the cause.</param>

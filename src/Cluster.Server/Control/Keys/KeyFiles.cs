@@ -43,6 +43,9 @@ internal abstract class KeyFiles
     /// <summary>Makes the stage durable, and then puts it into force. It can be repeated, and finishes what a crash has cut.</summary>
     public abstract void Take(RotationStage stage, NewKey key);
 
+    /// <summary>Uses the key that was just taken. Returns why that fails, or null. The stage counts as taken only after that.</summary>
+    public virtual Task<string?> ConfirmAsync() => Task.FromResult<string?>(null);
+
     /// <summary>A file elsewhere may be read-only, or shared with other nodes.</summary>
     protected static bool IsWithin(string dataFolder, string file) =>
         file.StartsWith(Path.TrimEndingDirectorySeparator(dataFolder) + Path.DirectorySeparatorChar, StringComparison.Ordinal);

@@ -79,7 +79,7 @@ internal sealed class KeyFollower(
             files[kind].Take(StageOf(rotation), key);
             _offered.TryRemove(KeyValuePair.Create(kind, key));
             _crashPoints.Reached($"rotation.{StageOf(rotation)}".ToLowerInvariant());
-            return null;
+            return rotation.Stage == RotationStage.Done ? null : await files[kind].ConfirmAsync().ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or StorageException)
         {

@@ -25,6 +25,7 @@ internal sealed class NodeKeys : IAsyncDisposable
         Stored = stored;
         Follower = new KeyFollower(self, peers, stored, files, log);
         Rotations = new Rotations(self, peers, stored, Follower);
+        Credentials = new CredentialsRotation(self, peers, stored, Rotations, (CredentialsFile)files[KeyState.Credentials]);
     }
 
     public StoredKeys Stored { get; }
@@ -32,6 +33,8 @@ internal sealed class NodeKeys : IAsyncDisposable
     public KeyFollower Follower { get; }
 
     public Rotations Rotations { get; }
+
+    public CredentialsRotation Credentials { get; }
 
     public IEnumerable<Advice> Advice() =>
         Stored.Current is { } view ? KeyAdvice.Of(view.State, kind => Follower.Files[kind].AreInFolder) : [];

@@ -72,7 +72,7 @@ internal sealed class SettingFindings(NodeValues own)
         }
 
         string remedy = "That is expected only during a rotation.";
-        if (SettingScopes.ArchiveCredentials.Contains(key)) remedy += " `cluster rotate credentials` gives all nodes the same.";
+        if (SettingScopes.ArchiveCredentials.Contains(key)) remedy += " `cluster rotate credentials --config FILE` makes them equal.";
         return new($"{key} differs between {string.Join(" and ", byValue.Select(Names))}", "", remedy);
     }
 

@@ -20,6 +20,9 @@ internal sealed class RespConfig
     /// <summary>What CONFIG SET gave the settings without an effect, by name.</summary>
     public ConcurrentDictionary<string, string> Ignored { get; } = new();
 
+    /// <summary>Null for a port that has no node behind it.</summary>
+    public SettingTrials? Trials { get; set; }
+
     /// <summary>Has the cluster store a change of its users or settings.</summary>
     public SharedCommit Share { get; set; } = static _ => Task.FromResult<(string?, int)>(("ERR this port belongs to no cluster", 0));
 

@@ -60,7 +60,7 @@ internal static class StoredSettingCommands
             : $"unknown key; did you mean {EditDistance.Nearest(key, SettingScopes.Stored)}?";
     }
 
-    private static Task<(string? Error, int Deleted)> CommitAsync(
+    private static async Task<(string? Error, int Deleted)> CommitAsync(
         RespServices services, NodeSettings settings, Dictionary<string, string> typed)
     {
         var stored = settings.Stored;
@@ -75,10 +75,13 @@ internal static class StoredSettingCommands
         }
         catch (SettingsException e)
         {
-            return Task.FromResult<(string?, int)>(($"ERR CONFIG SET failed - {e.Message}", 0));
+            return ($"ERR CONFIG SET failed - {e.Message}", 0);
         }
 
         var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
-        return services.Config.Share(new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) });
+        if (services.Config.Trials is { } trials && await trials.RefusalAsync(values).ConfigureAwait(false) is { } refusal)
+            return ($"ERR CONFIG SET failed - nothing was changed: {refusal.ReplaceLineEndings(" ")}", 0);
+        var change = new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) };
+        return await services.Config.Share(change).ConfigureAwait(false);
     }
 }

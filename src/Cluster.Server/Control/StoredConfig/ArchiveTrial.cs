@@ -1,0 +1,48 @@
+using Cluster.Archive.Upload;
+using Cluster.Server.Resources;
+using Cluster.Server.Settings;
+using Cluster.Storage;
+
+namespace Cluster.Server.Control.StoredConfig;
+
+/// <summary>A new archive must work on every node, be the same store for all, and have no other cluster's objects.</summary>
+/// <param name="cluster">Returns the cluster's id.</param>
+internal sealed class ArchiveTrial(NodeSettings settings, Func<Guid?> cluster) : ISettingTrial
+{
+    public bool Concerns(string key) => key == Protection.ArchiveKey;
+
+    public async Task<string?> RefusalAsync(SettingChange change, CancellationToken cancellation)
+    {
+        if (settings.ArchiveOf(change.Next) is not { } archive) return null;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(SettingTrials.Limit);
+        try
+        {
+            var trial = await archive.TryAsync(limit.Token).ConfigureAwait(false);
+            change.Held.Add(trial);
+            if (change.IsAskedNode) return await BeginAsync(trial, archive, change, cancellation).ConfigureAwait(false);
+            return await trial.HasMarkAsync(change.Id, limit.Token).ConfigureAwait(false)
+                ? null
+                : $"{archive.Address.Text} is not the store that the asked node has there. Mount the same folder on all nodes";
+        }
+        catch (StorageException e)
+        {
+            return $"it cannot archive to {archive.Address.Text}: {e.Message}";
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return $"it cannot archive to {archive.Address.Text}: no answer within {SettingTrials.Limit.TotalSeconds} s";
+        }
+    }
+
+    /// <summary>The listing of a large archive may take longer than the limit of a trial.</summary>
+    private async Task<string?> BeginAsync(StoreTrial trial, ArchiveTarget archive, SettingChange change, CancellationToken cancellation)
+    {
+        if (await archive.StrangersInAsync(trial.Store, cluster(), cancellation).ConfigureAwait(false) is [var first, ..] others)
+            return $"{archive.Address.Text} has the archive of cluster {first}. Give this one another URL. If that one is gone for good, "
+                + $"run `cluster config set archive.url {ShellWord.Of(change.Next.ValueOf(Protection.ArchiveKey))} "
+                + $"archive.replaces {ShellWord.Of(archive.Replacing(others))} --restart`, and retention will delete its archive in time";
+        await trial.LeaveMarkAsync(change.Id, cancellation).ConfigureAwait(false);
+        return null;
+    }
+}

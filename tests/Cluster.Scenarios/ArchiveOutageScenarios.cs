@@ -23,12 +23,11 @@ public sealed class ArchiveOutageScenarios(ITestOutputHelper output) : IDisposab
         using var proxy = new S3Proxy(server.Endpoint);
         string url = Url(server.Endpoint);
         var written = new Dictionary<string, string>();
-        await LiveAsync(S3Server.Key, static _ => Task.CompletedTask);
+        await LiveAsync(S3Server.Key, node => node.ConfigureAsync("cluster.archive.url", Url(proxy.Endpoint)));
         await LiveAsync("stranger", async node =>
         {
             await WriteAsync(node, written, 50);
             await ArchiveCommand.StatusTellsAsync(node, "InvalidAccessKeyId");
-            await node.ConfigureAsync("cluster.archive.url", Url(proxy.Endpoint));
         });
 
         await LiveAsync(S3Server.Key, async node =>

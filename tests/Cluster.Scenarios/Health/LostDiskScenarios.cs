@@ -122,8 +122,8 @@ public sealed class LostDiskScenarios
         string replaced = Directory.GetDirectories(archive).Single(path => Guid.TryParse(Path.GetFileName(path), out _));
         await next.RunAsync($"archive restore --from {archive} --latest --to DIR");
         await next.StartAsync();
-        await next.ConfigureAsync("cluster.archive.url", archive);
         await next.ConfigureAsync("cluster.archive.replaces", $"[\"{Path.GetFileName(replaced)}\"]");
+        await next.ConfigureAsync("cluster.archive.url", archive);
         await next.StopAsync();
         await next.StartAsync();
         await next.SendAsync("SET", "new", "1");

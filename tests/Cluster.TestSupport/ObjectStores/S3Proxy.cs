@@ -29,6 +29,9 @@ internal enum S3Fault
 
     /// <summary>Reports a full store, as MinIO does.</summary>
     Full,
+
+    /// <summary>Answers as a policy does that forbids the request.</summary>
+    Denied,
 }
 
 /// <summary>A proxy for a real server that injects faults. Bodies pass unchanged.</summary>
@@ -126,6 +129,7 @@ internal sealed class S3Proxy : IDisposable
     {
         S3Fault.Error => (500, "InternalError"),
         S3Fault.WrongClock => (403, "RequestTimeTooSkewed"),
+        S3Fault.Denied => (403, "AccessDenied"),
         S3Fault.Full => (507, "XMinioStorageFull"),
         _ => null,
     };

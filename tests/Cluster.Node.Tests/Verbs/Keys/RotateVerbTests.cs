@@ -154,6 +154,32 @@ public sealed class RotateVerbTests : IDisposable
         Assert.EndsWith("the-operator-made", Read(_second, "secret"));
     }
 
+    [Fact]
+    public async Task Credentials_that_a_forgotten_node_has_never_end_the_reminder_and_the_advice_works_as_printed()
+    {
+        foreach (string key in (string[])["one", "two", "three"])
+            File.WriteAllText(In(key), $"cluster.archive {{ access-key = shop, secret-key = {key} }}");
+        await FoundAsync("-D", "cluster.replicas=1", "--config", In("one"));
+        await JoinAsync();
+        await _first.VerbAsync("drain", "second", "--lose-copies");
+        await _second.StopAsync();
+        Assert.Equal(1, (await _first.TryVerbAsync("rotate", "credentials", "--config", In("two"), "--timeout", "1s")).Code);
+        await AdviceAsync(advice => advice.Contains("`cluster rotate credentials` says what it waits for"));
+        Assert.Equal(1, (await _first.TryVerbAsync("rotate", "credentials", "--timeout", "1s")).Code);
+        Assert.Contains("second: it does not answer", _first.VerbErrors);
+        await Poll.UntilAsync("second is forgotten", async () =>
+            await _first.TryVerbAsync("forget", "second") is (not 0, var why) ? why : null);
+        await AdviceAsync(advice => advice.Contains("`cluster rotate credentials --config FILE`"));
+
+        await _first.VerbRefusesAsync("these very credentials", "rotate", "credentials", "--config", In("one"));
+        await _first.VerbRefusesAsync("these very credentials", "rotate", "credentials", "--config", In("two"));
+        string done = await _first.VerbAsync("rotate", "credentials", "--config", In("three"));
+
+        Assert.Contains("Now revoke the old ones", done);
+        Assert.DoesNotContain("the archive's credentials", done);
+        Assert.DoesNotContain("Now revoke", await _first.VerbAsync("rotate", "credentials", "--config", In("three")));
+    }
+
     [Fact, Trait("Needs", "minio")]
     public async Task New_credentials_reach_the_running_archiver_and_a_later_node_and_hold_until_the_environments_take_over()
     {
@@ -167,7 +193,14 @@ public sealed class RotateVerbTests : IDisposable
         await FoundAsync("--archive", url, "--config", In("old"));
 
         await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--config", In("wrong"));
-        await _first.VerbAsync("rotate", "credentials", "--config", In("new"));
+        await _first.VerbRefusesAsync("use these credentials already", "rotate", "credentials", "--config", In("old"));
+        await _first.LogsAsync("archiving to");
+        store.Fault = static (method, _) => method == "DELETE" ? S3Fault.Denied : S3Fault.None;
+        await _first.VerbRefusesAsync("it denies deletes", "rotate", "credentials", "--config", In("new"));
+        Assert.Contains("denies deletes", await _first.VerbAsync("rotate", "credentials", "--config", In("new"), "--allow-fewer-rights"));
+        await _first.LogsAsync("lacks a protection: it denies deletes");
+        store.Fault = static (_, _) => S3Fault.None;
+        Assert.Contains("did so before this command", await _first.VerbAsync("rotate", "credentials", "--config", In("new")));
         store.AccessKeys = ["new"];
         await UploadsAsync();
         await _first.StopAsync();
@@ -182,6 +215,7 @@ public sealed class RotateVerbTests : IDisposable
         await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--from-environment");
         store.AccessKeys = ["new", "role"];
         await _first.VerbAsync("rotate", "credentials", "--from-environment");
+        Assert.Contains("did so before this command", await _first.VerbAsync("rotate", "credentials", "--from-environment"));
         store.AccessKeys = ["role"];
         await UploadsAsync();
         await _first.StopAsync();

@@ -2,6 +2,7 @@ using System.Data.Common;
 using Cluster.Buckets;
 using Cluster.Feed;
 using Cluster.Sqlite.Client;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using StackExchange.Redis;
@@ -36,17 +37,8 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         Settings = new(connectionString);
         _log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
         _files = Settings.DataSource is { } source ? new(source, Settings.Timeout) : null;
-        _http = new()
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectTimeout = AttemptTimeout / 3,
-            // Shorter than a node's, which would otherwise close a connection under a request.
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-            SslOptions = Settings.Trust.OptionsFor(host: null),
-        };
+        bool usesTls = Array.Exists(Settings.Hosts, host => host.Http.Scheme == Uri.UriSchemeHttps);
+        _http = NodeHandlers.Shared(usesTls ? Settings.Trust : null, AttemptTimeout / 3);
     }
 
     internal ClientSettings Settings { get; }
@@ -118,7 +110,6 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         _stopLogging?.Invoke();
         foreach (var part in _parts.Values) part.Dispose();
         _files?.Dispose();
-        _http.Dispose();
     }
 
     /// <summary>Closing files may wait for the disk.</summary>

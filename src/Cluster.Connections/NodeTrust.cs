@@ -48,6 +48,9 @@ internal sealed class NodeTrust
     /// <summary>Ends the message about a certificate for another name.</summary>
     public string NameAdvice { get; init; } = "";
 
+    /// <summary>Equal for two that accept the same certificates, and refuse others in the same words.</summary>
+    public object Key => (_file, _text, Alias, NeedsAlias, AuthorityAdvice, NameAdvice);
+
     public SslClientAuthenticationOptions OptionsFor(string? host) => new()
     {
         TargetHost = host,

@@ -12,6 +12,10 @@ internal static class Refusals
     public static bool IsOfCertificate(Exception error) =>
         error.GetBaseException() is AuthenticationException { HResult: UntrustedResult };
 
+    /// <summary>The node has no room for the request or its connection, and has not run it.</summary>
+    public static bool IsOfRoom(HttpResponseMessage reply) =>
+        (int)reply.StatusCode == 429 && reply.Headers.Contains(HttpErrorCode.Header);
+
     /// <summary>A node words its advice for curl and the command line.</summary>
     public static string ForDevelopers(HttpResponseMessage reply, string text) => (int)reply.StatusCode switch
     {

@@ -13,6 +13,7 @@ internal sealed class LaneConnection
 
     private volatile TaskCompletionSource _lent = new();
     private long _warmUntil;
+    private Uri? _warmNode;
 
     public LaneConnection(Func<SocketsHttpHandler> createHandler)
     {
@@ -28,13 +29,19 @@ internal sealed class LaneConnection
 
     public void Lend(WriterShortcut.Route? shortcut)
     {
-        // The commit takes no shortcut, so its connection must be open already.
-        Shortcut = Environment.TickCount64 < _warmUntil ? shortcut : null;
+        Shortcut = shortcut;
         _lent.SetResult();
     }
 
     /// <summary>Call after a reply that took no shortcut.</summary>
-    public void MarkWarm() => _warmUntil = Environment.TickCount64 + WarmMillis;
+    public void MarkWarm(Uri node)
+    {
+        _warmNode = node;
+        _warmUntil = Environment.TickCount64 + WarmMillis;
+    }
+
+    /// <summary>Whether it has an open connection to that node.</summary>
+    public bool IsWarm(Uri node) => node == _warmNode && Environment.TickCount64 < _warmUntil;
 
     /// <summary>A read ahead then waits without a thread, until the next transaction.</summary>
     public void Rest() => _lent = new();

@@ -10,9 +10,15 @@ namespace Cluster.Sqlite.Client;
 /// <param name="Path">Below the database's route.</param>
 /// <param name="MayCommit">Whether the outcome is unknown if the reply is lost.</param>
 internal sealed record Request<T>(
-    HttpMethod Method, string Path, Func<RowBuffer, T> Read, ReadOnlyMemory<byte> Body = default, bool MayCommit = false);
+    HttpMethod Method, string Path, Func<RowBuffer, T> Read, ReadOnlyMemory<byte> Body = default, bool MayCommit = false)
+{
+    public (string Name, string Value)[] Headers { get; init; } = [];
 
-/// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and never sends a request twice.</summary>
+    /// <summary>Called when it has a connection, and is being written.</summary>
+    public Action? OnSending { get; init; }
+}
+
+/// <summary>HTTP to the nodes of a connection string. It stays with a node until that fails, and no request runs twice.</summary>
 internal sealed class NodeClient(ConnectionSettings settings)
 {
     private const int MemoryBytesMax = 32 << 20;
@@ -20,39 +26,29 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(8);
 
-    private readonly NodeTrust _trust = TrustOf(settings);
     private readonly NodeRing _nodes = new(settings.Nodes);
-
-    private HttpClient Shared =>
-        field ?? LazyInitializer.EnsureInitialized(ref field, () => new(NewHandler()) { Timeout = Timeout.InfiniteTimeSpan });
 
     public NodeRing Ring => _nodes;
 
-    public SocketsHttpHandler NewHandler() => new()
-    {
-        UseProxy = false,
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        ConnectTimeout = TimeSpan.FromSeconds(5),
-        // Shorter than a node's, which would otherwise close a connection under a request.
-        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
-        PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-        SslOptions = _trust.OptionsFor(host: null),
-    };
+    public SharedConnections Shared { get; } = SharedConnections.Of(settings);
 
     /// <param name="only">The node to ask. Null for the first that can be reached.</param>
     public async Task<T> SendAsync<T>(Request<T> request, Call call, CancellationToken abort, Uri? only = null)
     {
         var unreached = new List<(Uri Node, Exception Cause)>();
-        var http = call.Lane?.Http ?? Shared;
+        var http = call.Lane?.Http ?? Shared.Http;
         var failover = _nodes.TryEachOnce(only);
+        int refusalsOfRoom = 0;
+        bool keepsNode;
         do
         {
+            keepsNode = false;
             var node = failover.Node;
             var url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}{request.Path}");
-            var body = new Body(request.Body) { Headers = { ContentType = new("application/json") } };
+            var body = new Body(request.Body, request.OnSending) { Headers = { ContentType = new("application/json") } };
             using var message = new HttpRequestMessage(request.Method, url) { Content = body };
             message.Headers.Authorization = settings.Credentials;
+            foreach (var (name, value) in request.Headers) message.Headers.Add(name, value);
             message.Headers.Accept.ParseAdd("application/octet-stream, application/json");
             // A node refuses a body that is too large by closing the connection, which would hide its reply.
             message.Headers.ExpectContinue = request.Body.Length > 1 << 20;
@@ -66,6 +62,16 @@ internal sealed class NodeClient(ConnectionSettings settings)
                 using var response = call.IsAsync
                     ? await http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false)
                     : http.Send(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+                if (Refusals.IsOfRoom(response))
+                {
+                    // The first may come from an idle connection that the node was closing.
+                    keepsNode = ++refusalsOfRoom == 1;
+                    if (keepsNode) continue;
+                    failover.LeaveNode();
+                    unreached.Add((node, new IOException("it has reached cluster.http.max-connections")));
+                    continue;
+                }
+
                 if (response.StatusCode >= HttpStatusCode.InternalServerError) failover.LeaveNode();
                 else _nodes.Served(node);
                 var reply = await DownloadAsync(response, call, limit).ConfigureAwait(false);
@@ -90,7 +96,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
                 unreached.Add((node, cause));
             }
         }
-        while (failover.TryAgainAtOnce());
+        while (keepsNode || failover.TryAgainAtOnce());
 
         string causes = string.Join("; ", unreached.Select(pair => $"{pair.Node.Authority}: {pair.Cause.GetBaseException().Message}"));
 
@@ -126,18 +132,6 @@ internal sealed class NodeClient(ConnectionSettings settings)
         }
     }
 
-    private static NodeTrust TrustOf(ConnectionSettings settings)
-    {
-        var trust = new NodeTrust(settings.RootCertificate)
-        {
-            Alias = settings.CertificateName ?? NodeTrust.ClusterName,
-            NeedsAlias = settings.CertificateName is not null,
-            AuthorityAdvice = "; see Root Certificate, or Authority for a ClusterClient",
-            NameAdvice = "; see Certificate Name, or Hosts for a ClusterClient",
-        };
-        return trust.IsEmpty ? throw new ArgumentException($"Root Certificate: {settings.RootCertificate} has none in PEM form.") : trust;
-    }
-
     /// <summary>Tells a slow statement from a node that is paused, has lost power or is cut off, which closes no connection.</summary>
     private async Task WatchAsync(Uri node, PeriodicTimer watch, CancellationTokenSource silence)
     {
@@ -156,11 +150,11 @@ internal sealed class NodeClient(ConnectionSettings settings)
     private async Task<bool> IsLeftBehindAsync(Uri node, CancellationToken limit)
     {
         const string Probe = "health/serving";
-        using var reply = await Shared.GetAsync(new Uri(node, Probe), limit).ConfigureAwait(false);
+        using var reply = await Shared.Http.GetAsync(new Uri(node, Probe), limit).ConfigureAwait(false);
         if (!reply.Headers.Contains("Cluster-Stuck")) return false;
         using var brief = new CancellationTokenSource(WatchInterval);
         var probes = settings.Nodes.Where(other => other != node).Select(other => new Uri(other, Probe));
-        Task[] others = [.. probes.Select(probe => Shared.GetByteArrayAsync(probe, brief.Token))];
+        Task[] others = [.. probes.Select(probe => Shared.Http.GetByteArrayAsync(probe, brief.Token))];
         await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Array.Exists(others, other => other.IsCompletedSuccessfully);
     }
@@ -193,7 +187,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
     }
 
     /// <summary>Goes out once at most, even if the HTTP client repeats its request. A node runs no SQL without it.</summary>
-    private sealed class Body(ReadOnlyMemory<byte> bytes) : HttpContent
+    private sealed class Body(ReadOnlyMemory<byte> bytes, Action? onSending) : HttpContent
     {
         private bool _isTaken;
 
@@ -210,6 +204,11 @@ internal sealed class NodeClient(ConnectionSettings settings)
             return true;
         }
 
-        private ReadOnlyMemory<byte> Take() => TryWithdraw() ? bytes : throw new IOException("the connection broke");
+        private ReadOnlyMemory<byte> Take()
+        {
+            if (!TryWithdraw()) throw new IOException("the connection broke");
+            onSending?.Invoke();
+            return bytes;
+        }
     }
 }

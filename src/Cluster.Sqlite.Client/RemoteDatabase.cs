@@ -28,8 +28,7 @@ internal sealed class RemoteDatabase
         _replicaPool = new(settings.Pooling);
         _probe = new(ConfirmAsync, settings.TimeoutSeconds);
         _shortcut = new(_nodes, settings.Nodes);
-        Lanes = new(_nodes.NewHandler, _shortcut);
-        Presence = new(this, _nodes);
+        Lanes = new(_nodes, _shortcut);
     }
 
     public ConnectionSettings Settings { get; }
@@ -38,7 +37,8 @@ internal sealed class RemoteDatabase
 
     public WriteLanes Lanes { get; }
 
-    public Presence Presence { get; }
+    /// <inheritdoc cref="Presence.Use"/>
+    public Guid UsePresence() => _nodes.Shared.Presence.Use(_nodes);
 
     public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
 
@@ -60,12 +60,13 @@ internal sealed class RemoteDatabase
     {
         try
         {
+            if (begins) await _nodes.Shared.Presence.AwaitStartAsync(call).ConfigureAwait(false);
             var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
             var reply = mayCommit ? null : await _shortcut.TrySendAsync(request, begins, call, abort).ConfigureAwait(false);
             if (reply is null)
             {
                 reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
-                call.Lane?.MarkWarm();
+                call.Lane?.MarkWarm(Nodes.Current);
             }
 
             if (reply.Position is { } position) _floor.Raise(position);

@@ -14,9 +14,7 @@ internal sealed class ReplicaCheck
     private readonly Uri _url;
     private readonly AuthenticationHeaderValue? _credentials;
     private readonly SharedProbe<string?> _probe;
-
-    /// <summary>Each has its own connections. After one asynchronous call, the blocking calls of a socket need another thread.</summary>
-    private readonly HttpClient _blocking, _asynchronous;
+    private readonly SharedConnections _connections;
     private long _pausedUntil;
 
     public ReplicaCheck(NodeClient client, Uri node, ConnectionSettings settings)
@@ -24,8 +22,7 @@ internal sealed class ReplicaCheck
         _url = new Uri(node, $"api/sqlite/{Uri.EscapeDataString(settings.Database)}/replica?state=true");
         _credentials = settings.Credentials;
         _probe = new(ExchangeAsync, settings.TimeoutSeconds);
-        _blocking = NewHttp(client);
-        _asynchronous = NewHttp(client);
+        _connections = client.Shared;
     }
 
     /// <summary>
@@ -35,9 +32,8 @@ internal sealed class ReplicaCheck
     public Task<string?> AskAsync(Call call) =>
         Environment.TickCount64 < Volatile.Read(ref _pausedUntil) ? Task.FromResult<string?>(null) : _probe.AskAsync(call);
 
-    private static HttpClient NewHttp(NodeClient client)
+    public static HttpClient NewHttp(SocketsHttpHandler handler)
     {
-        var handler = client.NewHandler();
         // The check is a part of its query, and gets no span of its own.
         handler.ActivityHeadersPropagator = null;
         return new(handler) { Timeout = ReplyTimeout, MaxResponseContentBufferSize = ReplyBytesMax };
@@ -50,8 +46,8 @@ internal sealed class ReplicaCheck
         try
         {
             using var response = call.IsAsync
-                ? await _asynchronous.SendAsync(request, call.Cancellation).ConfigureAwait(false)
-                : _blocking.Send(request, call.Cancellation);
+                ? await _connections.AsynchronousChecks.SendAsync(request, call.Cancellation).ConfigureAwait(false)
+                : _connections.BlockingChecks.Send(request, call.Cancellation);
             // Both calls have read the whole body, so this does not wait.
             string line = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync().ConfigureAwait(false);
             string answer = line.TrimEnd('\n');

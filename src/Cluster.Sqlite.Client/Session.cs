@@ -340,7 +340,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         bool hasTransaction = _state.HasTransactionDuring(statements);
         using var interruption = hasTransaction || fields.Holds ? new Interruption(database, call.Cancellation) : null;
         bool closes = onlyReads && _baton is null && !fields.Holds;
-        fields = fields with { Id = interruption?.Id, Client = hasTransaction ? database.Presence.Use() : null };
+        fields = fields with { Id = interruption?.Id, Client = hasTransaction ? database.UsePresence() : null };
         var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, fields);
         _sentAt = Environment.TickCount64;
         try

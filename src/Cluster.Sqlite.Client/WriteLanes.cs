@@ -4,15 +4,15 @@ namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// HTTP connections, each lent to one transaction from its request for the write lock to its end. A shared one could go to a request that
-/// waits for the lock, and opening another needs the runtime's pool. Any thread.
+/// waits for the lock, and opening another needs the runtime's pool. Each database has its own queue, and all share the idle ones.
+/// Any thread.
 /// </summary>
-internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler, WriterShortcut shortcut)
+internal sealed class WriteLanes(NodeClient nodes, WriterShortcut shortcut)
 {
     /// <summary>One has the lock. The others wait for it on the writer, or share a sync.</summary>
     private const int QueuedMax = 8;
 
     private readonly Gate _queue = new(QueuedMax);
-    private readonly ConcurrentStack<LaneConnection> _idle = new();
 
     /// <summary>
     /// For BEGIN IMMEDIATE. It waits without a thread or a place on the writer. Null when the call's time is over: its request then learns
@@ -26,9 +26,12 @@ internal sealed class WriteLanes(Func<SocketsHttpHandler> createHandler, WriterS
 
     private Lane Take(Gate? queue)
     {
-        var connection = _idle.TryPop(out var idle) ? idle : new(createHandler);
-        connection.Lend(queue is null ? null : shortcut.Current);
-        return new(_idle, connection, queue);
+        var idle = nodes.Shared.IdleLanes;
+        var connection = idle.TryPop(out var rested) ? rested : new(nodes.Shared.NewHandler);
+
+        // The commit takes no shortcut, so its connection must be open already.
+        connection.Lend(queue is not null && connection.IsWarm(nodes.Ring.Current) ? shortcut.Current : null);
+        return new(idle, connection, queue);
     }
 
     internal sealed class Lane(ConcurrentStack<LaneConnection> idle, LaneConnection connection, Gate? queue) : IDisposable

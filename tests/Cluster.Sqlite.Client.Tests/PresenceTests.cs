@@ -6,7 +6,7 @@ namespace Cluster.Sqlite.Client.Tests;
 [Collection(nameof(TestNode))]
 public sealed class PresenceTests : IDisposable
 {
-    private const int Transactions = 8, PresencesMax = 32;
+    private const int Transactions = 8, Tenants = 36;
     private const string Insert = "INSERT INTO t VALUES(1)", InsertAndCount = $"{Insert}; SELECT count(*) FROM t";
 
     private readonly Relay _relay;
@@ -72,19 +72,25 @@ public sealed class PresenceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_process_with_many_connection_strings_keeps_only_so_many_requests_open()
+    [Trait("Tier", "2")]
+    public async Task One_presence_shows_the_death_of_a_process_to_all_its_databases()
     {
         using var child = Start(nameof(ServeTenants));
         try
         {
             Assert.Equal("served", await child.StandardOutput.ReadLineAsync());
-            await TestNode.UntilAsync(() => _relay.Presences >= PresencesMax);
-            Assert.Equal(PresencesMax, _relay.Presences);
+            Assert.Equal(1, _relay.Presences);
         }
         finally
         {
             child.Kill();
         }
+
+        await Task.WhenAll(Enumerable.Range(0, Tenants).Select(async tenant =>
+        {
+            await using var db = TestNode.Open($"{_survivor.ConnectionString};Database=presence{tenant}");
+            Assert.Equal(1, await db.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
+        }));
     }
 
     public void Dispose()
@@ -108,11 +114,12 @@ public sealed class PresenceTests : IDisposable
         }
     }
 
-    /// <summary>In a process of its own. The transactions stay open, so that no presence ends.</summary>
+    /// <summary>In a process of its own. Each transaction keeps the lock of its database.</summary>
     internal static void ServeTenants(string database)
     {
-        var tenants = Enumerable.Range(30, PresencesMax + 8).Select(i => TestNode.Open($"{database};Default Timeout={i}")).ToList();
-        tenants.ForEach(db => db.Execute("BEGIN DEFERRED"));
+        var tenants = Enumerable.Range(0, Tenants).Select(tenant => TestNode.Open($"{database};Database=presence{tenant}")).ToList();
+        tenants.ForEach(db => db.Execute("CREATE TABLE t(v)"));
+        tenants.ForEach(db => db.Execute($"BEGIN IMMEDIATE; {Insert}"));
         Console.WriteLine("served");
         Console.ReadLine();
         GC.KeepAlive(tenants);

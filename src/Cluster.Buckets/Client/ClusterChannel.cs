@@ -42,11 +42,8 @@ internal sealed class ClusterChannel : IBucketChannel
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.AttemptTimeout, TimeSpan.FromHours(5));
         (_nodes, _options) = (nodes, options);
         _name = nodes.Current.Segments[^1].TrimEnd('/');
-        var handler = options.Handler ?? new SocketsHttpHandler
-        {
-            UseProxy = false, UseCookies = false, AllowAutoRedirect = false, ConnectTimeout = options.AttemptTimeout / 3,
-        };
-        _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = Timeout.InfiniteTimeSpan };
+        var handler = options.Handler ?? NodeHandlers.Shared(trust: null, options.AttemptTimeout / 3);
+        _http = new HttpClient(handler, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
         if (options is { User: null, Password: null }) return;
         byte[] pair = Encoding.UTF8.GetBytes($"{options.User}:{options.Password}");
         _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(pair));

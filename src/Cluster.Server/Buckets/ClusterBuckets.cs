@@ -11,6 +11,7 @@ using Cluster.Server.Http;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
 using Cluster.Storage;
@@ -25,7 +26,10 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
     private const string Names = ".names";
     private const int HeadsPerRound = 64;
     private const int OpenMin = 8;
-    private static int OpenMax => MemoryBudget.Scale(256);
+    private const int MemoryPerCopy = 16 << 20;
+
+    /// <summary>A request waits for a place for this many write timeouts.</summary>
+    private const int PlaceTimeouts = 6;
 
     /// <summary>A copy has two open files. Most descriptors must remain for clients and shards.</summary>
     private const int DescriptorsPerCopy = 32;
@@ -61,8 +65,9 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
         _host = host;
         (_self, _logs, _folder, _settings, _time) = (self, logs, FolderOf(settings), settings.Buckets, time);
         _expiryClock = new(time);
-        _openMax = (int)Math.Clamp(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, OpenMin, OpenMax);
-        _open = new OpenBuckets(_openMax, Create, self.WriteTimeout);
+        long fitting = Math.Min(CurrentPlatform.DescriptorsMax / DescriptorsPerCopy, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerCopy);
+        _openMax = settings.Get(BucketSection.MaxOpen) ?? (int)Math.Max(fitting, OpenMin);
+        _open = new OpenBuckets(_openMax, Create, PlaceTimeouts * self.WriteTimeout);
         Forwarding = new BucketForwarding(host, logs.CreateLogger("buckets"));
         Metrics = new BucketMetrics(_open);
         Expiry = new BucketExpiry(this, host, _stop.Token);

@@ -7,13 +7,16 @@ namespace Cluster.Server.Buckets;
 /// Bounds the buckets that hold files and memory on this node. Thread-safe.
 /// Invariants:
 ///   I1 a bucket is not closed while a request uses it;
-///   I2 a bucket keeps its place until it is closed, so two objects never share a folder.
+///   I2 a bucket keeps its place until it is closed, so two objects never share a folder;
+///   I3 a bucket in use has a ticket, and there are as many as places, so a request with a ticket finds one that is free or unused;
+///   I4 the node's lists of names need no place, because a request that has one may need them.
 /// </summary>
-/// <param name="patience">How long a request waits for a bucket to close, which first finishes its work.</param>
+/// <param name="patience">How long a request waits for a ticket, and for a bucket to close, which first finishes its work.</param>
 internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> create, TimeSpan patience)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Entry> _entries = [];
+    private readonly SemaphoreSlim _tickets = new(capacity);
 
     public List<(string Name, ClusterBucket Bucket)> All
     {
@@ -23,24 +26,21 @@ internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> crea
         }
     }
 
-    /// <summary>Closes the least recently used bucket if there is no room.</summary>
+    /// <summary>Closes the least recently used bucket if there is no room. While all are in use, requests wait in order.</summary>
     public async Task UseAsync(string name, Func<ClusterBucket, Task> use, CancellationToken cancellation)
     {
-        Entry? entry;
-        while ((entry = TryEnter(name, out var room)) is null)
-        {
-            await room.WaitAsync(patience, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!room.IsCompleted) throw new PageLogException(PageLogProblem.Unavailable, "this node is still closing a bucket's copy");
-            await room.ConfigureAwait(false);
-        }
-
+        var entry = TryJoin(name) ?? await EnterAsync(name, cancellation).ConfigureAwait(false);
         try
         {
             await use(entry.Bucket).ConfigureAwait(false);
         }
         finally
         {
-            lock (_gate) (entry.Users, entry.UsedAt) = (entry.Users - 1, Environment.TickCount64);
+            lock (_gate)
+            {
+                entry.UsedAt = Environment.TickCount64;
+                if (--entry.Users == 0 && !IsList(name)) _tickets.Release();
+            }
         }
     }
 
@@ -59,21 +59,62 @@ internal sealed class OpenBuckets(int capacity, Func<string, ClusterBucket> crea
         lock (_gate) return Task.WhenAll(_entries.Values.Select(CloseAsync));
     }
 
-    private Entry? TryEnter(string name, out Task room)
+    private static bool IsList(string name) => name.StartsWith('.');
+
+    /// <summary>Null unless the bucket is in use, and so has its ticket.</summary>
+    private Entry? TryJoin(string name)
     {
         lock (_gate)
         {
-            if (!_entries.TryGetValue(name, out var entry) && _entries.Count < capacity) _entries[name] = entry = new(name, create(name));
+            if (_entries.GetValueOrDefault(name) is not { Users: > 0, Closing: null } entry) return null;
+            entry.Users++;
+            return entry;
+        }
+    }
+
+    private async Task<Entry> EnterAsync(string name, CancellationToken cancellation)
+    {
+        bool hasTicket = !IsList(name); // I4
+        if (hasTicket && !await _tickets.WaitAsync(patience, cancellation).ConfigureAwait(false))
+            throw new PageLogException(PageLogProblem.Unavailable, $"all {capacity} of cluster.buckets.max-open have stayed in use");
+        try
+        {
+            while (true)
+            {
+                if (TryEnter(name, out var room, out bool isFirstUser) is { } entry)
+                {
+                    if (isFirstUser) hasTicket = false; // The bucket keeps it.
+                    return entry;
+                }
+
+                await room.WaitAsync(patience, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!room.IsCompleted) throw new PageLogException(PageLogProblem.Unavailable, "this node is still closing a bucket's copy");
+                await room.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (hasTicket) _tickets.Release();
+        }
+    }
+
+    private Entry? TryEnter(string name, out Task room, out bool isFirstUser)
+    {
+        (room, isFirstUser) = (Task.CompletedTask, false);
+        lock (_gate)
+        {
+            var placed = _entries.Values.Where(other => !IsList(other.Name));
+            if (!_entries.TryGetValue(name, out var entry) && (IsList(name) || placed.Count() < capacity))
+                _entries[name] = entry = new(name, create(name));
             if (entry is { Closing: null })
             {
-                (entry.Users, room) = (entry.Users + 1, Task.CompletedTask);
+                isFirstUser = ++entry.Users == 1;
                 return entry;
             }
 
-            entry ??= _entries.Values.Where(other => other.Users == 0) // I1
-                .MinBy(other => (other.Closing is not null || other.Bucket.IsBusy, other.UsedAt));
-            room = CloseAsync(
-                entry ?? throw new PageLogException(PageLogProblem.Unavailable, $"this node is already serving {capacity} other buckets"));
+            entry ??= placed.Where(other => other.Users == 0) // I1, I3
+                .MinBy(other => (other.Closing is not null || other.Bucket.IsBusy, other.UsedAt))!;
+            room = CloseAsync(entry);
             return null;
         }
     }

@@ -3,7 +3,10 @@ namespace Cluster.Server.Resources;
 /// <summary>The connection limits of both ports, chosen to leave file descriptors for storage and peers.</summary>
 internal readonly record struct ConnectionCapacity(int Clients, int Http)
 {
-    private const int HttpMax = 1024;
+    /// <summary>Several times what an idle connection with TLS takes.</summary>
+    private const int MemoryPerHttpConnection = 256 << 10;
+
+    private const int AutomaticHttpMax = 10_000;
     private const int ConnectionsMin = 8;
     private const int FilesMin = 8;
 
@@ -12,11 +15,13 @@ internal readonly record struct ConnectionCapacity(int Clients, int Http)
 
     private const int ShardDescriptors = 2;
 
-    public static ConnectionCapacity Of(int clientsMax, int shards, long descriptors)
+    public static int HttpFor(long memoryBytes) => (int)Math.Min(memoryBytes / MemoryPerHttpConnection, AutomaticHttpMax);
+
+    public static ConnectionCapacity Of(int clientsMax, int httpMax, int shards, long descriptors)
     {
         // A quarter of the rest is left for log and data files.
         long spare = (descriptors - ProcessDescriptors - shards * ShardDescriptors) / 4 * 3;
-        int http = (int)Math.Clamp(spare / 8, ConnectionsMin, HttpMax);
+        int http = (int)Math.Max(Math.Min(spare / 8, httpMax), ConnectionsMin);
         return new ConnectionCapacity((int)Math.Min(clientsMax, Math.Max(spare - http, ConnectionsMin)), http);
     }
 

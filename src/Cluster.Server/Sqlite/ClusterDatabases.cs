@@ -53,6 +53,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
 
     public SqlLimits Limits => _settings.Limits;
 
+    public Sql.LostClients LostClients => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     /// <summary>One creation at a time, so that a burst cannot pass the limit.</summary>
     public SemaphoreSlim Creating { get; } = new(1);
 

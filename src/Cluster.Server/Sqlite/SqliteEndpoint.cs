@@ -1,4 +1,5 @@
 using Cluster.Platform;
+using Cluster.Platform.Memory;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -104,8 +105,9 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
             await databases.Creating.WaitAsync(_timeout).ConfigureAwait(false);
             try
             {
-                if (databases.All.Count(other => other.Name != _name) >= databases.Limits.Databases)
-                    throw new BadHttpRequestException("the cluster has reached cluster.sqlite.limits.databases", Status409Conflict);
+                int most = databases.Limits.DatabasesFor(MemoryBudget.OfProcess.Plan.Bytes, CurrentPlatform.DescriptorsMax);
+                if (databases.All.Count(other => other.Name != _name) >= most)
+                    throw new BadHttpRequestException($"the cluster has all {most} of cluster.sqlite.limits.databases", Status409Conflict);
                 created = await new DatabaseCatalog(log.Keys).CreateAsync(_name, log, self.NodeId, _timeout).ConfigureAwait(false);
                 await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false);
             }

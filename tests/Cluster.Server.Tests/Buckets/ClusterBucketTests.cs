@@ -277,7 +277,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task At_the_limit_an_unused_copy_is_closed_and_a_used_one_never()
+    public async Task At_the_limit_an_unused_copy_is_closed_and_a_request_waits_for_a_used_one()
     {
         var open = new OpenBuckets(2, Node, Patience);
         await open.UseAsync("a", async a =>
@@ -287,9 +287,32 @@ public sealed class ClusterBucketTests : IAsyncLifetime
                 await open.UseAsync(name, bucket => InsertAsync(bucket, id), default);
             Assert.Equal(["a", "b"], open.All.Where(entry => entry.Bucket.IsOpen).Select(entry => entry.Name).Order());
             Assert.Equal(2, Directory.GetFiles(_folder.Path, "*-wal", SearchOption.AllDirectories).Length);
-            await Assert.ThrowsAsync<PageLogException>(() => open.UseAsync("b", _ => open.UseAsync("c", IdsAsync, default), default));
+            Task waiting = null!;
+            await open.UseAsync("b", async b =>
+            {
+                waiting = open.UseAsync("c", IdsAsync, default);
+                await open.UseAsync(".list", IdsAsync, default);
+                Assert.Equal((false, false), (waiting.IsCompleted, b.IsClosed));
+            }, default);
+            await waiting;
             Assert.Equal("1 2 3 4", await IdsAsync(a));
         }, default);
+        await open.CloseAllAsync();
+    }
+
+    [Fact]
+    public async Task Requests_for_many_more_buckets_than_places_are_all_served()
+    {
+        var open = new OpenBuckets(3, Node, Patience);
+        int served = 0;
+        await Task.WhenAll(Enumerable.Range(0, 600).Select(i => Task.Run(() => open.UseAsync($"b{i % 200}", async bucket =>
+        {
+            await Task.Yield();
+            Assert.False(bucket.IsClosed);
+            Assert.InRange(open.All.Count, 1, 3);
+            Interlocked.Increment(ref served);
+        }, default))));
+        Assert.Equal(600, served);
         await open.CloseAllAsync();
     }
 

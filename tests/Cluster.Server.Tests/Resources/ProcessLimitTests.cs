@@ -1,6 +1,7 @@
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -59,9 +60,16 @@ public class ProcessLimitTests
     [Theory]
     [InlineData(400, 90, 12)]
     [InlineData(1024, 499, 71)]
-    [InlineData(65536, 10_000, 1024)]
+    [InlineData(65536, 10_000, 4096)]
     public void Connections_leave_file_descriptors_for_storage(int descriptors, int clients, int http) =>
-        Assert.Equal(new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, shards: 3, descriptors));
+        Assert.Equal(new(clients, http), ConnectionCapacity.Of(10_000, ConnectionCapacity.HttpFor(1L << 30), shards: 3, descriptors));
+
+    [Theory]
+    [InlineData(128, 65536, 100)]
+    [InlineData(2048, 65536, 1024)]
+    [InlineData(2048, 8192, 256)]
+    public void The_limit_of_databases_follows_memory_and_descriptors(long mebibytes, int descriptors, int databases) =>
+        Assert.Equal(databases, SqlLimits.Default.DatabasesFor(mebibytes << 20, descriptors));
 
     [Fact, Trait("Tier", "2")]
     public async Task A_read_without_memory_is_refused_and_the_shard_continues()

@@ -76,6 +76,7 @@ internal sealed class Listeners : IAsyncDisposable
             httpOptions = listen;
             listen.Use(httpGate.Wrap).Use(keepAlive);
             if (settings.EnableSsl) OfferTlsForHttp(listen, peers);
+            listen.Use(ConnectionGate.SayFarewell);
         });
         kestrel.Listen(new LinkListener(peers.Links));
 
@@ -83,7 +84,8 @@ internal sealed class Listeners : IAsyncDisposable
         try
         {
             if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", sentinelPort, sentinel));
-            server = await HttpServer.StartAsync(kestrel, transports, SendingAway(api.Build(settings), resp), logs).ConfigureAwait(false);
+            var handle = httpGate.Admit(SendingAway(api.Build(settings), resp));
+            server = await HttpServer.StartAsync(kestrel, transports, handle, logs).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or SettingsException)
         {
@@ -160,14 +162,14 @@ internal sealed class Listeners : IAsyncDisposable
         // The Sentinel port takes as many clients as the port for data.
         int ports = settings.Get(RespSection.SentinelPort) > 0 ? 2 : 1;
         long descriptors = CurrentPlatform.DescriptorsMax / ports;
-        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
+        int http = settings.Get(HttpSection.MaxConnections) ?? ConnectionCapacity.HttpFor(MemoryBudget.OfProcess.Plan.Bytes);
+        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, http, settings.Shards, descriptors);
         int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);
         resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = clients })
         {
-            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, settings.Shards, descriptors).Clients,
+            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, http, settings.Shards, descriptors).Clients,
         };
-        byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
-        return new ConnectionGate(() => capacity.Http, toHttp, resp.Metrics);
+        return new ConnectionGate(capacity.Http, resp.Metrics);
     }
 
     // These are methods of their own so that a node without TLS does not load its libraries.

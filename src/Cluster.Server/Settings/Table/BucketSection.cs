@@ -24,4 +24,8 @@ internal static class BucketSection
     public static readonly Setting<TimeSpan> ExpiryInterval = BucketsGroup.Add("expiry-interval", "1m", Stored, Duration("100ms", "1d"), """
     How often expired documents are deleted. Reads return them until then.
     """);
+
+    public static readonly Setting<int?> MaxOpen = BucketsGroup.Add("max-open", "auto", OfNode, IntegerOrAuto(1, 100_000), """
+    Buckets that a node keeps open. A request for another one waits for a place. auto = 1 per 16 MiB of memory and per 32 open files.
+    """);
 }

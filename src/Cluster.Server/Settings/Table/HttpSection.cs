@@ -20,6 +20,11 @@ internal static class HttpSection
     0 = any free port; the ready line says which.
     """);
 
+    public static readonly Setting<int?> MaxConnections = HttpGroup.Add("max-connections", "auto", OfNode, IntegerOrAuto(8, 1_000_000), """
+    Near this many, new connections replace idle ones. If all are busy, requests get 429, except for probes. auto = 4 per MiB of memory,
+    up to 10,000. They take at most a tenth of the open files.
+    """);
+
     public static readonly Setting<IReadOnlyList<string>> AllowedHosts = HttpGroup.Add(
         "allowed-hosts", "[]", OfNode, ListOf("a list of host names"), """
     Names under which a browser may reach this node over plain HTTP without the secret, like ["cluster.example.com"].

@@ -87,7 +87,7 @@ internal static class SqliteSection
     SQLite connections per database. A stream has one during a request, and while it has a transaction or temporary objects.
     """);
 
-    public static readonly Setting<int> DatabasesMax = LimitsGroup.Add("databases", "100", Stored, Integer(0, 1000), """
-    A node that has this many databases creates no more. Each costs up to three threads on every node.
+    public static readonly Setting<int?> DatabasesMax = LimitsGroup.Add("databases", "auto", Stored, IntegerOrAuto(0, 10_000), """
+    A node that has this many databases creates no more. auto = 1 per 2 MiB of memory and per 32 open files, from 100 to 10,000.
     """);
 }

@@ -87,25 +87,27 @@ internal sealed class RunningCalls
     public Task SettleAsync(string user, Guid call)
     {
         lock (_gate) _settled.Add(call);
-        return EndAsync(user, call);
+        return EndAsync(names => names.Has(user, call));
     }
 
     /// <summary>For a request whose reply its client will not get, or for all requests of a client that is gone.</summary>
     public Task AbandonAsync(string user, Guid name)
     {
         lock (_gate) _abandoned.Add((user, name));
-        return EndAsync(user, name);
+        return EndAsync(names => names.Has(user, name));
     }
 
-    private Task EndAsync(string user, Guid name)
+    public Task EndAsync(Func<CallNames, bool> isMeant)
     {
-        var calls = Named(user, name);
+        var calls = Find(isMeant);
         foreach (var call in calls) _ = call.Abandonment.CancelAsync();
         return Task.WhenAll(calls.Select(static call => call.Ended.Task));
     }
 
-    private List<RunningCall> Named(string user, Guid name)
+    private List<RunningCall> Named(string user, Guid name) => Find(names => names.Has(user, name));
+
+    private List<RunningCall> Find(Func<CallNames, bool> isMeant)
     {
-        lock (_gate) return [.. _running.Where(call => call.Names.Has(user, name))];
+        lock (_gate) return [.. _running.Where(call => isMeant(call.Names))];
     }
 }

@@ -74,6 +74,16 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         if (baton is { } used) writer.Receipts.Begin(used);
     }
 
+    /// <summary>Ends the running calls and open transactions of a process, whatever their users. Later ones are admitted.</summary>
+    public async Task EndClientAsync(Guid client)
+    {
+        // In this order, because a running call may still park its stream.
+        await _streams.Calls.EndAsync(IsOfClient).ConfigureAwait(false);
+        _streams.EndLeftBy(IsOfClient);
+
+        bool IsOfClient(CallNames names) => names.Client == client;
+    }
+
     /// <inheritdoc cref="SqlStreams.RetireConnections"/>
     public void RetireConnections() => _streams.RetireConnections();
 

@@ -93,12 +93,14 @@ internal sealed class SqlStreams : IDisposable
     }
 
     /// <summary>Ends the parked streams that calls of this name have left. Nobody has their batons.</summary>
-    public void EndLeftBy(string user, Guid name)
+    public void EndLeftBy(string user, Guid name) => EndLeftBy(names => names.Has(user, name));
+
+    public void EndLeftBy(Func<CallNames, bool> isMeant)
     {
         lock (_gate)
         {
             foreach (var (baton, (stream, _, leftBy)) in _parked)
-                if (leftBy.Has(user, name) && _parked.Remove(baton)) stream.Dispose();
+                if (isMeant(leftBy) && _parked.Remove(baton)) stream.Dispose();
         }
     }
 

@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using ClusterConnections;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// The connections that all databases with the same nodes and trust share in a process. So their number follows the calls under way, and
+/// not the tenants. None of them keeps credentials. Any thread.
+/// </summary>
+internal sealed class SharedConnections
+{
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    private static readonly ConcurrentDictionary<(string Nodes, object? Trust), SharedConnections> Known = [];
+
+    private readonly NodeTrust? _trust;
+
+    private SharedConnections(NodeTrust? trust)
+    {
+        _trust = trust;
+        Http = new(NodeHandlers.Shared(trust, ConnectTimeout), disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
+        BlockingChecks = ReplicaCheck.NewHttp(NewHandler());
+        AsynchronousChecks = ReplicaCheck.NewHttp(NewHandler());
+        Presence = new(NewHandler);
+    }
+
+    /// <summary>For requests without a lane.</summary>
+    public HttpClient Http { get; }
+
+    /// <summary>Apart from the asynchronous ones. After one asynchronous call, a socket's blocking calls need another thread.</summary>
+    public HttpClient BlockingChecks { get; }
+
+    public HttpClient AsynchronousChecks { get; }
+
+    public ConcurrentStack<LaneConnection> IdleLanes { get; } = new();
+
+    public Presence Presence { get; }
+
+    public static SharedConnections Of(ConnectionSettings settings)
+    {
+        var trust = Array.Exists(settings.Nodes, node => node.Scheme == Uri.UriSchemeHttps) ? TrustOf(settings) : null;
+        string nodes = string.Join(',', settings.Nodes.Select(node => node.AbsoluteUri).Order(StringComparer.Ordinal));
+        return Known.GetOrAdd((nodes, trust?.Key), _ => new(trust));
+    }
+
+    public SocketsHttpHandler NewHandler() => NodeHandlers.Create(_trust, ConnectTimeout);
+
+    private static NodeTrust TrustOf(ConnectionSettings settings)
+    {
+        var trust = new NodeTrust(settings.RootCertificate)
+        {
+            Alias = settings.CertificateName ?? NodeTrust.ClusterName,
+            NeedsAlias = settings.CertificateName is not null,
+            AuthorityAdvice = "; see Root Certificate, or Authority for a ClusterClient",
+            NameAdvice = "; see Certificate Name, or Hosts for a ClusterClient",
+        };
+        return trust.IsEmpty ? throw new ArgumentException($"Root Certificate: {settings.RootCertificate} has none in PEM form.") : trust;
+    }
+}

@@ -62,7 +62,8 @@ public class ProcessLimitTests
     [InlineData(1024, 499, 71)]
     [InlineData(65536, 10_000, 4096)]
     public void Connections_leave_file_descriptors_for_storage(int descriptors, int clients, int http) =>
-        Assert.Equal(new(clients, http), ConnectionCapacity.Of(10_000, ConnectionCapacity.HttpFor(1L << 30), shards: 3, descriptors));
+        Assert.Equal(
+            new ConnectionCapacity(clients, http), ConnectionCapacity.Of(10_000, ConnectionCapacity.HttpFor(1L << 30), 3, descriptors));
 
     [Theory]
     [InlineData(128, 65536, 100)]

@@ -94,6 +94,7 @@ public sealed class AuthorityMistakeTests : IDisposable
         Assert.Matches("nobody can connect with its certificate.*SHA-1", (await _first.TryVerbAsync("status")).Output);
         Assert.Contains("first", await _first.VerbAsync("placement"));
         Assert.Contains("first", await _first.VerbAsync("placement", "--at", $"127.0.0.1:{_first.HttpPort}"));
+        await _first.VerbRefusesAsync("a TLS handshake fails", "config", "set", "http.require-tls", "on");
         _first.Password = "wrong";
         await _first.VerbRefusesAsync("needs a valid", "token");
         await _first.VerbRefusesAsync("WRONGPASS", "placement");

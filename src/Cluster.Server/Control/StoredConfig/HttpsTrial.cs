@@ -16,8 +16,9 @@ internal sealed class HttpsTrial(PeerClient peers) : ISettingTrial
     public async Task<string?> RefusalAsync(SettingChange change, CancellationToken cancellation)
     {
         if (!change.Next.Settings.HttpRequireTls || peers.Tls?.Certificate is not { } chain) return null;
-        string? cause = ChainValidity.Of(chain).Includes(DateTime.UtcNow) ? null : "its certificate is not valid now";
-        await WorkerPool.Shared.RunAsync(() => cause ??= CertificateTrial.WhyNoHandshake(chain), cancellation).ConfigureAwait(false);
+        string? cause = ChainValidity.Of(chain).Includes(DateTime.UtcNow)
+            ? await WorkerPool.Shared.RunAsync(() => CertificateTrial.WhyNoHandshake(chain), cancellation).ConfigureAwait(false)
+            : "its certificate is not valid now";
         return cause is null ? null : $"nobody could use HTTP with {HttpSection.RequireTls.Key}, because {cause}";
     }
 }

@@ -1,0 +1,165 @@
+using System.Text.RegularExpressions;
+using Cluster.Scenarios.Life.Checks;
+using Cluster.Scenarios.Life.Machines;
+
+namespace Cluster.Scenarios.Life.Careless;
+
+/// <summary>Types the commands of one chore, and holds each to its exit code. It knows no particular fault.</summary>
+/// <param name="start">From before the chore.</param>
+internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand hand, Facts start)
+{
+    /// <summary>The time for which a node may lag behind what another has confirmed.</summary>
+    private static readonly TimeSpan Lag = Limited.Pause / 3;
+
+    private readonly ServiceCheck _service = new(world, desk, terminal);
+    private readonly HashSet<string> _failedChecks = [];
+    private string _said = "";
+    private Command? _last;
+
+    public bool HasFound => _failedChecks.Count > 0;
+
+    /// <param name="heeds">The operator follows what a failed command says.</param>
+    /// <returns>True if it has ended with code 0, at once or by its remedy.</returns>
+    public async Task<bool> TypeAsync(Command command, bool heeds = true)
+    {
+        var (printed, before) = await TypeOnceAsync(command);
+        if (printed.Code is 0 or Terminal.Refused || !heeds) return printed.Code == 0;
+
+        // Commands in the output are progress. A remedy is in the last line.
+        string cause = printed.Text.Split('\n')[^1];
+        bool asksToRepeat = Regex.IsMatch(cause, @"(?i)\brepeat\b|\brun (it|this|the command) again\b");
+        string[][] remedies = Remedies.In(cause);
+        bool isCircumstance = command.Mistake is Slip.MachineOff or Slip.CtrlC;
+        if (!asksToRepeat && remedies is [] && !isCircumstance)
+        {
+            await ExpectNoChangeAsync(command, printed, before);
+            return false;
+        }
+
+        world.Report.Count("tried.remedies");
+        foreach (string[] remedy in remedies)
+            if ((await TypeOnceAsync(new(remedy, command.Place ?? world.Site.Laptop))).Printed is { Code: not 0 } failed)
+                Found("remedy", $"it says '{cause}', and that gets: {failed.Text}");
+        if (!asksToRepeat && !isCircumstance) return false;
+        var again = (await TypeOnceAsync(isCircumstance ? command with { Mistake = null } : command)).Printed;
+        if (again.Code == 0) return true;
+
+        // A command that was interrupted after its work may find nothing left to do.
+        var now = await Facts.ReadAsync(world, desk);
+        if (!asksToRepeat && now.ChangesSince(before) is not [] && Claims.Refute(command.Words, start, now) is null) return true;
+        if (asksToRepeat || again.Code != Terminal.Refused) Found("remedy", $"it says '{cause}', and a repetition gets: {again.Text}");
+        return false;
+    }
+
+    /// <summary>After the last line of a chore has ended with code 0.</summary>
+    public async Task CheckBackupAsync()
+    {
+        var now = await Facts.ReadAsync(world, desk);
+        world.Site.Archive = now["setting cluster.archive.url"]!;
+        string[] changes = now.ChangesSince(start);
+        if (changes is [] && !hand.HasRevokedKeys) return;
+        if (await world.Administrator.TryWriteAsync(world.Fleet.Any()) is { } refusal && refusal.Contains("OOM", StringComparison.Ordinal))
+            return; // The verdict has been checked, and there is no write to back up.
+        bool restores = changes.Any(change => Regex.IsMatch(change, @"^(keep |authority\.pem |setting cluster\.archive\.)"));
+        if ((await _service.BackupAsync(restores) ?? await _service.RightsAsync(_said)) is { } failure) Found("backup", failure);
+    }
+
+    /// <summary>Reports only the first of each check, because what is broken stays so for the next commands.</summary>
+    public void Found(string check, string text)
+    {
+        if (_failedChecks.Add(check)) world.Report.Found(check, $"after `{_last}`: {text}");
+    }
+
+    private async Task<(Printed Printed, Facts Before)> TypeOnceAsync(Command command)
+    {
+        var off = command.Mistake == Slip.MachineOff ? world.Fleet.Members[world.Random.Next(world.Fleet.Members.Count)] : null;
+        using var outage = world.Outages.Impair(off is null ? [] : [off]);
+        if (off is not null) await SwitchOffAsync(off);
+        var before = await Facts.ReadAsync(world, desk);
+        var printed = await terminal.TypeAsync(command);
+        _last = command;
+        _said += printed.Text;
+        await ExpectServiceAsync(printed);
+        if (printed.Code == 0) await ExpectTruthAsync(command, printed);
+        if (printed.Code == Terminal.Refused) await ExpectNoChangeAsync(command, printed, before);
+        terminal.Dispose();
+        if (off is not null) await off.StartAsync();
+        await AwaitCalmAsync();
+        return (printed, before);
+    }
+
+    private async Task SwitchOffAsync(NodeMachine node)
+    {
+        world.Report.Say($"{node.Name} is off");
+        await node.KillAsync();
+        await Limited.WaitAsync(2 * Limited.Pause, () => world.Administrator.TryWriteAsync(world.Fleet.Any()));
+    }
+
+    private async Task ExpectServiceAsync(Printed printed)
+    {
+        foreach (var node in world.Fleet.Members.Where(node => node.Node is { Runs: false, WasEnded: false }))
+        {
+            Found("connect", $"{node.Name} has ended: {node.Node!.Errors.LastOrDefault()}");
+            await hand.StartAgainAsync(node);
+        }
+
+        // After a failure, a node may be in the middle of its restart.
+        var limit = _failedChecks.Contains("connect") ? TimeSpan.Zero : (printed.Code is 0 or Terminal.Refused ? 1 : 3) * Limited.Pause;
+        if (await _service.ConnectAsync(limit) is { } failure)
+        {
+            Found("connect", $"it ends with code {printed.Code}, and an application cannot connect: {failure}");
+            await hand.FetchAuthorityAsync();
+        }
+
+        await hand.HandOutAsync();
+    }
+
+    private async Task ExpectTruthAsync(Command command, Printed printed)
+    {
+        world.Report.Count("tried.claims");
+        string? untrue = await Limited.WaitAsync(Lag, async () => command.Words is ["start", "--listen", ..]
+            ? RefuteStart(command, printed)
+            : Claims.Refute(command.Words, start, await Facts.ReadAsync(world, desk)));
+        if (untrue is not null) Found("claim", $"it says '{printed.Text}', but {untrue}");
+        if (await _service.VerdictAsync() is { } contradiction) Found("healthy", contradiction);
+        if (Regex.IsMatch(printed.Text, "(Now|before you) revoke the old")) hand.RevokeOldKeys();
+    }
+
+    /// <summary>A new cluster serves with its own keep. A restored one serves the applications, or warns that it will not.</summary>
+    private string? RefuteStart(Command command, Printed printed)
+    {
+        var spare = world.Site.Spare;
+        bool isNew = command.Words.Contains("--archive");
+        if (!isNew && Regex.IsMatch(printed.Text, "(?i)warn.*authority")) return null;
+        string authority = isNew ? Path.Combine(spare.Home, "data", "keep", "authority.pem") : desk.ClientsFile;
+        return ServiceCheck.Handshake(spare, ServiceCheck.SpareName, authority) is { } failure ? $"no client connects: {failure}" : null;
+    }
+
+    private async Task ExpectNoChangeAsync(Command command, Printed printed, Facts before)
+    {
+        world.Report.Count("tried.refusals");
+        string? changed = await Limited.WaitAsync(Lag, async () =>
+            (await Facts.ReadAsync(world, desk)).ChangesSince(before) is [_, ..] changes ? string.Join(", ", changes) : null);
+        _last = command;
+        if (changed is not null) Found("refusal", $"it says '{printed.Text}', and has changed {changed}");
+    }
+
+    /// <summary>Whatever the nodes go on with by themselves would count as the work of the next command.</summary>
+    private async Task AwaitCalmAsync()
+    {
+        Facts? earlier = null;
+        await Limited.WaitAsync(4 * Limited.Pause, async () =>
+        {
+            foreach (var node in world.Fleet.Members)
+            {
+                using var reply = await world.Administrator.GetAsync(node, "/health/ready");
+                if (!reply.IsSuccessStatusCode) return $"{node.Name} is not ready";
+            }
+
+            var (now, last) = (await Facts.ReadAsync(world, desk), earlier);
+            earlier = now;
+            if (hand.Retired is null && now.NamesWith("rotation ").Any(fact => now[fact] is not ("done" or "pause"))) return "a rotation";
+            return now["move"] ?? (last is null ? "one look" : now.ChangesSince(last).FirstOrDefault());
+        });
+    }
+}

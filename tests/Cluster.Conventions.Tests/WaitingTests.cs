@@ -14,6 +14,7 @@ public class WaitingTests
         "FailoverScenarios.cs", "FarReaderScenarios.cs", "LifeRun.cs", "World.cs", // when a fault begins, and how long it lasts
         "ApplicationFaults.cs", "ClockFaults.cs", "DiskFaults.cs", "NetworkFaults.cs", "ProcessFaults.cs", // the same
         "UndoStep.cs", // each end of the span is further from two writes than the clocks may differ
+        "Terminal.cs", "Inputs.cs", // when the operator presses Ctrl-C, and a token expires
         "Fleet.cs", // founders start at different moments
         "RedisShop.cs", // the window in which no key event may come again
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured

@@ -18,6 +18,9 @@ internal sealed class ProgramLink
     /// <summary>What a command line names.</summary>
     public string Program => Path.Combine(Link, Path.GetFileName(_target));
 
+    /// <summary>The program that the link leads to.</summary>
+    public string Target => _target;
+
     private string Link => Path.Combine(_folder, "current");
 
     /// <summary>The file that the process runs.</summary>

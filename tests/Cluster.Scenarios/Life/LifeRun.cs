@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Careless;
 using Cluster.Scenarios.Life.Checks;
 using Cluster.Scenarios.Life.Clients;
 using Cluster.Scenarios.Life.Machines;
@@ -27,22 +28,24 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
     public static async Task<Report> RunAsync(Plan plan, Action<string> print)
     {
         var report = new Report(print) { IsOnLastRelease = plan.Founding.IsOnLastRelease };
-        using var site = new Site(fakesClocks: plan.Steps.Any(step => step.Kind.Uses == "clocks"));
+        using var site = new Site(fakesClocks: plan.Steps.Any(step => step.Kind.Uses == "clocks"), hasStore: plan.Founding.IsCareless);
+        using var desk = new Desk(site);
         using var administrator = new Administrator(site);
         var outages = new Outages();
         if (plan.Founding.IsOnLastRelease) site.Build.SwitchTo(PastRelease.Program);
         var fleet = new Fleet(site, administrator, outages, plan.Founding, site.Build.Program);
-        using var shops = new Shops(site, fleet);
+        using var shops = new Shops(site, fleet, isLight: plan.Founding.IsCareless);
         using var mirrors = new Mirrors(site, fleet);
         var world = new World(site, administrator, fleet, outages, shops, mirrors, report)
         {
             Random = new Random(plan.Founding.Seed),
             Restorable = new RestorableTimes(),
+            Desk = desk,
         };
         await using var life = new LifeRun(plan, world);
         try
         {
-            await life.LiveAsync();
+            await (plan.Founding.IsCareless ? life.LiveCarelesslyAsync() : life.LiveAsync());
         }
         catch (Exception failure)
         {
@@ -81,8 +84,6 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         await CheckAsync(clients);
         foreach (var (number, round) in plan.Rounds.Index())
         {
-            world.Report.BeginRound(round.ToString());
-            foreach (var node in world.Site.Servers) node.Machine.Log.Note($"round: {round}");
             var steps = PlayAsync(round, earlier: plan.Rounds[..number]);
             await (round.IsPlanned ? PlannedCheck.WhileAsync(world, steps) : steps);
             await CheckAsync(clients);
@@ -97,8 +98,32 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         await RestoreStep.RunAsync(world, Step.Parse("restore recent"));
     }
 
+    /// <summary>Each slip checks its own commands. The histories and feeds are left out, because they take most of a life's time.</summary>
+    private async Task LiveCarelesslyAsync()
+    {
+        await world.Fleet.FoundAsync();
+        await VerdictCheck.SettleAsync(world);
+        await world.Shops.StartAsync();
+        world.Desk.Open();
+        var clients = new ClientCheck(world);
+        foreach (var (number, round) in plan.Rounds.Index())
+        {
+            await PlayAsync(round, earlier: plan.Rounds[..number]);
+            await VerdictCheck.SettleAsync(world);
+            await clients.RunAsync();
+            await world.Shops.DeployAsync();
+            await _data.CompareStoresAsync();
+        }
+
+        world.Report.BeginPhase("the end");
+        await AccessCheck.RunAsync(world);
+        await RestoreStep.RunAsync(world, Step.Parse("restore recent"));
+    }
+
     private Task PlayAsync(Round round, Round[] earlier)
     {
+        world.Report.BeginRound(round.ToString());
+        foreach (var node in world.Site.Servers) node.Machine.Log.Note($"round: {round}");
         var history = round.Steps.All(step => step.Kind.IsFault) ? _histories.History : null;
         var begin = round.Steps.Any(step => step.Kind.ComesFirst) ? HeadStart : TimeSpan.Zero;
         return Task.WhenAll(round.Steps.Select((step, at) => Task.Run(async () =>

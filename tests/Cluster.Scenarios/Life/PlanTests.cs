@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Cluster.Scenarios.Life.Careless;
 using Cluster.Scenarios.Life.Plans;
 using Cluster.Scenarios.Life.Steps;
 using Cluster.TestSupport;
@@ -46,6 +47,25 @@ public class PlanTests
     }
 
     [Fact]
+    public void Each_verb_that_changes_a_cluster_has_a_chore()
+    {
+        string[] lines = [.. Chore.All.SelectMany(chore => chore.Lines).Select(line => line + " ")];
+        Assert.All(
+            StepKinds.All.SelectMany(kind => kind.Verbs),
+            verb => Assert.Contains(lines, line => line.StartsWith(verb + " ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_hundred_careless_seeds_have_every_chore_and_every_wrong_input_and_are_read_back_from_their_text()
+    {
+        Plan[] plans = [.. Enumerable.Range(0, 100).Select(seed => CarelessPlanner.Of(seed, Length))];
+        Assert.All(plans[..5], plan => Assert.Equal(plan.ToString(), Plan.Parse(plan.ToString()).ToString()));
+        Slip[] slips = [.. plans.SelectMany(plan => plan.Steps).DistinctBy(step => step.ToString()).Select(Slip.Of)];
+        Assert.Empty(Chore.All.Except(slips.Select(slip => slip.Chore)));
+        Assert.Empty(Chore.All.SelectMany(Slip.AllOf).Where(slip => slip.IsOfInput && !slip.IsHasty).Except(slips));
+    }
+
+    [Fact]
     public void A_seed_has_one_plan_which_is_read_back_from_its_text()
     {
         foreach (int seed in Enumerable.Range(0, 100))
@@ -60,7 +80,8 @@ public class PlanTests
     public void A_hundred_seeds_have_every_step_and_half_of_them_are_upgraded_from_the_last_release()
     {
         Plan[] plans = [.. Enumerable.Range(0, 100).Select(seed => Planner.Of(seed, Length))];
-        Assert.Empty(StepKinds.All.Except(plans.SelectMany(plan => plan.Steps).Select(step => step.Kind)));
+        var missing = StepKinds.All.Except(plans.SelectMany(plan => plan.Steps).Select(step => step.Kind));
+        Assert.Equal([Slip.StepName], missing.Select(kind => kind.Name));
         Assert.Equal(50, plans.Count(plan => plan.Founding.IsOnLastRelease));
         Assert.All(plans, plan => Assert.Equal(plan.Founding.IsOnLastRelease, UpgradeOf(plan) is "upgrade raise" or WithWayBack));
         Assert.Equal(25, plans.Count(plan => UpgradeOf(plan) == WithWayBack));
@@ -98,6 +119,8 @@ public class PlanTests
     [InlineData("join", "a plan begins with 'found SEED")]
     [InlineData("found 1 quickly", "a plan begins with 'found SEED")]
     [InlineData("found 1 on-last-release from-files", "a cluster from files begins on this build")]
+    [InlineData("found 1\nslip keep typo 1", "no other plan has any")]
+    [InlineData("found 1 careless\nslip keep typo 3", "only: slip keep stale 1, ")]
     [InlineData("found 1\nexplode", "there is no step 'explode'")]
     [InlineData("found 1\njoin + kill leader", "'kill leader' needs arguments such as: leader 0.3s")]
     public void A_mistake_in_a_plan_is_named(string text, string cause) =>

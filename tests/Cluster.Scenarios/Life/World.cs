@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Careless;
 using Cluster.Scenarios.Life.Clients;
 using Cluster.Scenarios.Life.Machines;
 using Cluster.Scenarios.Workloads;
@@ -18,6 +19,8 @@ internal sealed record World(
     public ClusterHistory? History { get; init; }
 
     public required RestorableTimes Restorable { get; init; }
+
+    public required Desk Desk { get; init; }
 
     /// <summary>Each reads what a step has imported. They run again at the end, after later steps have carried that data.</summary>
     public ConcurrentQueue<Func<Task>> ImportChecks { get; } = [];

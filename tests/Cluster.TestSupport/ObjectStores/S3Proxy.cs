@@ -39,12 +39,13 @@ internal sealed class S3Proxy : IDisposable
     private readonly Uri _target;
     private readonly Task _accepting;
 
-    public S3Proxy(Uri target)
+    /// <param name="address">Where it listens. Null is loopback.</param>
+    public S3Proxy(Uri target, IPAddress? address = null)
     {
         _target = target;
         // MinIO closes a connection after it has refused an upload. Reusing that one would be a fault that no test has asked for.
         _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.Zero });
-        Endpoint = FreeEndpoint();
+        Endpoint = FreeEndpoint(address);
 
         _listener.Prefixes.Add(Endpoint + "");
         _listener.Start();
@@ -59,14 +60,17 @@ internal sealed class S3Proxy : IDisposable
     /// <summary>The access keys that are valid, in place of the server's own. Null passes every request on as it is.</summary>
     public IReadOnlyCollection<string>? AccessKeys { get; set; }
 
+    /// <summary>The rights of a valid key, by access key, method and path.</summary>
+    public Func<string, string, string, bool> Permits { get; init; } = static (_, _, _) => true;
+
     /// <summary>Writes lose their conditions, as on a server that does not know them.</summary>
     public bool IgnoresConditions { get; init; }
 
     /// <summary>The probe does not listen: a child process that starts meanwhile would keep the port in use.</summary>
-    public static Uri FreeEndpoint()
+    public static Uri FreeEndpoint(IPAddress? address = null)
     {
         using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        probe.Bind(new IPEndPoint(address ?? IPAddress.Loopback, 0));
         return new Uri($"http://{probe.LocalEndPoint}");
     }
 
@@ -104,7 +108,7 @@ internal sealed class S3Proxy : IDisposable
             var body = new MemoryStream();
             await request.InputStream.CopyToAsync(body);
             var fault = Fault(request.HttpMethod, request.RawUrl!);
-            if ((IsAdmitted(request) ? Refusal(fault) : (403, "InvalidAccessKeyId")) is var (status, code))
+            if ((Denial(request) ?? Refusal(fault)) is var (status, code))
             {
                 Answer(context, status, code);
                 return;
@@ -119,8 +123,12 @@ internal sealed class S3Proxy : IDisposable
         }
     }
 
-    private bool IsAdmitted(HttpListenerRequest request) => AccessKeys?.Any(key =>
-        request.Headers["Authorization"]?.Contains($"Credential={key}/", StringComparison.Ordinal) == true) != false;
+    private (int Status, string Code)? Denial(HttpListenerRequest request)
+    {
+        string key = Regex.Match(request.Headers["Authorization"] ?? "", "(?<=Credential=)[^/]+").Value;
+        if (AccessKeys?.Contains(key) == false) return (403, "InvalidAccessKeyId");
+        return Permits(key, request.HttpMethod, request.RawUrl!) ? null : (403, "AccessDenied");
+    }
 
     private static (int Status, string Code)? Refusal(S3Fault fault) => fault switch
     {

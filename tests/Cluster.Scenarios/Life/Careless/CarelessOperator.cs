@@ -16,7 +16,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
     public static async Task SlipAsync(World world, Step step)
     {
         var slip = Slip.Of(step);
-        var desk = world.Desk!;
+        var desk = world.Desk;
         using var terminal = new Terminal(world);
         bool needsOldKeep = slip.Mistake == Inputs.Stale && slip.Chore.Lines[slip.At].Contains("{keep}", StringComparison.Ordinal);
         if (needsOldKeep && !desk.HasRotatedAuthority)
@@ -54,7 +54,8 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             string[] words = isSlip ? mistaken : await _inputs.FillAsync(chore.Lines[at]);
             hasSucceeded = await TypeAsync(judge, words, isSlip ? slip.Mistake : null, heeds: !(isSlip && slip.IsHasty));
             _isDone[at] = hasSucceeded && !(isSlip && (slip.IsOfInput || slip.Mistake == Slip.Typo));
-            if (isSlip && slip.Mistake == Slip.Twice) await TypeAsync(judge, words);
+            if (isSlip && slip.Mistake == Slip.Twice && !await TypeAsync(judge, words) && hasSucceeded && words[0] == "rotate")
+                judge.Found("remedy", "the manual says that each command of a rotation is safe to repeat");
             if (!hasSucceeded && !(isSlip && slip.IsHasty)) break;
         }
 

@@ -32,6 +32,7 @@ internal sealed class Desk(Site site) : IDisposable
     /// <summary>After the founding. A printed command may leave out --keep, so the operator works beside that folder.</summary>
     public void Open()
     {
+        MarkedAt = DateTime.UtcNow;
         Copy(site.Keep, FirstKeep);
         File.Copy(site.Authority, ClientsFile);
         Directory.CreateSymbolicLink(Path.Combine(site.Laptop.Home, "keep"), site.Keep);

@@ -11,10 +11,9 @@ internal sealed record Slip(Chore Chore, string Mistake, int At, bool IsHasty = 
     public const string Typo = "typo", TooEarly = "too-early", Twice = "twice", OtherAddress = "other-address", FewRights = "few-rights";
     public const string MachineOff = "machine-off", CtrlC = "ctrl-c";
 
-    private const string Hasty = "hasty";
+    public const string StepName = "slip";
 
-    /// <summary>The command is right, and something else is wrong for as long as it runs.</summary>
-    public bool IsCircumstance => Mistake is MachineOff or CtrlC;
+    private const string Hasty = "hasty";
 
     public bool IsOfInput => Inputs.MistakesIn(Chore.Lines[At]).Contains(Mistake);
 
@@ -22,7 +21,8 @@ internal sealed record Slip(Chore Chore, string Mistake, int At, bool IsHasty = 
         from at in Enumerable.Range(0, chore.Lines.Length)
         from mistake in MistakesOf(chore, at)
         from isHasty in (bool[])[false, true]
-        where !isHasty || (at < chore.Lines.Length - 1 && !chore.IsOnSpare && IsCommand(chore.Lines[at]) && mistake is not (Twice or TooEarly))
+        let hasNext = at < chore.Lines.Length - 1 && !chore.IsOnSpare
+        where !isHasty || (hasNext && IsCommand(chore.Lines[at]) && mistake is not (Twice or TooEarly))
         select new Slip(chore, mistake, at, isHasty);
 
     public static Slip Of(Step step)
@@ -32,7 +32,7 @@ internal sealed record Slip(Chore Chore, string Mistake, int At, bool IsHasty = 
             ?? throw new FormatException($"there is no '{step}', only: {string.Join(", ", possible.AsEnumerable())}");
     }
 
-    public override string ToString() => $"slip {Chore.Name} {Mistake} {At + 1}{(IsHasty ? $" {Hasty}" : "")}";
+    public override string ToString() => $"{StepName} {Chore.Name} {Mistake} {At + 1}{(IsHasty ? $" {Hasty}" : "")}";
 
     private static bool IsCommand(string line) => line[0] is not ('(' or '{');
 

@@ -37,11 +37,14 @@ internal sealed class DataCheck(World world)
 
     public Task RunAsync() => Task.WhenAll(
     [
-        .. world.Shops.All.Select(shop => CompareAsync(world.Report, "data", shop, () => (Stopwatch.GetTimestamp(), long.MaxValue))),
+        CompareStoresAsync(),
         FollowsAsync("the projection", world.Shops["journal"].Ledger, () => world.Shops["journal"].AskAsync("projection")),
         FollowsAsync("the export", world.Shops["redis"].Ledger, world.Mirrors.ReadTargetAsync),
         ConsumerFollowsAsync(),
     ]);
+
+    public Task CompareStoresAsync() => Task.WhenAll(
+        world.Shops.All.Select(shop => CompareAsync(world.Report, "data", shop, () => (Stopwatch.GetTimestamp(), long.MaxValue))));
 
     /// <summary>Ends the applications. Nothing is stored that they did not write, and the export's target has all keys.</summary>
     public async Task FinishAsync()

@@ -16,7 +16,8 @@ internal sealed class Shops : IDisposable
     private NodeProcess? _balancer;
     private bool _usesThisBuild;
 
-    public Shops(Site site, Fleet fleet)
+    /// <param name="isLight">Only one lane each for keys, rows and documents.</param>
+    public Shops(Site site, Fleet fleet, bool isLight)
     {
         _site = site;
         _fleet = fleet;
@@ -25,6 +26,7 @@ internal sealed class Shops : IDisposable
             ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), (ByDefault, "redis", 1), ("plain" + Balanced, "plain", 6),
             ("sql-1", "sql", 4), ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
         ];
+        if (isLight) all = [("redis", "redis", 1), ("sql-1", "sql", 1), ("documents", "documents", 1)];
         var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());
         All = [.. all.Select(one => new Application(one.Name, one.Kind, one.Lanes, ledgers[one.Kind], site.Applications))];
         foreach (var application in All) application.IsOfLastRelease = fleet.RunsLastRelease;
@@ -78,6 +80,7 @@ internal sealed class Shops : IDisposable
     /// <summary>It passes TLS through, and routes by the probe that docs/operations/monitoring.md names for that.</summary>
     private void StartBalancer()
     {
+        if (!All.Any(IsBalanced)) return;
         File.WriteAllLines(Path.Combine(_site.Balancer.Home, "haproxy.cfg"),
         [
             "global", "  maxconn 500", "  nbthread 1",

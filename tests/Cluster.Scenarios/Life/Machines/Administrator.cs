@@ -35,8 +35,8 @@ internal sealed class Administrator : IDisposable
     public string Password => File.ReadAllText(Path.Combine(_site.Keep, "admin.password")).Trim();
 
     /// <summary>Not signed in.</summary>
-    public Task<RespClient> DialAsync(NodeMachine node, int port = RespPort) => RespClient.ConnectAsync(
-        new IPEndPoint(IPAddress.Parse(node.Machine.Address), port), Trust.Of(_site.Authority, node.Name), ReplyLimit);
+    public Task<RespClient> DialAsync(NodeMachine node, int port = RespPort, TimeSpan? limit = null) => RespClient.ConnectAsync(
+        new IPEndPoint(IPAddress.Parse(node.Machine.Address), port), Trust.Of(_site.Authority, node.Name), limit ?? ReplyLimit);
 
     public async Task<RespClient> ConnectAsync(NodeMachine node) => await (await DialAsync(node)).SignInAsync("admin", Password);
 

@@ -73,6 +73,23 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         return server;
     }
 
+    /// <summary>Starts an unused machine once with that token. It becomes a member if the code is 0.</summary>
+    public async Task<Printed> TryJoinAsync(string token)
+    {
+        NodeMachine server;
+        lock (_free) server = _free.Dequeue();
+        server.Install(Program, ["--listen", server.Name, "--join", token, .. OptionsOf(server)]);
+        if (await server.TryStartAsync() is not { } failure)
+        {
+            Add(server);
+            return new(0, $"{server.Name} is ready", "");
+        }
+
+        server.LoseData();
+        Free(server);
+        return new(await server.Node!.ExitCodeAsync(), "", failure);
+    }
+
     /// <summary>Its node has joined.</summary>
     public void Add(NodeMachine server) => ImmutableInterlocked.Update(ref _members, members => members.Add(server));
 
@@ -135,6 +152,13 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     /// <summary>Repeats a request until it succeeds. Returns the reply's body.</summary>
     public Task<string> PostAsync(string path, string body) => AskAsync(node => administrator.PostAsync(node, path, body));
 
+    /// <summary>The operator has seen it.</summary>
+    public Printed Read(Printed printed)
+    {
+        _printed.Enqueue(printed.Text);
+        return printed;
+    }
+
     /// <summary>True if a verb has printed that word to the operator.</summary>
     public bool HasPrinted(string word) => _printed.Any(text => text.Contains(word, StringComparison.Ordinal));
 
@@ -187,12 +211,6 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
         string[] options = founding.IsFromFiles ? SeedFiles.Install(site, server, seeds: _members) : ["--listen", server.Name];
         if (founding.IsFromFiles && !HasRotatedKeys && server.Place % 2 == 1) return options;
         return [.. options, "--join", (await RunAsync("token")).Output.Trim()];
-    }
-
-    private Printed Read(Printed printed)
-    {
-        _printed.Enqueue(printed.Text);
-        return printed;
     }
 
     private async Task<T> AskAsync<T>(Func<NodeMachine, Task<T>> ask)

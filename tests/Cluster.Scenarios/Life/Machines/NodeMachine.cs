@@ -41,6 +41,13 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
         set => _variables["CLUSTER_CRASH_POINT"] = value;
     }
 
+    /// <summary>The access key in the environment that its supervisor gives it, from its next start on.</summary>
+    public string? StoreKey
+    {
+        get => _variables.GetValueOrDefault(Store.KeyVariable);
+        set => _variables[Store.KeyVariable] = value;
+    }
+
     public static bool IsReadyLine(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
 
     /// <summary>Only the holder may start, stop or pause the node. Whoever needs several takes them in the order of their places.</summary>

@@ -3,7 +3,7 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Scenarios.Life.Machines;
 
-/// <summary>The machines of one life, their network, and the folder that they all have mounted as the archive.</summary>
+/// <summary>The machines of one life, their network, and the archive: a folder that they all have mounted, or a store.</summary>
 internal sealed class Site : IDisposable
 {
     /// <summary>Every node's certificate has this name, so clients reach the balancer by it.</summary>
@@ -14,13 +14,15 @@ internal sealed class Site : IDisposable
     private readonly Folder _folder;
     private readonly Machine[] _all;
 
-    public Site(bool fakesClocks)
+    public Site(bool fakesClocks, bool hasStore)
     {
         RequireOwnNetwork();
-        string[] names = [.. Enumerable.Range(1, ServerCount).Select(number => $"db{number}"), "apps", BalancerName, "laptop", "spare"];
+        string[] others = ["neighbour", "apps", BalancerName, "laptop", "spare"];
+        string[] names = [.. Enumerable.Range(1, ServerCount).Select(number => $"db{number}"), .. others];
         Network = new Network(names.Length);
         _folder = new Folder();
-        Directory.CreateDirectory(Archive);
+        Store = hasStore ? new Store(Network.OwnAddress) : null;
+        Archive = Store?.UrlOf("shop") ?? Directory.CreateDirectory(In("archive")).FullName;
         Build = new ProgramLink(In("programs"), NodeProcess.DefaultProgram);
         File.WriteAllLines(In("hosts"), ["127.0.0.1 localhost", .. names.Select((name, place) => $"{Network[place].Address} {name}")]);
 
@@ -28,7 +30,7 @@ internal sealed class Site : IDisposable
         File.WriteAllLines(In("spare-hosts"), ["127.0.0.1 localhost", $"{Network[names.Length - 1].Address} {string.Join(' ', names)}"]);
         _all = [.. names.Select((name, place) =>
             new Machine(name, place, Network[place], In("machines"), In(name == "spare" ? "spare-hosts" : "hosts")))];
-        Servers = [.. _all[..ServerCount].Select(machine => new NodeMachine(machine, fakesClocks))];
+        Servers = [.. _all[..ServerCount].Select(machine => new NodeMachine(machine, fakesClocks) { StoreKey = Store?.KeyInUse })];
     }
 
     public Network Network { get; }
@@ -38,6 +40,9 @@ internal sealed class Site : IDisposable
     /// <summary>The link through which all machines run the build under test.</summary>
     public ProgramLink Build { get; }
 
+    /// <summary>For a second cluster.</summary>
+    public Machine Neighbour => _all[^5];
+
     public Machine Applications => _all[^4];
 
     public Machine Balancer => _all[^3];
@@ -46,7 +51,13 @@ internal sealed class Site : IDisposable
 
     public Machine Spare => _all[^1];
 
-    public string Archive => In("archive");
+    public Store? Store { get; }
+
+    /// <summary>The present value of archive.url.</summary>
+    public string Archive { get; set; }
+
+    /// <summary>A folder for the operator's other files, which all machines see.</summary>
+    public string Desk => In("desk");
 
     /// <summary>What the operator has taken from the first node.</summary>
     public string Keep => In("keep");
@@ -65,6 +76,7 @@ internal sealed class Site : IDisposable
         foreach (var server in Servers) server.Dispose(keepsData: _folder.Keep);
         if (_folder.Keep)
             foreach (var machine in _all) machine.Log.WriteTo(In($"{machine.Name}.log"));
+        Store?.Dispose();
         Network.Dispose();
         _folder.Dispose();
     }

@@ -77,13 +77,7 @@ internal static class DataSteps
     public static async Task JournalAsync(World world, Step step)
     {
         string name = $"rehearsal-{world.Random.Next()}", file = In(world, $"{name}.db");
-        Shell.Run("sqlite3", file, $"""
-            CREATE TABLE journal
-              (ordering INTEGER PRIMARY KEY, deleted, persistence_id, sequence_number, created, tags, message, identifier, manifest);
-            INSERT INTO journal
-              SELECT value, 0, 'cart-' || (value % 10), (value + 9) / 10, 639000000000000000 + value, '', randomblob(100), 1, ''
-              FROM generate_series(1, {Rows});
-            """);
+        Shell.Run("sqlite3", file, JournalOf(Rows));
         await world.Fleet.RunRemotelyAsync("journal", "migrate", name, "--sqlite", file, "--snapshot-table", "none");
         await Poll.UntilAsync("the journal is dropped", async () =>
         {
@@ -92,6 +86,15 @@ internal static class DataSteps
             return listed.Output.Contains(name, StringComparison.Ordinal) ? dropped.Text : null;
         });
     }
+
+    /// <summary>The statements that make such a table.</summary>
+    public static string JournalOf(int rows) => $"""
+        CREATE TABLE journal
+          (ordering INTEGER PRIMARY KEY, deleted, persistence_id, sequence_number, created, tags, message, identifier, manifest);
+        INSERT INTO journal
+          SELECT value, 0, 'cart-' || (value % 10), (value + 9) / 10, 639000000000000000 + value, '', randomblob(100), 1, ''
+          FROM generate_series(1, {rows});
+        """;
 
     public static async Task SlotsAsync(World world, Step step)
     {

@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Careless;
 
 namespace Cluster.Scenarios.Life.Steps;
 
@@ -84,6 +85,7 @@ internal static class StepKinds
         new("slots", DataSteps.SlotsAsync) { Seconds = 4, Verbs = ["slot create", "slot limits", "slot advance", "slot drop"] },
         new("damage", RescueSteps.DamageAsync) { Seconds = 8, IsAlone = true, Verbs = ["repair"] },
         new("lose-majority", RescueSteps.LoseMajorityAsync) { Seconds = 35, IsAlone = true, Verbs = ["unsafe-recover"] },
+        new(Slip.StepName, CarelessOperator.SlipAsync) { Weight = 0, IsAlone = true },
 
         Fault("kill", ProcessFaults.KillAsync, ["leader", "leader", "follower", "majority", "all"]) with { Weight = 5 },
         Fault("crash-loop", ProcessFaults.CrashLoopAsync, Targets) with { Seconds = 6 },

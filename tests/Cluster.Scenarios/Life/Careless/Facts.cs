@@ -5,7 +5,7 @@ using Cluster.Scenarios.Life.Machines;
 
 namespace Cluster.Scenarios.Life.Careless;
 
-/// <summary>All that a verb can change and the applications do not, by name: settings, members, keys, the operator's files and data.</summary>
+/// <summary>All that a verb can change and the applications do not, by name: settings, members, keys, files and data.</summary>
 internal sealed class Facts
 {
     private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);

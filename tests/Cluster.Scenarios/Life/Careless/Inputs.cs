@@ -5,7 +5,7 @@ using Cluster.Scenarios.Life.Steps;
 
 namespace Cluster.Scenarios.Life.Careless;
 
-/// <summary>What the operator puts into the lines of one chore: files, addresses and names. Each has a right value, and wrong ones.</summary>
+/// <summary>The files, addresses and names in the lines of one chore. Each has a right value, and wrong ones.</summary>
 internal sealed partial class Inputs(World world, Desk desk)
 {
     /// <summary>These two are filled in when the line is typed.</summary>

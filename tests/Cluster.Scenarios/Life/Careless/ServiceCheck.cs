@@ -82,8 +82,9 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
         var spare = world.Site.Spare;
         terminal.ClearSpare();
         using var stop = new Undo(terminal.Dispose);
-        string[][] lines = [["archive", "restore", .. source, "--to", "data"], ["start", "--listen", SpareName, "--authority", world.Site.Keep]];
-        foreach (string[] line in lines)
+        string[] restore = ["archive", "restore", .. source, "--to", "data"];
+        string[] start = ["start", "--listen", SpareName, "--authority", world.Site.Keep];
+        foreach (string[] line in (string[][])[restore, start])
             if (await terminal.TypeAsync(new(line, spare)) is { Code: not 0 } failed) return $"the restore fails: {failed.Text}";
         world.Report.Count("tried.restores");
         return await Limited.WaitAsync(Limited.Pause, async () =>

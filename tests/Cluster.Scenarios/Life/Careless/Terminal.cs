@@ -100,8 +100,8 @@ internal sealed class Terminal(World world) : IDisposable
         {
             // The time of a verb's start varies more than its work lasts. So the operator reacts to its first sign, if there is one.
             var doubt = Hold.ForAsync(TimeSpan.FromSeconds(1 + (5 * world.Random.NextDouble())));
-            await Poll.UntilAsync("the verb is at work", () =>
-                !process.Runs || doubt.IsCompleted || process.Output is not [] || logs.Exists(log => log.Log.Find(log.From, "audit") is not []));
+            await Poll.UntilAsync("the verb is at work", () => !process.Runs || doubt.IsCompleted || process.Output is not []
+                || logs.Exists(log => log.Log.Find(log.From, "audit") is not []));
         }
         else
         {

@@ -14,7 +14,7 @@ internal sealed class Site : IDisposable
     private readonly Folder _folder;
     private readonly Machine[] _all;
 
-    public Site(bool fakesClocks, bool hasStore)
+    public Site(bool fakesClocks, bool hasStore = false)
     {
         RequireOwnNetwork();
         string[] others = ["neighbour", "apps", BalancerName, "laptop", "spare"];

@@ -19,7 +19,8 @@ internal static class CarelessPlanner
             Slip[] possible = [.. Slip.AllOf(lots[random.Next(lots.Length)]).Except(slips)];
 
             // A chore has few wrong inputs beside its many other mistakes, but they are the ones that a verb most easily takes for right.
-            Slip[] choices = random.Next(2) == 0 && possible.Any(slip => slip.IsOfInput) ? [.. possible.Where(slip => slip.IsOfInput)] : possible;
+            Slip[] ofInputs = Array.FindAll(possible, slip => slip.IsOfInput);
+            Slip[] choices = random.Next(2) == 0 && ofInputs is not [] ? ofInputs : possible;
             if (choices is not []) slips.Add(choices[random.Next(choices.Length)]);
         }
 

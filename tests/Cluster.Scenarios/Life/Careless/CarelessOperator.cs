@@ -38,7 +38,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             judge.Found("backup", $"the other cluster cannot be restored: {harm}");
 
         int open = Array.IndexOf(_isDone, false);
-        bool hasChanged = (await Facts.ReadAsync(world, desk)).ChangesSince(start) is not [];
+        bool hasChanged = judge.Facts.ChangesSince(start) is not [];
         if (judge.HasFound || (open >= 0 && (hasChanged || (chore.IsOnSpare && !hasEnded)))) await FollowManualAsync(Math.Max(open, 0));
         if (_hand.Retired is { } retired) world.Fleet.Free(retired);
     }
@@ -80,6 +80,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
     {
         if (words[0][0] != '(') return await judge.TypeAsync(new(words, chore.IsOnSpare ? world.Site.Spare : null, mistake), heeds);
         await _hand.DoAsync(words);
+        await judge.AwaitCalmAsync();
         return true;
     }
 }

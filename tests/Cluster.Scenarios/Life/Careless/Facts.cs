@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Cluster.Scenarios.Harness;
@@ -8,7 +9,7 @@ namespace Cluster.Scenarios.Life.Careless;
 /// <summary>All that a verb can change and the applications do not, by name: settings, members, keys, files and data.</summary>
 internal sealed class Facts
 {
-    private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _values = [];
 
     public string? this[string name] => _values.GetValueOrDefault(name);
 
@@ -19,8 +20,9 @@ internal sealed class Facts
         {
             facts = new();
             var node = world.Fleet.Any();
-            await facts.ReadControlPlaneAsync(world, node);
-            await facts.ReadDataAsync(world, node);
+            await Task.WhenAll(
+                facts.ReadSettingsAsync(world, node), facts.ReadRotationsAsync(world, node), facts.ReadMembersAsync(world, node),
+                facts.ReadStoresAsync(world, node), facts.ReadUsersAndKeysAsync(world, node));
             facts.ReadMachines(world, desk);
             return null;
         }, Poll.Seldom);
@@ -32,7 +34,7 @@ internal sealed class Facts
     /// <summary>Each begins with the name of its fact.</summary>
     public string[] ChangesSince(Facts earlier) =>
     [
-        .. _values.Keys.Union(earlier._values.Keys).Where(name => this[name] != earlier[name])
+        .. _values.Keys.Union(earlier._values.Keys).Where(name => this[name] != earlier[name]).Order(StringComparer.Ordinal)
             .Select(name => $"{name}: {earlier[name] ?? "none"} -> {this[name] ?? "none"}"),
     ];
 
@@ -41,17 +43,24 @@ internal sealed class Facts
 
     private static string Text(JsonElement row, string field) => row.TryGetProperty(field, out var value) ? $"{value}" : "";
 
-    private async Task ReadControlPlaneAsync(World world, NodeMachine node)
+    private async Task ReadSettingsAsync(World world, NodeMachine node)
     {
         foreach (var row in await RowsAsync(world, node, "/api/config", "settings"))
         {
             _values[$"setting {Text(row, "key")}"] = Text(row, "value").Trim('"');
             if (row.GetProperty("differing").GetArrayLength() > 0) _values[$"pending {Text(row, "key")}"] = Text(row, "differing");
         }
+    }
 
-        foreach (var row in await RowsAsync(world, node, "/api/rotations", "rotations"))
-            _values[$"rotation {Text(row, "kind")}"] = Text(row, "stage");
-        _values["advice on keys"] = string.Join(' ', await RowsAsync(world, node, "/api/rotations", "advice"));
+    private async Task ReadRotationsAsync(World world, NodeMachine node)
+    {
+        var keys = JsonElement.Parse(await world.Administrator.TextAsync(node, "/api/rotations"));
+        foreach (var row in keys.GetProperty("rotations").EnumerateArray()) _values[$"rotation {Text(row, "kind")}"] = Text(row, "stage");
+        _values["advice on keys"] = Text(keys, "advice");
+    }
+
+    private async Task ReadMembersAsync(World world, NodeMachine node)
+    {
         foreach (var row in await RowsAsync(world, node, "/api/status", "nodes"))
         {
             _values[$"node {Text(row, "name")}"] = $"{Text(row, "role")} {Text(row, "duty")}".Trim();
@@ -64,7 +73,7 @@ internal sealed class Facts
         if (topology.Shards.Any(shard => shard.Life == "planned") || topology.Placement is { Moving: > 0 }) _values["move"] = "under way";
     }
 
-    private async Task ReadDataAsync(World world, NodeMachine node)
+    private async Task ReadStoresAsync(World world, NodeMachine node)
     {
         foreach (var shard in await RowsAsync(world, node, "/api/slots", "shards"))
             foreach (var slot in shard.GetProperty("slots").EnumerateArray().Where(slot => Text(slot, "kind") == "consumer"))
@@ -73,7 +82,10 @@ internal sealed class Facts
         foreach (var row in await RowsAsync(world, node, "/api/buckets", "buckets")) _values[$"bucket {row}"] = "exists";
         foreach (var row in await RowsAsync(world, node, "/api/journals", "journals"))
             _values[$"journal {Text(row, "name")}"] = Text(row, "state");
+    }
 
+    private async Task ReadUsersAndKeysAsync(World world, NodeMachine node)
+    {
         using var client = await world.Administrator.ConnectAsync(node);
         await client.SendAsync([["ACL", "LIST"], ["KEYS", "t*:marker:*"], ["SELECT", "2"], ["DBSIZE"]]);
         var replies = await client.ReceiveAsync(4);

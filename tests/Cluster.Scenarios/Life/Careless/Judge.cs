@@ -13,8 +13,12 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
 
     private readonly ServiceCheck _service = new(world, desk, terminal);
     private readonly HashSet<string> _failedChecks = [];
+    private readonly Facts _start = start;
     private string _said = "";
     private Command? _last;
+
+    /// <summary>The last that were read.</summary>
+    public Facts Facts { get; private set; } = start;
 
     public bool HasFound => _failedChecks.Count > 0;
 
@@ -45,8 +49,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         if (again.Code == 0) return true;
 
         // A command that was interrupted after its work may find nothing left to do.
-        var now = await Facts.ReadAsync(world, desk);
-        if (!asksToRepeat && now.ChangesSince(before) is not [] && Claims.Refute(command.Words, start, now) is null) return true;
+        if (!asksToRepeat && Facts.ChangesSince(before) is not [] && Claims.Refute(command.Words, _start, Facts) is null) return true;
         if (asksToRepeat || again.Code != Terminal.Refused) Found("remedy", $"it says '{cause}', and a repetition gets: {again.Text}");
         return false;
     }
@@ -54,15 +57,29 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
     /// <summary>After the last line of a chore has ended with code 0.</summary>
     public async Task CheckBackupAsync()
     {
-        var now = await Facts.ReadAsync(world, desk);
-        world.Site.Archive = now["setting cluster.archive.url"]!;
-        string[] changes = now.ChangesSince(start);
+        world.Site.Archive = Facts["setting cluster.archive.url"]!;
+        string[] changes = Facts.ChangesSince(_start);
         if (changes is [] && !hand.HasRevokedKeys) return;
         if (await world.Administrator.TryWriteAsync(world.Fleet.Any()) is { } refusal && refusal.Contains("OOM", StringComparison.Ordinal))
             return; // The verdict has been checked, and there is no write to back up.
         bool restores = changes.Any(change => Regex.IsMatch(change, @"^(keep |authority\.pem |setting cluster\.archive\.)"));
         if ((await _service.BackupAsync(restores) ?? await _service.RightsAsync(_said)) is { } failure) Found("backup", failure);
     }
+
+    /// <summary>Whatever the nodes go on with by themselves would count as the work of the next command.</summary>
+    public Task AwaitCalmAsync() => Limited.WaitAsync(4 * Limited.Pause, async () =>
+    {
+        foreach (var node in world.Fleet.Members)
+        {
+            using var reply = await world.Administrator.GetAsync(node, "/health/ready");
+            if (!reply.IsSuccessStatusCode) return $"{node.Name} is not ready";
+        }
+
+        var earlier = Facts;
+        await LookAsync();
+        string? rotation = Facts.NamesWith("rotation ").FirstOrDefault(fact => Facts[fact] is not ("done" or "pause"));
+        return rotation ?? Facts["move"] ?? Facts.ChangesSince(earlier).FirstOrDefault();
+    });
 
     /// <summary>Reports only the first of each check, because what is broken stays so for the next commands.</summary>
     public void Found(string check, string text)
@@ -75,7 +92,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         var off = command.Mistake == Slip.MachineOff ? world.Fleet.Members[world.Random.Next(world.Fleet.Members.Count)] : null;
         using var outage = world.Outages.Impair(off is null ? [] : [off]);
         if (off is not null) await SwitchOffAsync(off);
-        var before = await Facts.ReadAsync(world, desk);
+        var before = Facts;
         var printed = await terminal.TypeAsync(command);
         _last = command;
         _said += printed.Text;
@@ -93,7 +110,10 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         world.Report.Say($"{node.Name} is off");
         await node.KillAsync();
         await Limited.WaitAsync(2 * Limited.Pause, () => world.Administrator.TryWriteAsync(world.Fleet.Any()));
+        await LookAsync();
     }
+
+    private async Task<Facts> LookAsync() => Facts = await Facts.ReadAsync(world, desk);
 
     private async Task ExpectServiceAsync(Printed printed)
     {
@@ -119,7 +139,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         world.Report.Count("tried.claims");
         string? untrue = await Limited.WaitAsync(Lag, async () => command.Words is ["start", "--listen", ..]
             ? RefuteStart(command, printed)
-            : Claims.Refute(command.Words, start, await Facts.ReadAsync(world, desk)));
+            : Claims.Refute(command.Words, _start, await LookAsync()));
         if (untrue is not null) Found("claim", $"it says '{printed.Text}', but {untrue}");
         if (await _service.VerdictAsync() is { } contradiction) Found("healthy", contradiction);
         if (Regex.IsMatch(printed.Text, "(Now|before you) revoke the old")) hand.RevokeOldKeys();
@@ -139,27 +159,8 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
     {
         world.Report.Count("tried.refusals");
         string? changed = await Limited.WaitAsync(Lag, async () =>
-            (await Facts.ReadAsync(world, desk)).ChangesSince(before) is [_, ..] changes ? string.Join(", ", changes) : null);
+            (await LookAsync()).ChangesSince(before) is [_, ..] changes ? string.Join(", ", changes) : null);
         _last = command;
         if (changed is not null) Found("refusal", $"it says '{printed.Text}', and has changed {changed}");
-    }
-
-    /// <summary>Whatever the nodes go on with by themselves would count as the work of the next command.</summary>
-    private async Task AwaitCalmAsync()
-    {
-        Facts? earlier = null;
-        await Limited.WaitAsync(4 * Limited.Pause, async () =>
-        {
-            foreach (var node in world.Fleet.Members)
-            {
-                using var reply = await world.Administrator.GetAsync(node, "/health/ready");
-                if (!reply.IsSuccessStatusCode) return $"{node.Name} is not ready";
-            }
-
-            var (now, last) = (await Facts.ReadAsync(world, desk), earlier);
-            earlier = now;
-            if (hand.Retired is null && now.NamesWith("rotation ").Any(fact => now[fact] is not ("done" or "pause"))) return "a rotation";
-            return now["move"] ?? (last is null ? "one look" : now.ChangesSince(last).FirstOrDefault());
-        });
     }
 }

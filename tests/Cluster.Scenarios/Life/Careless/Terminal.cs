@@ -8,7 +8,8 @@ namespace Cluster.Scenarios.Life.Careless;
 /// <param name="Mistake">One of <see cref="Slip"/>, or null.</param>
 internal sealed record Command(string[] Words, Machine? Place = null, string? Mistake = null)
 {
-    public override string ToString() => (char.IsUpper(Words[0][0]) ? "" : "cluster ") + string.Join(' ', Words);
+    public override string ToString() =>
+        (char.IsUpper(Words[0][0]) ? "" : "cluster ") + string.Join(' ', Words).Replace($" --timeout {Inputs.Wait}", "");
 }
 
 /// <summary>Types commands. A start that becomes ready counts as exit code 0, and an error of Redis as a refusal.</summary>

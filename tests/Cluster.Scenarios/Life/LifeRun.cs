@@ -104,7 +104,7 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         await world.Fleet.FoundAsync();
         await VerdictCheck.SettleAsync(world);
         await world.Shops.StartAsync();
-        world.Desk.Open();
+        await CarelessOperator.BeginAsync(world);
         var clients = new ClientCheck(world);
         foreach (var (number, round) in plan.Rounds.Index())
         {

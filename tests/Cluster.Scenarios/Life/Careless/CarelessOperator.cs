@@ -13,6 +13,15 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
     /// <summary>For each line, whether it has succeeded as the chore has it.</summary>
     private readonly bool[] _isDone = new bool[chore.Lines.Length];
 
+    /// <summary>After the founding. The first check of the backup leaves a write to which later ones look back.</summary>
+    public static async Task BeginAsync(World world)
+    {
+        world.Desk.Open();
+        using var terminal = new Terminal(world);
+        if (await new ServiceCheck(world, world.Desk, terminal).BackupAsync(restores: false, looksBack: false) is { } failure)
+            throw new InvalidOperationException($"the new cluster has no backup: {failure}");
+    }
+
     public static async Task SlipAsync(World world, Step step)
     {
         var slip = Slip.Of(step);
@@ -33,8 +42,8 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         var start = await Facts.ReadAsync(world, desk);
         var judge = new Judge(world, desk, terminal, _hand, start);
         bool hasEnded = await TypeLinesAsync(slip, mistaken, judge);
-        if (hasEnded && !chore.IsOnSpare) await judge.CheckBackupAsync();
-        if (hasEnded && slip.Mistake == Inputs.Foreign && await desk.Neighbour!.WhyNotRestorableAsync() is { } harm)
+        if (hasEnded && !chore.IsOnSpare) await judge.CheckBackupAsync(chore);
+        if (slip.Mistake == Inputs.Foreign && await desk.Neighbour!.WhyNotRestorableAsync() is { } harm)
             judge.Found("backup", $"the other cluster cannot be restored: {harm}");
 
         int open = Array.IndexOf(_isDone, false);
@@ -73,7 +82,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             return;
         }
 
-        if (!chore.IsOnSpare) await judge.CheckBackupAsync();
+        if (!chore.IsOnSpare) await judge.CheckBackupAsync(chore);
     }
 
     private async Task<bool> TypeAsync(Judge judge, string[] words, string? mistake = null, bool heeds = true)

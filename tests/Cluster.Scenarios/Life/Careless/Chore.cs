@@ -18,10 +18,14 @@ internal sealed record Chore(string Name, params string[] Lines)
     /// <summary>The cluster owes no writes while it has the value that the operator has asked for.</summary>
     public bool MayStopWrites { get; init; }
 
+    /// <summary>It begins another archive, and the earlier moments stay in the old one.</summary>
+    public bool LeavesMoments { get; init; }
+
     public static Chore[] All { get; } =
     [
         new("rotate-secret", "rotate secret --timeout {wait}") { Weight = 2 },
-        new("rotate-authority", "rotate authority --keep {keep} --timeout {wait}", Finish) { Weight = 5 },
+        new("rotate-authority", Begin, Finish) { Weight = 5 },
+        new("cancel-authority", Begin, "rotate authority --cancel --keep {keep} --timeout {wait}") { Weight = 2 },
         new("own-authority", "rotate authority --authority {authority} --keep {keep} --timeout {wait}", Finish) { Weight = 3 },
         new("rotate-credentials", "rotate credentials --config {credentials} --timeout {wait}") { Weight = 5 },
         new("environment", "(edit-environment {key})", "{restart}", "rotate credentials --from-environment --timeout {wait}")
@@ -29,8 +33,14 @@ internal sealed record Chore(string Name, params string[] Lines)
             Weight = 2,
         },
         new("keep", "keep --keep {keep}", "dismiss secret authority credentials") { Weight = 2 },
-        new("set-archive", "config set archive.url {new-archive} --restart --timeout {wait}") { Weight = 3 },
-        new("order-archive", "CONFIG SET cluster.archive.url {new-archive}", "restart --timeout {wait}") { Weight = 2 },
+        new("check-keep", "keep check --keep {keep}"),
+        new("rekey", "archive rekey --keep {keep} --timeout {wait}") { Weight = 2 },
+        new("move", "archive move --to {new-archive} --timeout {wait}", "archive remove --from {old-archive}") { Weight = 3 },
+        new("set-archive", "config set archive.url {new-archive} --restart --timeout {wait}") { Weight = 3, LeavesMoments = true },
+        new("order-archive", "CONFIG SET cluster.archive.url {new-archive}", "restart --timeout {wait}")
+        {
+            Weight = 2, LeavesMoments = true,
+        },
         new("set-recipient", "config set archive.recipients {recipient} --restart --timeout {wait}", "archive snapshot"),
         new("set-limit", "config set maxmemory {size}") { Weight = 2, MayStopWrites = true },
         new("order-limit", "CONFIG SET maxmemory {size}") { Weight = 2, MayStopWrites = true },
@@ -59,6 +69,7 @@ internal sealed record Chore(string Name, params string[] Lines)
         new("early-recovery", "unsafe-recover --data data --give-up {node} --accept-loss") { IsTooEarly = true },
     ];
 
+    private const string Begin = "rotate authority --keep {keep} --timeout {wait}";
     private const string Finish = "rotate authority --finish --keep {keep} --timeout {wait}";
     private const string Source = "--from {archive} --identity {identity}", Revive = "start --listen db1 --authority {keep}";
     private const string Resp = "tls://{host}:7379", Http = "https://{host}:8379", Named = Http + "/{name}";

@@ -8,13 +8,17 @@ internal static class Claims
     public static string? Refute(string[] words, Facts before, Facts now)
     {
         return Unless(now.NamesWith("neighbour ").All(file => before[file] == now[file]), "the other cluster's keep has changed")
-            ?? Unless(before["keep archive.key"] is var key && key == now["keep archive.key"], "the archive's key in keep has changed")
+            ?? Unless(before.NamesWith("keep opens ").All(key => now[key] is not null), "keep has lost a key of the archive")
             ?? words switch
             {
                 ["rotate", "secret", ..] => Is("rotation secret", "done") ?? AreNew("secret "),
                 ["rotate", "authority", "--finish", ..] => Is("rotation authority", "done") ?? Agree("authority.pem "),
+                ["rotate", "authority", "--cancel", ..] => Is("rotation authority", "done") ?? Agree("authority.pem "),
                 ["rotate", "authority", ..] => Unless(now["rotation authority"] is "pause" or "done", "no node has a new authority"),
                 ["rotate", "credentials", ..] => Agree("credentials.json "),
+                ["keep", "check", "--keep", var copy] => Is("keep authority.key", Facts.HashOf(File.ReadAllText($"{copy}/authority.key"))),
+                ["archive", "rekey", ..] => AreNew("setting cluster.archive.recipients") ?? Is("pending cluster.archive.recipients", null),
+                ["archive", "move", "--to", var url, ..] => Stores("archive.url", url) ?? Is("pending cluster.archive.url", null),
                 ["config", "set", var name, var value, "--restart", ..] => Stores(name, value) ?? Is($"pending cluster.{name}", null),
                 ["config", "set", var name, var value] => Stores(name, value),
                 ["CONFIG", "SET", var name, var value] => Stores(name.Replace("cluster.", ""), value),

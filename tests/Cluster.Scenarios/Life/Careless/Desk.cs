@@ -15,8 +15,8 @@ internal sealed class Desk(Site site) : IDisposable
     /// <summary>The authority's file as the applications have it.</summary>
     public string ClientsFile => In("clients.pem");
 
-    /// <summary>When the last check of the backup wrote its key.</summary>
-    public DateTime MarkedAt { get; set; }
+    /// <summary>The last key that a check has found in the archive, and when it was written.</summary>
+    public (string Key, DateTime Written)? Marker { get; set; }
 
     /// <summary>Before that, no copy of keep is stale.</summary>
     public bool HasRotatedAuthority => File.ReadAllText(Path.Combine(FirstKeep, "authority.pem")) != File.ReadAllText(site.Authority);
@@ -32,7 +32,6 @@ internal sealed class Desk(Site site) : IDisposable
     /// <summary>After the founding. A printed command may leave out --keep, so the operator works beside that folder.</summary>
     public void Open()
     {
-        MarkedAt = DateTime.UtcNow;
         Copy(site.Keep, FirstKeep);
         File.Copy(site.Authority, ClientsFile);
         Directory.CreateSymbolicLink(Path.Combine(site.Laptop.Home, "keep"), site.Keep);

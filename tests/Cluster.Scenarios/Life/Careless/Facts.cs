@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Machines;
@@ -28,6 +29,9 @@ internal sealed class Facts
         }, Poll.Seldom);
         return facts;
     }
+
+    /// <summary>The value of a file's fact.</summary>
+    public static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..8];
 
     public IEnumerable<string> NamesWith(string prefix) => _values.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal));
 
@@ -106,12 +110,14 @@ internal sealed class Facts
         }
 
         foreach (string file in Directory.GetFiles(world.Site.Keep)) AddFile($"keep {Path.GetFileName(file)}", file);
+        foreach (string key in File.ReadLines(world.Fleet.ArchiveKey).Where(line => line.StartsWith("AGE-", StringComparison.Ordinal)))
+            _values[$"keep opens {HashOf(key)}"] = "yes";
         if (desk.Neighbour is not { } neighbour) return;
         foreach (string file in Directory.GetFiles(neighbour.Keep)) AddFile($"neighbour {Path.GetFileName(file)}", file);
     }
 
     private void AddFile(string name, string file)
     {
-        if (File.Exists(file)) _values[name] = Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(file)))[..8];
+        if (File.Exists(file)) _values[name] = HashOf(File.ReadAllText(file));
     }
 }

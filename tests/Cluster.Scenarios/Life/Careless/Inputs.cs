@@ -22,6 +22,7 @@ internal sealed partial class Inputs(World world, Desk desk)
         ["recipient"] = [Foreign],
         ["archive"] = [Foreign, "no-bucket"],
         ["new-archive"] = [Foreign, "no-bucket"],
+        ["old-archive"] = [Foreign],
         ["authority"] = [Unchanged, "sha-1", "not-critical", "keyless"],
         ["credentials"] = [Unchanged, Stale, "read-only", "no-deletes"],
         ["key"] = [Unchanged, "no-deletes"],
@@ -47,10 +48,14 @@ internal sealed partial class Inputs(World world, Desk desk)
         foreach (int at in typed)
             foreach (string name in NamesIn(words[at]))
                 words[at] = words[at].Replace($"{{{name}}}", await ValueAsync(name, name == wrong ? mistake! : Right));
-        if (mistake != Slip.Typo) return words;
-        int mistyped = typed is [] ? Array.FindLastIndex(words, word => word != Wait) : typed[world.Random.Next(typed.Length)];
-        words[mistyped] = Mistype(words[mistyped]);
-        return words;
+        if (mistake == Slip.Typo)
+        {
+            int mistyped = typed is [] ? Array.FindLastIndex(words, word => word != Wait) : typed[world.Random.Next(typed.Length)];
+            words[mistyped] = Mistype(words[mistyped]);
+        }
+
+        // A value may have several words.
+        return string.Join(' ', words).Split(' ');
     }
 
     private static IEnumerable<string> NamesIn(string text) =>
@@ -84,6 +89,7 @@ internal sealed partial class Inputs(World world, Desk desk)
         ("new-archive", Right) => desk.Store.UrlOf(desk.NewName("shop")),
         ("archive" or "new-archive", Foreign) => (await desk.NeighbourAsync()).Archive,
         ("archive" or "new-archive", _) => desk.Store.UrlOf("shop", bucket: "archvie-test"),
+        ("old-archive", _) => await WithIdAsync(await ValueAsync("archive", kind)),
         ("authority", Unchanged) => desk.Write("ca.pem", File.ReadAllText(world.Site.Authority) + "\n" + KeptKey),
         ("authority", _) => desk.Write("ca.pem", OwnAuthority.Make(desk.NewPath("ca"), kind)),
         ("credentials", _) => desk.Write("store.conf", $"cluster.archive {{ access-key = {KeyOf(kind)}, secret-key = {Store.Secret} }}"),
@@ -95,7 +101,7 @@ internal sealed partial class Inputs(World world, Desk desk)
         ("node", _) => world.Fleet.Members[world.Random.Next(world.Fleet.Members.Count)].Name,
         ("name", _) => desk.NewName("trial"),
         ("free-name", _) => kind == Right ? await ValueAsync("name", Right) : "shop",
-        ("moment", _) => RestoreStep.TextOf(desk.MarkedAt),
+        ("moment", _) => RestoreStep.TextOf(desk.Marker?.Written ?? DateTime.UtcNow),
         ("documents", _) => desk.Write("items.json", """{"_id": 1, "group": 1} {"_id": 2, "group": 2}"""),
         ("dump", _) => desk.Write("appendonly.aof", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"),
         ("database", _) => Database("CREATE TABLE items AS SELECT value FROM generate_series(1, 10)"),
@@ -122,6 +128,12 @@ internal sealed partial class Inputs(World world, Desk desk)
         string token = (await world.Fleet.RunAsync("token", "--ttl", $"{lifetime.TotalSeconds}s")).Output.Trim();
         if (kind == Stale) await Hold.ForAsync(lifetime + RestoreStep.Skew);
         return token;
+    }
+
+    private async Task<string> WithIdAsync(string archive)
+    {
+        var listed = await world.Fleet.RunAsync("archive", "list", "--from", archive);
+        return $"{archive} --cluster {Regex.Match(listed.Output, "[0-9a-f-]{32,36}").Value}";
     }
 
     private string Database(string statements)

@@ -55,7 +55,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
     }
 
     /// <summary>After the last line of a chore has ended with code 0.</summary>
-    public async Task CheckBackupAsync()
+    public async Task CheckBackupAsync(Chore chore)
     {
         world.Site.Archive = Facts["setting cluster.archive.url"]!;
         string[] changes = Facts.ChangesSince(_start);
@@ -63,7 +63,9 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         if (await world.Administrator.TryWriteAsync(world.Fleet.Any()) is { } refusal && refusal.Contains("OOM", StringComparison.Ordinal))
             return; // The verdict has been checked, and there is no write to back up.
         bool restores = changes.Any(change => Regex.IsMatch(change, @"^(keep |authority\.pem |setting cluster\.archive\.)"));
-        if ((await _service.BackupAsync(restores) ?? await _service.RightsAsync(_said)) is { } failure) Found("backup", failure);
+        bool looksBack = !chore.LeavesMoments && changes.Any(change => Regex.IsMatch(change, @"^setting cluster\.archive\."));
+        if ((await _service.BackupAsync(restores, looksBack) ?? await _service.RightsAsync(_said)) is { } failure)
+            Found("backup", failure);
     }
 
     /// <summary>Whatever the nodes go on with by themselves would count as the work of the next command.</summary>

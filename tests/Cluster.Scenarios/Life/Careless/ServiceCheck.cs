@@ -10,8 +10,13 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
     /// <summary>The name by which the spare machine stands in for the cluster.</summary>
     public const string SpareName = "db1";
 
-    /// <summary>A new archive needs its first snapshot, and each attempt waits for two more uploads.</summary>
-    private const int BackupAttempts = 6;
+    /// <summary>A new archive needs its first snapshot.</summary>
+    private const int BackupAttempts = 5;
+
+    /// <summary>Some uploads are under way when a key is written, or are of other shards.</summary>
+    private const int UploadsAhead = 4;
+
+    private string[] Source => ["--from", world.Site.Archive, "--identity", world.Fleet.ArchiveKey];
 
     /// <summary>With the rules of Python 3.13, which are the strictest among the clients.</summary>
     public static string? Handshake(Machine machine, string name, string authority) => Shell.Try("sh", "-c",
@@ -41,15 +46,13 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
 
     /// <summary>A new write reaches the archive, and can be read there with keep.</summary>
     /// <param name="restores">Also follows the manual's restore to its end, which costs a node's start.</param>
-    public async Task<string?> BackupAsync(bool restores)
+    /// <param name="looksBack">Also looks for the write of the check before.</param>
+    public async Task<string?> BackupAsync(bool restores, bool looksBack)
     {
-        string marker = desk.NewName("marker:");
-        await world.Fleet.OrderAsync("SET", marker, marker);
-        desk.MarkedAt = DateTime.UtcNow;
-        string[] source = ["--from", world.Site.Archive, "--identity", world.Fleet.ArchiveKey];
-        string? failure = await AwaitInArchiveAsync(marker, source);
         world.Report.Count("tried.backups");
-        return failure is null && restores ? await RestoreAsync(marker, source) : failure;
+        if (looksBack && desk.Marker is { } earlier && await FindAsync(earlier.Key) is { } lost)
+            return $"the archive no longer shows an earlier write: {lost}";
+        return await MarkAsync() ?? (restores ? await RestoreAsync(desk.Marker!.Value.Key) : null);
     }
 
     /// <summary>The nodes' key has the rights that the manual asks for, or the operator was told.</summary>
@@ -61,28 +64,40 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
             .Select(method => $"the store denies {method} to the nodes' key, and neither the verb nor status says so").FirstOrDefault();
     }
 
-    private async Task<string?> AwaitInArchiveAsync(string marker, string[] source)
+    private async Task<string?> MarkAsync()
     {
-        Printed? found = null;
+        string? failure = null;
         for (int attempt = 0; attempt < BackupAttempts; attempt++)
         {
-            int wanted = desk.Store.Uploads + 2;
+            // An earlier one may be in a new archive's first snapshot, which shows no changes.
+            string key = desk.NewName("marker:key");
+            await world.Fleet.OrderAsync("SET", key, key);
+            var written = DateTime.UtcNow;
+            int wanted = desk.Store.Uploads + UploadsAhead;
             if (await Limited.WaitAsync(2 * Limited.Pause, () => Task.FromResult(desk.Store.Uploads < wanted ? "" : null)) is not null)
                 return $"the nodes upload nothing: {(await world.Fleet.StatusAsync()).Warnings}";
-            found = await world.Site.Spare.RunAsync(
-                [NodeProcess.DefaultProgram, "archive", "find", .. source, "--key", marker], [(Store.KeyVariable, Store.ReadersKey)]);
-            if (found.Code == 0 && found.Text.Contains("cluster archive restore", StringComparison.Ordinal)) return null;
+            failure = await FindAsync(key);
+            if (failure is not null) continue;
+            desk.Marker = (key, written);
+            return null;
         }
 
-        return $"the archive does not show a new write: {found!.Text}";
+        return $"the archive does not show a new write: {failure}";
     }
 
-    private async Task<string?> RestoreAsync(string marker, string[] source)
+    private async Task<string?> FindAsync(string key)
+    {
+        var found = await world.Site.Spare.RunAsync(
+            [NodeProcess.DefaultProgram, "archive", "find", .. Source, "--key", key], [(Store.KeyVariable, Store.ReadersKey)]);
+        return found.Code == 0 && found.Text.Contains("cluster archive restore", StringComparison.Ordinal) ? null : found.Text;
+    }
+
+    private async Task<string?> RestoreAsync(string marker)
     {
         var spare = world.Site.Spare;
         terminal.ClearSpare();
         using var stop = new Undo(terminal.Dispose);
-        string[] restore = ["archive", "restore", .. source, "--to", "data"];
+        string[] restore = ["archive", "restore", .. Source, "--to", "data"];
         string[] start = ["start", "--listen", SpareName, "--authority", world.Site.Keep];
         foreach (string[] line in (string[][])[restore, start])
             if (await terminal.TypeAsync(new(line, spare)) is { Code: not 0 } failed) return $"the restore fails: {failed.Text}";

@@ -4,19 +4,26 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Life;
 
-/// <summary>The life of a careless operator that a seed plans. It has the variables of <see cref="LifeRunScenarios"/>.</summary>
+/// <summary>The life of a careless operator. The variables of <see cref="LifeRunScenarios"/> choose another than the kept one.</summary>
 [Trait("Tier", "3"), Trait("Needs", "minio")]
 public class CarelessScenarios(ITestOutputHelper output)
 {
-    private const int UsualSeed = 1, UsualMinutes = 2;
+    private const string KeptPlan = """
+        found 1 careless
+        slip keep typo 1
+        slip slot few-rights 1 hasty
+        slip rotate-secret ctrl-c 1
+        slip import-sql taken 1
+        slip early-repair too-early 1
+        """;
 
     [Fact]
     public async Task A_careless_operator_does_no_harm()
     {
-        int seed = Lives.Number("CLUSTER_LIFE_SEED", UsualSeed);
-        var plan = Environment.GetEnvironmentVariable("CLUSTER_LIFE_PLAN") is { Length: > 0 } file
-            ? Plan.Parse(await File.ReadAllTextAsync(file))
-            : CarelessPlanner.Of(seed, TimeSpan.FromMinutes(Lives.Number("CLUSTER_LIFE_MINUTES", UsualMinutes)));
+        string? file = Environment.GetEnvironmentVariable("CLUSTER_LIFE_PLAN");
+        var plan = Lives.Number("CLUSTER_LIFE_SEED", -1) is >= 0 and var seed
+            ? CarelessPlanner.Of(seed, TimeSpan.FromMinutes(Lives.Number("CLUSTER_LIFE_MINUTES", 2)))
+            : Plan.Parse(file is { Length: > 0 } ? await File.ReadAllTextAsync(file) : KeptPlan);
         var tally = await output.LiveAsync(plan);
         Assert.True(tally["tried.claims"] + tally["tried.refusals"] > 0, "no command was checked");
         Assert.True(tally["compared.restore"] > 0, "nothing was restored");

@@ -14,14 +14,14 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
     private const int BackupAttempts = 5;
 
     /// <summary>Some uploads are under way when a key is written, or are of other shards.</summary>
-    private const int UploadsAhead = 4;
+    private const int UploadsAhead = 3;
 
     private string[] Source => ["--from", world.Site.Archive, "--identity", world.Fleet.ArchiveKey];
 
     /// <summary>With the rules of Python 3.13, which are the strictest among the clients.</summary>
     public static string? Handshake(Machine machine, string name, string authority) => Shell.Try("sh", "-c",
         $"timeout 10 openssl s_client -brief -connect {machine.Address}:{Administrator.RespPort} -CAfile {authority} -x509_strict "
-        + $"-partial_chain -verify_return_error -verify_hostname {name} </dev/null");
+        + $"-partial_chain -verify_return_error -servername {name} -verify_hostname {name} </dev/null")?.Split("</dev/null: ")[^1];
 
     /// <summary>A new connection to each node that runs, with the file that the applications have.</summary>
     public Task<string?> ConnectAsync(TimeSpan limit) => Limited.WaitAsync(limit, async () =>

@@ -228,6 +228,9 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     {
         List<string> settings = [$"sentinel.port={Administrator.SentinelPort}", $"resp.acl-file={FileUser.Install(server)}"];
         if (founding.HasLease) settings.Add("reads=lease");
+
+        // Fewer heartbeats and uploads, which are most of what a cluster under a light load does.
+        if (founding.IsCareless) settings.AddRange("election-timeout=2s", "archive.rpo-target=2s");
         if (founding.HasRegions) settings.Add($"region=r{server.Place % 3}");
         if (founding.HasSmallFiles)
             settings.AddRange("segment-bytes=1MiB", "merge.min-bytes=1MiB", "free-bytes-low=0", "free-bytes-high=0");

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Data.Common;
 using Cluster.Client;
 using Cluster.Sqlite.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -8,6 +10,9 @@ namespace Microsoft.EntityFrameworkCore;
 /// <summary>Runs EF Core's SQLite provider on a database of a <see cref="ClusterClient"/>.</summary>
 public static class ClusterClientContextExtensions
 {
+    /// <summary>For the connection strings that contexts get later.</summary>
+    private static readonly ConcurrentDictionary<string, ClusterClient> OtherClients = new();
+
     /// <summary>Adds a scoped context and the health check of its database.</summary>
     /// <param name="configure">Adds interceptors or services. <c>UseSqlite(sqlite => …)</c> sets the provider's options.</param>
     public static ClusterClientBuilder AddDbContext<TContext>(
@@ -39,6 +44,7 @@ public static class ClusterClientContextExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         Redirection.AddTo(options.UseSqlite(client.GetDatabase(database).ConnectionString, configure));
+        TakeClientStrings(options, database, lack: null);
         return options;
     }
 
@@ -52,8 +58,21 @@ public static class ClusterClientContextExtensions
     private static Action<IServiceProvider, DbContextOptionsBuilder> OptionsOf(
         ClusterClientBuilder builder, string database, Action<DbContextOptionsBuilder>? configure) => (services, options) =>
     {
-        options.UseSqlite(builder.ClientIn(services).GetDatabase(database).ConnectionString);
+        // `dotnet ef` needs no database to add a migration, and sets that of --connection later.
+        string? lack = EF.IsDesignTime ? builder.LackOfConnectionString(services) : null;
+        options.UseSqlite(lack is null ? builder.ClientIn(services).GetDatabase(database).ConnectionString : null);
         configure?.Invoke(options);
         Redirection.AddTo(options);
+        TakeClientStrings(options, database, lack is null ? null : $"{lack} Or pass such a value to --connection.");
     };
+
+    /// <summary>Only the provider's connection string has the key Database.</summary>
+    private static void TakeClientStrings(DbContextOptionsBuilder options, string database, string? lack)
+    {
+        ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(new ClientDatabase(Translate, lack));
+
+        string Translate(string text) => text == "" || new DbConnectionStringBuilder { ConnectionString = text }.ContainsKey("Database")
+            ? text
+            : OtherClients.GetOrAdd(text, _ => new(text)).GetDatabase(database).ConnectionString;
+    }
 }

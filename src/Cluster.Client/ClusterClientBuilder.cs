@@ -2,6 +2,7 @@ using System.Data.Common;
 using Cluster.Buckets;
 using Cluster.Feed;
 using ClusterConnections;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -56,6 +57,13 @@ public sealed class ClusterClientBuilder
     }
 
     internal ClusterClient ClientIn(IServiceProvider services) => services.GetRequiredKeyedService<ClusterClient>(_connectionName);
+
+    /// <summary>Says what to configure. Null if the configuration has the connection string.</summary>
+    internal string? LackOfConnectionString(IServiceProvider services) =>
+        services.GetRequiredService<IConfiguration>().GetConnectionString(_connectionName) is null ? Lack(_connectionName) : null;
+
+    internal static string Lack(string connectionName) =>
+        $"The configuration has no ConnectionStrings:{connectionName}. Give it a value such as Hosts=127.0.0.1, or Data Source=FOLDER.";
 
     internal ClusterClientBuilder AddDatabaseCheck(string name) =>
         AddCheck($"sql:{name}", (services, token) => ClientIn(services).ProbeDatabaseAsync(name, token));

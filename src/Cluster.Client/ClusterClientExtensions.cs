@@ -24,8 +24,8 @@ public static class ClusterClientExtensions
     /// <summary>It reads the configuration late, because a test's factory changes that after the registration.</summary>
     private static ClusterClient Create(IServiceProvider services, string name)
     {
-        string text = services.GetRequiredService<IConfiguration>().GetConnectionString(name) ?? throw new InvalidOperationException(
-            $"The configuration has no ConnectionStrings:{name}. Give it a value such as Hosts=127.0.0.1, or Data Source=FOLDER.");
+        string text = services.GetRequiredService<IConfiguration>().GetConnectionString(name)
+            ?? throw new InvalidOperationException(ClusterClientBuilder.Lack(name));
         try
         {
             return new(text, services.GetService<ILoggerFactory>());

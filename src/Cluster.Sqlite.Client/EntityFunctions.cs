@@ -15,8 +15,6 @@ internal static class EntityFunctions
     public const int Innocuous = 0x200000;
     public const int Pure = SQLITE_DETERMINISTIC | Innocuous;
 
-    private const NumberStyles DecimalStyle = NumberStyles.Number | NumberStyles.AllowExponent;
-
     // The timeout covers a match, but not the construction of the automaton.
     private const int PatternLengthMax = 1000, PatternsMax = 32;
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
@@ -38,8 +36,19 @@ internal static class EntityFunctions
         Aggregate(db, "ef_avg", decimal.Add, isMean: true);
         Aggregate(db, "ef_min", Math.Min);
         Aggregate(db, "ef_max", Math.Max);
-        Check(sqlite3_create_collation(db, "EF_DECIMAL", null, (object _, string a, string b) => Compare(a, b)));
+        Check(sqlite3_create_collation(
+            db, "EF_DECIMAL", null, (object _, string a, string b) => RuleCollations.CompareAs(a, b, RuleCollations.ParseDecimal)));
+        RuleFunctions.Register(db);
     }
+
+    public static void Scalar(sqlite3 db, string name, int arity, Func<sqlite3_value[], object?> compute) =>
+        Check(sqlite3_create_function(db, name, arity, Pure, null, (context, _, values) =>
+            Guard(context, name, () => Return(context, Array.Exists(values, IsNull) ? null : compute(values)))));
+
+    public static string Text(sqlite3_value value) => sqlite3_value_text(value).utf8_to_string() ?? "";
+
+    public static decimal Number(sqlite3_value value) =>
+        RuleCollations.ParseDecimal(Text(value)) ?? throw new FormatException("an argument is not a decimal");
 
     private static bool IsMatch(string pattern, string text) => Patterns.GetOrAdd(pattern, Compile).IsMatch(text);
 
@@ -58,21 +67,8 @@ internal static class EntityFunctions
         }
     }
 
-    /// <summary>A collation cannot fail, so text that is no decimal sorts last.</summary>
-    private static int Compare(string a, string b) => (Parse(a), Parse(b)) switch
-    {
-        ({ } left, { } right) => left.CompareTo(right),
-        (null, null) => string.CompareOrdinal(a, b),
-        (null, _) => 1,
-        _ => -1,
-    };
-
     private static void Binary(sqlite3 db, string name, Func<decimal, decimal, object?> compute) =>
         Scalar(db, name, 2, values => compute(Number(values[0]), Number(values[1])));
-
-    private static void Scalar(sqlite3 db, string name, int arity, Func<sqlite3_value[], object?> compute) =>
-        Check(sqlite3_create_function(db, name, arity, Pure, null, (context, _, values) =>
-            Guard(context, name, () => Return(context, Array.Exists(values, IsNull) ? null : compute(values)))));
 
     private static void Aggregate(sqlite3 db, string name, Func<decimal, decimal, decimal> fold, bool isMean = false) =>
         Check(sqlite3_create_function(
@@ -101,17 +97,13 @@ internal static class EntityFunctions
     {
         if (result is decimal number) sqlite3_result_text(context, number.ToString(DecimalFormat, CultureInfo.InvariantCulture));
         else if (result is int integer) sqlite3_result_int(context, integer);
+        else if (result is long large) sqlite3_result_int64(context, large);
+        else if (result is double real) sqlite3_result_double(context, real);
+        else if (result is string text) sqlite3_result_text(context, text);
         else sqlite3_result_null(context);
     }
 
     private static bool IsNull(sqlite3_value value) => sqlite3_value_type(value) == SQLITE_NULL;
-
-    private static string Text(sqlite3_value value) => sqlite3_value_text(value).utf8_to_string() ?? "";
-
-    private static decimal Number(sqlite3_value value) => Parse(Text(value)) ?? throw new FormatException("an argument is not a decimal");
-
-    private static decimal? Parse(string text) =>
-        decimal.TryParse(text, DecimalStyle, CultureInfo.InvariantCulture, out decimal number) ? number : null;
 
     private static void Check(int code)
     {

@@ -16,8 +16,16 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     public bool IsSaving { get; set; }
 
+    public override string? ConnectionString
+    {
+        get => base.ConnectionString;
+        set => base.ConnectionString = value is not null && OfClient is { } database ? database.Translate(value) : value;
+    }
+
     /// <summary>How often the context has taken changes for saved while their transaction was still open.</summary>
     public int AcceptedSaves { get; private set; }
+
+    private ClientDatabase? OfClient => Dependencies.ContextOptions.FindExtension<ClientDatabase>();
 
     /// <summary>An interceptor may rely on the write lock once it has seen the transaction start.</summary>
     private bool MayBeginLater => IsSaving && !Client.IsInTransaction && !HasInterceptors
@@ -74,6 +82,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     protected override DbConnection CreateDbConnection()
     {
+        if (ConnectionString is null && OfClient?.Lack is { } lack) throw new InvalidOperationException(lack);
         var connection = new ClusterSqliteConnection(ConnectionString);
         if (CommandTimeout is { } seconds) connection.DefaultTimeout = seconds;
         return _own = connection;

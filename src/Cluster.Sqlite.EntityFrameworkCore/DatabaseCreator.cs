@@ -55,6 +55,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     private Task DeleteAsync(Call call)
     {
         if (Connection.Client.State == System.Data.ConnectionState.Closed) Connection.Client.EndSession();
+        SchemaCheck.Forget(Connection.Client);
         return Remote.DeleteAsync(call);
     }
 

@@ -1,7 +1,7 @@
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>The command that EF Core's queries rent. As the first statement of a <see cref="SplitQuery"/> it runs them all.</summary>
-internal sealed class QueryCommand(RelationalCommandBuilderDependencies dependencies) : RelationalCommand(dependencies, "", "", [])
+internal sealed class QueryCommand(RelationalCommandBuilderDependencies dependencies) : CheckedCommand(dependencies, "", "", [])
 {
     public SplitQuery? Split { get; set; }
 

@@ -1,5 +1,9 @@
 using System.Collections.Immutable;
+using Cluster.Sqlite.EntityFrameworkCore.Rules;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Metadata.Conventions.Infrastructure;
 using Microsoft.EntityFrameworkCore.Query;
+using Microsoft.EntityFrameworkCore.Sqlite.Query.Internal;
 using Microsoft.EntityFrameworkCore.Storage.Internal;
 using Microsoft.EntityFrameworkCore.Update;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,6 +29,17 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
         (typeof(IMigrator), typeof(RepeatingMigrator)),
     ];
 
+    /// <summary>For row versions and the rules of other servers, on a file too. Each extends the provider's class.</summary>
+    private static readonly (Type Service, Type Ours)[] Extensions =
+    [
+        (typeof(IRelationalCommandBuilderFactory), typeof(CheckedCommand.Factory)),
+        (typeof(IModificationCommandFactory), typeof(RowChange.Factory)),
+        (typeof(IMigrationsSqlGenerator), typeof(SchemaWriter)),
+        (typeof(IRelationalTypeMappingSource), typeof(MappingSource)),
+        (typeof(IRelationalSqlTranslatingExpressionVisitorFactory), typeof(QueryTranslator.Factory)),
+        (typeof(IAdHocMapper), typeof(RawQueryMapper)),
+    ];
+
     public DbContextOptionsExtensionInfo Info => field ??= new Description(this);
 
     private ImmutableDictionary<Type, Type> Own => own;
@@ -43,8 +58,29 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
                 : new NonRetryingExecutionStrategy(dependencies)));
     }
 
+    /// <summary>The rules of another server would hold only in part with an application's own class for one of these.</summary>
+    public static void RequireOwnServices(DbContext context)
+    {
+        foreach (var (service, ours) in Extensions.Append((typeof(IQuerySqlGeneratorFactory), typeof(SqliteQuerySqlGeneratorFactory))))
+        {
+            if (context.GetInfrastructure().GetRequiredService(service).GetType() != ours)
+                throw new NotSupportedException($"UseRulesOf needs its own {service.Name}, but the application has replaced that.");
+        }
+    }
+
     public void ApplyServices(IServiceCollection services)
     {
+        foreach (var (service, ours) in Extensions)
+        {
+            var usual = services.Last(descriptor => descriptor.ServiceType == service);
+            if (usual.ImplementationType != ours.BaseType) continue;
+            services[services.IndexOf(usual)] = usual.Lifetime == ServiceLifetime.Scoped
+                ? new(service, UnlessReplaced(usual, MakerOf(ours)), usual.Lifetime)
+                : new(service, ours, usual.Lifetime);
+        }
+
+        services.AddScoped<IConventionSetPlugin, SupportedModels>();
+        services.AddScoped(QueryWriter.Factory.DependenciesOfCompiler);
         services.AddScoped<Target>();
         foreach (var (service, ours) in Services)
         {
@@ -57,6 +93,18 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
     {
         if (options.FindExtension<CoreOptionsExtension>()?.InternalServiceProvider is not null)
             throw new InvalidOperationException("UseClusterSqlite brings services of its own, so it excludes UseInternalServiceProvider.");
+
+        // EF Core would not find the provider's class, and a singleton cannot ask a context's options for its replacement.
+        var replaced = options.FindExtension<CoreOptionsExtension>()?.ReplacedServices;
+        foreach (var (service, ours) in Extensions.Where(extension => IsSingleton(extension.Service)))
+        {
+            if (replaced?.ContainsKey((service, ours.BaseType)) == true)
+                throw new InvalidOperationException($"With UseClusterSqlite, replace {service.Name} without naming {ours.BaseType!.Name}.");
+        }
+
+        static bool IsSingleton(Type service) =>
+            EntityFrameworkRelationalServicesBuilder.RelationalServices.TryGetValue(service, out var traits)
+            && traits.Lifetime == ServiceLifetime.Singleton;
     }
 
     /// <summary>EF Core applies them last, whatever the connection is. It has no call that removes one.</summary>

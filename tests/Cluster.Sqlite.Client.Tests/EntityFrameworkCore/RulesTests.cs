@@ -1,0 +1,155 @@
+using Cluster.TestSupport;
+using Microsoft.Data.Sqlite;
+using Microsoft.EntityFrameworkCore;
+using static Cluster.Sqlite.Client.Tests.EntityFrameworkCore.Ledger;
+using static Microsoft.EntityFrameworkCore.DatabaseServer;
+
+namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
+
+/// <summary>The twins compare PostgreSQL's rules with PostgreSQL itself.</summary>
+[Collection(nameof(TestNode))]
+public sealed class RulesTests(TestNode node) : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private readonly string _database = node.NewDatabase();
+
+    private string File => $"Data Source={_folder.Path}/ledger.db;Pooling=false";
+
+    [Theory]
+    [InlineData(PostgreSql, false)]
+    [InlineData(SqlServer, true)]
+    public void Dates_durations_and_decimals_compare_by_value_also_in_raw_SQL(DatabaseServer server, bool isFile)
+    {
+        var (day, late) = (TimeSpan.FromDays(1), new DateTimeOffset(Noon.AddTicks(1)));
+        using var db = new Ledger(isFile ? File : _database, server).With(
+            new() { Amount = 100, Due = late, Term = 10 * day, Parts = [10, 9], Receipt = new() { Fee = 10, Took = 10 * day, At = late } },
+            new() { Amount = 9.495m, Term = 2 * day, Parts = [9], Receipt = new() { Fee = 9, Took = 2 * day, At = Noon } });
+        Assert.Equal(["9.50", "100.00"], db.Payments.OrderBy(p => p.Amount).Select(p => p.Amount).AsEnumerable().Select(a => $"{a}"));
+        IQueryable<Payment>[] queries =
+        [
+            db.Payments.Where(p => p.Due > Noon), db.Payments.Where(p => p.Term > 3 * day), db.Payments.Where(p => p.Amount * 2 == 200),
+            db.Payments.Where(p => p.Due + p.Term > Noon.AddDays(3)), db.Payments.Where(p => p.Term.TotalDays > 2.5),
+            db.Payments.Where(p => p.Parts.Any(part => part > 9.5m)), db.Payments.Where(p => p.Receipt!.Fee > 9.5m),
+            db.Payments.Where(p => p.Receipt!.Took > 3 * day && p.Receipt.At > Noon),
+            db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount > 50"),
+            db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount = {100m} AND Term > {3 * day} AND Due = {late}"),
+        ];
+        Assert.All(queries, query => Assert.Equal([1], query.Select(p => p.Id)));
+        Assert.Equal((late, 10 * day, 109.5m), (db.Payments.Max(p => p.Due), db.Payments.Max(p => p.Term), db.Payments.Sum(p => p.Amount)));
+        Assert.Equal(2, db.Payments.Count(p => p.At.AddMonths(1) == Noon.AddDays(29) && p.Due < DateTimeOffset.UtcNow));
+
+        var raw = db.Database.SqlQuery<Summary>($"SELECT max(Term) AS Term, max(At) AS At FROM Payments").Single();
+        Assert.Equal((10 * day, server == PostgreSql ? DateTimeKind.Utc : DateTimeKind.Unspecified), (raw.Term, raw.At.Kind));
+    }
+
+    [Fact]
+    public void SQL_Server_ignores_case_and_trailing_spaces_and_keeps_offsets()
+    {
+        var east = new DateTimeOffset(Noon).ToOffset(TimeSpan.FromHours(9));
+        using var db = new Ledger(_database, SqlServer, static model => model.Entity<Payment>().HasIndex(p => p.Payer).IsUnique());
+        db.With(new() { Payer = "Émile", Due = east }, new() { Payer = "emile", Due = Noon.AddHours(1) }, new() { Due = Noon.AddDays(1) });
+        IQueryable<Payment>[] queries =
+        [
+            db.Payments.Where(p => p.Payer == "éMILE "), db.Payments.Where(p => p.Payer + "x" == "émileX"),
+            db.Payments.Where(p => p.Payer!.StartsWith("éM")), db.Payments.Where(p => p.Payer!.Contains("ÉMI")),
+            db.Payments.Where(p => EF.Functions.Like(p.Payer, "[èé]M_%")), db.Payments.Where(p => p.Due == Noon && p.Due.Hour == 21),
+        ];
+        Assert.All(queries, query => Assert.Equal([1], query.Select(p => p.Id)));
+        Assert.Equal([3, 2, 1], db.Payments.OrderBy(p => p.Payer).Select(p => p.Id));
+        Assert.Equal(east.Offset, db.Payments.Min(p => p.Due).Offset);
+        Assert.Throws<DbUpdateException>(() => db.With(new Payment { Payer = "EMILE" }));
+    }
+
+    [Theory]
+    [InlineData("Payer = '123456789'")]
+    [InlineData("Payer = 'a' || char(0) || '23456789'")]
+    [InlineData("Amount = 10000")]
+    [InlineData("Amount = 0.001")]
+    [InlineData("Amount = '1,5'")]
+    [InlineData("At = '2024-01-31T12:00:00Z'")]
+    [InlineData("At = '2024-01-31 12:00:00.50'")]
+    [InlineData("Term = '01:00:00'")]
+    [InlineData("Count = 2147483647 + 1")]
+    public void Plain_SQL_cannot_store_what_the_type_excludes(string assignment)
+    {
+        using var db = new Ledger(File, PostgreSql).With(new Payment { Payer = "12345678", Amount = -9999.99m });
+        string sql = $"UPDATE Payments SET {assignment}";
+        Assert.Contains($"{assignment.Split(' ')[0]} is ", Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw(sql)).Message);
+    }
+
+    [Theory]
+    [InlineData(null, PostgreSql)]
+    [InlineData(PostgreSql, null)]
+    [InlineData(PostgreSql, SqlServer)]
+    public async Task A_model_with_other_rules_than_its_tables_is_refused(DatabaseServer? stored, DatabaseServer? used)
+    {
+        foreach (string place in (string[])[_database, File])
+        {
+            using var creator = new Ledger(place, stored).With(new Payment());
+            using var other = new Ledger(place, used);
+            Assert.Contains("UseRulesOf", Assert.Throws<InvalidOperationException>(() => other.Payments.Count()).Message);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => other.Payments.ExecuteDeleteAsync());
+            Assert.Throws<InvalidOperationException>(() => other.MigrateFrom(creator));
+            other.Add(new Payment());
+            await Assert.ThrowsAsync<DbUpdateException>(() => other.SaveChangesAsync());
+            Assert.Equal(1, creator.Payments.Count());
+        }
+    }
+
+    [Fact]
+    public void Migrations_change_the_checks_and_keep_the_rules()
+    {
+        using var first = new Ledger(_database, SqlServer).With(new Payment { Payer = "Ada", Amount = 9 });
+        using var next = new Ledger(_database, SqlServer, static model => model.Entity<Payment>(payment =>
+        {
+            payment.Property(p => p.Payer).HasMaxLength(10);
+            payment.Property<DateTimeOffset>("Sent");
+            payment.Property<decimal>("Tax");
+        }));
+        next.MigrateFrom(first);
+        next.With(new Payment { Payer = "1234567890", Amount = 10 });
+        Assert.Equal(default, next.Payments.Where(p => p.Payer == "ADA").Select(p => EF.Property<DateTimeOffset>(p, "Sent")).Single());
+        Assert.Equal(10, next.Database.SqlQuery<decimal>($"SELECT max(Amount) AS Value FROM Payments").Single());
+        Assert.Throws<DbUpdateException>(() => next.With(new Payment { Payer = "12345678901" }));
+    }
+
+    [Fact]
+    public void Seeds_and_the_usual_defaults_work()
+    {
+        using var db = new Ledger(_database, PostgreSql, static model => model.Entity<Payment>(payment =>
+        {
+            payment.Ignore(p => p.Receipt).HasData(new Payment { Id = 1, Amount = 1.005m });
+            payment.Property<DateTime>("Created").HasDefaultValueSql("now()");
+            payment.Property<Guid>("Token").HasColumnType("uuid").HasDefaultValueSql("gen_random_uuid()");
+        })).With();
+        var seed = db.Entry(db.Payments.Single(p => EF.Property<DateTime>(p, "Created") > Noon));
+        Assert.Equal((1.01m, 4), (seed.Entity.Amount, seed.Property<Guid>("Token").CurrentValue.Version));
+    }
+
+    [Fact]
+    public void What_would_hold_only_in_part_is_refused()
+    {
+        Action<ModelBuilder>[] changes =
+        [
+            static model => model.Entity<Payment>().HasAnnotation("SqlServer:IsTemporal", true),
+            static model => model.Entity<Payment>().HasIndex(p => p.Payer).IsUnique().HasAnnotation("Npgsql:NullsDistinct", false),
+            static model => model.Entity<Payment>().Property(p => p.Payer).UseCollation("my_own"),
+        ];
+        Assert.All(changes, change =>
+        {
+            using var db = new Ledger(File, PostgreSql, change);
+            Assert.Throws<NotSupportedException>(() => db.Database.EnsureCreated());
+        });
+        using var plain = new OnPlainSqlite();
+        Assert.Contains("needs UseClusterSqlite", Assert.Throws<InvalidOperationException>(() => plain.Model).Message);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private sealed record Summary(TimeSpan Term, DateTime At);
+
+    private sealed class OnPlainSqlite() : DbContext(new DbContextOptionsBuilder().UseSqlite().Options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.UseRulesOf(PostgreSql);
+    }
+}

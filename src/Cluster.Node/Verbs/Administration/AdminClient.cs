@@ -64,6 +64,7 @@ internal static class AdminClient
                     Refusal($"needs credentials, and HTTP's Basic scheme cannot carry the colon in {UserVariable}: use another name"),
                 HttpStatusCode.Unauthorized =>
                     Refusal($"needs a valid {UserVariable} and {PasswordVariable}, or the cluster's shared secret in {SecretVariable}"),
+                HttpStatusCode.MethodNotAllowed when ifAbsent is not null => Refusal(ifAbsent),
                 HttpStatusCode.NotFound =>
                     Refusal(ifAbsent ?? "is no node, or one of an older release, for which `cluster placement` lists the nodes"),
                 _ when body is [(byte)'{', ..] => new ApiErrorException(ApiJson.Read<ApiError>(body).Error),

@@ -27,6 +27,7 @@ internal sealed partial class ClientSettings
             : null;
         LocalReads = keys.Flag("Local Reads");
         MaxStalenessMillis = keys.Number("milliseconds", "Max Staleness");
+        Enlist = keys.Flag("Enlist");
         keys.RefuseOthers();
 
         Hosts = [.. hosts.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(HostOf).Distinct()];
@@ -66,12 +67,14 @@ internal sealed partial class ClientSettings
 
     private int? MaxStalenessMillis { get; }
 
+    private bool? Enlist { get; }
+
     /// <summary>A missing database is created, as a file is.</summary>
     public string ForSql(string database) => new DbConnectionStringBuilder
     {
         ["Nodes"] = HttpAddresses, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
         ["Default Timeout"] = (int?)Timeout?.TotalSeconds, ["Local Reads"] = LocalReads, ["Max Staleness"] = MaxStalenessMillis,
-        ["Create"] = true,
+        ["Enlist"] = Enlist, ["Create"] = true,
     }.ConnectionString;
 
     /// <param name="kind">What a file cannot serve.</param>

@@ -51,6 +51,8 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
 
     internal ClientSettings Settings { get; }
 
+    internal RedisSpans RedisSpans { get; } = new();
+
     private TimeSpan RetryFor => Settings.Timeout ?? UsualTimeout;
 
     private TimeSpan AttemptTimeout => RetryFor / 6 > AttemptTimeoutMin ? RetryFor / 6 : AttemptTimeoutMin;
@@ -62,7 +64,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         Settings.RequireHosts("Redis");
-        return RedisConnector.ConnectAsync(Settings, configure, _log);
+        return RedisConnector.ConnectAsync(Settings, configure, RedisSpans, _log);
     }
 
     /// <summary>A SQLite database for ADO.NET and Dapper. Its first command creates it.</summary>
@@ -115,6 +117,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
             _isDisposed = true;
         }
 
+        RedisSpans.ReportEnded();
         _stopLogging?.Invoke();
         foreach (var part in _parts.Values) part.Dispose();
         _files?.Dispose();

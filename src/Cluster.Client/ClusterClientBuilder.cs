@@ -5,6 +5,7 @@ using ClusterConnections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using StackExchange.Redis;
 
 namespace Cluster.Client;
@@ -29,7 +30,13 @@ public sealed class ClusterClientBuilder
     /// <param name="configure">Changes the recommended options.</param>
     public ClusterClientBuilder AddRedis(Action<ConfigurationOptions>? configure = null)
     {
-        Add(_connectionName, services => ClientIn(services).ConnectRedisAsync(configure).GetAwaiter().GetResult());
+        Add(_connectionName, services =>
+        {
+            // A host disposes its exporter of spans before the client.
+            var client = ClientIn(services);
+            services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(client.RedisSpans.ReportEnded);
+            return client.ConnectRedisAsync(configure).GetAwaiter().GetResult();
+        });
         return AddCheck("redis", (services, _) => ProbeAsync(services.GetRequiredKeyedService<IConnectionMultiplexer>(_connectionName)));
     }
 

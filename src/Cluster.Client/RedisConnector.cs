@@ -18,7 +18,7 @@ internal sealed class RedisConnector(int hosts, ILogger log)
     private volatile string _lastRefusal = "";
 
     public static async Task<IConnectionMultiplexer> ConnectAsync(
-        ClientSettings settings, Action<ConfigurationOptions>? configure, ILogger log)
+        ClientSettings settings, Action<ConfigurationOptions>? configure, RedisSpans spans, ILogger log)
     {
         var options = ConfigurationOptions.Parse(RecommendedConnection.StackExchangeOptions);
         foreach (var (host, _) in settings.Hosts)
@@ -34,7 +34,7 @@ internal sealed class RedisConnector(int hosts, ILogger log)
         var connector = new RedisConnector(options.EndPoints.Count, log);
         options.ConnectionAttemptCompleted += connector.Note;
         var redis = await connector.AdmitAsync(ConnectionMultiplexer.ConnectAsync(options)).ConfigureAwait(false);
-        RedisWatch.Attach(redis, log);
+        RedisWatch.Attach(redis, spans, log);
         return redis;
     }
 

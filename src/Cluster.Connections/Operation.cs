@@ -11,7 +11,7 @@ internal sealed class Operation : IDisposable
 {
     private const string Name = "Cluster.Client";
 
-    private static readonly ActivitySource Source = new(Name);
+    public static readonly ActivitySource Source = new(Name);
 
     private static readonly Histogram<double> Durations = new Meter(Name).CreateHistogram<double>(
         "db.client.operation.duration", "s", "Duration of database client operations.",

@@ -13,6 +13,9 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 public sealed class ClusterSqliteConnection : DbConnection
 {
+    private const string NoAmbientTransaction =
+        "A connection cannot join a transaction of System.Transactions, such as a TransactionScope. Use BeginTransaction.";
+
     private string _connectionString = "";
     private RemoteDatabase? _database;
     private Session? _session;
@@ -69,9 +72,17 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     protected override DbProviderFactory DbProviderFactory => ClusterSqliteFactory.Instance;
 
+    /// <exception cref="InvalidOperationException">It is called in a TransactionScope, without Enlist=false.</exception>
     public override void Open()
     {
         if (_isOpen) return;
+        if (Remote.Settings.Enlist && System.Transactions.Transaction.Current is not null)
+        {
+            throw new InvalidOperationException(
+                $"{NoAmbientTransaction} To run outside the scope, use TransactionScopeOption.Suppress, or add Enlist=false to the "
+                + "connection string.");
+        }
+
         (_session ??= Remote.TakeSession()).Open();
         _isOpen = true;
         OnStateChange(new(ConnectionState.Closed, ConnectionState.Open));
@@ -110,6 +121,12 @@ public sealed class ClusterSqliteConnection : DbConnection
     {
         using var file = new SqliteConnection();
         return file.GetSchema(collectionName, restrictionValues);
+    }
+
+    /// <exception cref="NotSupportedException">Always, unless the transaction is null.</exception>
+    public override void EnlistTransaction(System.Transactions.Transaction? transaction)
+    {
+        if (transaction is not null) throw new NotSupportedException(NoAmbientTransaction);
     }
 
     public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("Use a connection for each database.");

@@ -33,6 +33,7 @@ internal sealed class ConnectionSettings
         ForeignKeys = keys.Flag("Foreign Keys");
         Pooling = keys.Flag("Pooling") ?? true;
         Create = keys.Flag("Create") ?? false;
+        Enlist = keys.Flag("Enlist") ?? true;
         keys.Ignore("Strict Readers", "Keep Sessions"); // Both always hold.
         keys.RefuseOthers();
         if (Nodes.Length == 0 || Database.Trim('.') == "")
@@ -62,6 +63,9 @@ internal sealed class ConnectionSettings
     public bool Pooling { get; }
 
     public bool Create { get; }
+
+    /// <summary>Whether an ambient transaction concerns the connection, which then refuses to open.</summary>
+    public bool Enlist { get; }
 
     /// <summary>Whether it is a connection string of Microsoft.Data.Sqlite.</summary>
     public static bool NamesFile(string? text)

@@ -67,6 +67,9 @@ internal sealed class Execution
         ClusterSqliteConnection connection, Statement[] statements, int timeoutSeconds, CommandBehavior behavior, bool isAsync,
         bool isScalar, CancellationToken cancellation)
     {
+        if (behavior.HasFlag(CommandBehavior.SchemaOnly) && Array.Exists(statements, statement => statement.Kind != StatementKind.Query))
+            throw new NotSupportedException("CommandBehavior.SchemaOnly takes only queries, because every statement would run.");
+
         // Never disposed, so that Cancel is safe at any time. It has no timer and no handle.
         var running = _running = new();
         var session = connection.Session;

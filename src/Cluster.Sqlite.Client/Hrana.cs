@@ -24,11 +24,11 @@ internal sealed record Position(string DatabaseId, long Txid, string? Snapshot =
 /// <param name="IsResting">The baton holds all of the stream's state.</param>
 internal sealed record PipelineReply(
     string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool IsResting,
-    string? Snapshot);
+    string? Snapshot, LockNews Lock);
 
 /// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
 internal readonly record struct SessionFields(
-    bool SwitchesKeys, bool Holds, string? Snapshot, Guid? Id, Guid? Interrupts, Guid? Abandons, Guid? Client);
+    bool SwitchesKeys, bool Holds, string? Snapshot, Guid? Id, Guid? Interrupts, Guid? Abandons, Guid? Client, string? Trace);
 
 /// <summary>The one pipeline that the provider sends: a batch that stops at its first error, then "close" or "get_autocommit".</summary>
 internal static class Hrana
@@ -52,6 +52,7 @@ internal static class Hrana
         if (fields.Interrupts is { } interrupted) json.WriteString("interrupts", interrupted);
         if (fields.Abandons is { } abandoned) json.WriteString("abandons", abandoned);
         if (fields.Client is { } client) json.WriteString("client", client);
+        if (fields.Trace is { } trace) json.WriteString("trace", trace);
         if (call.Limits is var (wait, run))
         {
             json.WriteNumber("wait_ms", uint.CreateSaturating(wait.TotalMilliseconds));
@@ -110,7 +111,7 @@ internal static class Hrana
         var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64(), snapshot) : null;
         bool isResting = reply.GetProperty("is_resting").GetBoolean();
         if (error is { IsOfSilence: false }) body.Dispose();
-        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot);
+        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot, ReadLock(reply));
     }
 
     public static string? Text(this JsonElement parent, string name) =>
@@ -159,6 +160,10 @@ internal static class Hrana
 
         json.WriteEndObject();
     }
+
+    private static LockNews ReadLock(JsonElement reply) => reply.TryGetProperty("lock", out var news)
+        ? new(TimeSpan.FromMicroseconds(news.GetProperty("wait_us").GetInt64()), news.Text("holder"), news.GetProperty("held").GetBoolean())
+        : default;
 
     private static bool IsSet(JsonElement value) => value.ValueKind != JsonValueKind.Null;
 

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
@@ -24,6 +26,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private readonly SessionState _state = new();
     private readonly Gate _turn = new(places: 1);
     private readonly SessionSnapshot _snapshot = new(database);
+    private readonly LockSpans _lockSpans = new(database.Settings.Database);
     private WriteLanes.Lane? _lane;
     private long _sentAt;
     private bool _isWatched;
@@ -31,8 +34,11 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private bool _isResting;
     private volatile bool _isOpen;
 
-    /// <summary>Settings that precede the next command.</summary>
+    /// <summary>Settings and savepoints that precede the next command.</summary>
     private Statement[] _unsent = [];
+
+    /// <summary>The name of a savepoint that is known to exist, so that its release cannot fail.</summary>
+    private string? _savepoint;
 
     public ConnectionSettings Settings => database.Settings;
 
@@ -67,6 +73,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     public Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
     {
+        if (Array.Exists(statements, statement => statement.Verb is "RELEASE" or "ROLLBACK" or "COMMIT" or "END")) _savepoint = null;
         if (BeginsLater) return BeginWithAsync(statements, call);
 
         // I6. If a task ends just while its caller begins to await it, the caller continues in the pool's queue. So one of the provider's
@@ -76,6 +83,24 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         var running = RunAsync(statements, call);
         if (waits) Task.WaitAny([running], QuickReplyMillis);
         return running;
+    }
+
+    /// <summary>Sends the savepoint with the next request, which saves a round trip under the write lock. False if it cannot.</summary>
+    public bool TrySaveLater(string name)
+    {
+        if (!IsInTransaction) return false;
+        _savepoint = name;
+        SendLater($"SAVEPOINT {SqlText.Quote(name)}");
+        return true;
+    }
+
+    /// <summary>The same for a release. False unless the name is that of the newest savepoint.</summary>
+    public bool TryReleaseLater(string name)
+    {
+        if (!IsInTransaction || name != _savepoint) return false;
+        _savepoint = null;
+        SendLater($"RELEASE {SqlText.Quote(name)}");
+        return true;
     }
 
     /// <inheritdoc cref="SessionSnapshot.BeginReader"/>
@@ -132,6 +157,12 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     private static Statement Pragma(string text) => SqlText.Split("PRAGMA " + text)[0];
 
+    private void SendLater(string sql)
+    {
+        var statements = SqlText.Split(sql);
+        _ = InTurnAsync(() => _unsent = [.. _unsent, .. statements]);
+    }
+
     private void SetLater(Statement setting)
     {
         _unsent = [.. _unsent.Where(other => other.Pragma?.Name != setting.Pragma?.Name), setting];
@@ -140,7 +171,13 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     private void LeaveTurn()
     {
-        if (!IsInTransaction || _state.IsTransactionLost) Interlocked.Exchange(ref _lane, null)?.Dispose();
+        if (!IsInTransaction || _state.IsTransactionLost)
+        {
+            Interlocked.Exchange(ref _lane, null)?.Dispose();
+            _savepoint = null;
+            _lockSpans.EndHold();
+        }
+
         _turn.Leave();
     }
 
@@ -191,16 +228,19 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
     {
         if (statements.Length == 0) return [];
+        var caller = Activity.Current?.Context ?? default;
         using var operation = SqlTelemetry.Start(Settings.Database, statements);
         await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
         bool hasLeftPool = false;
+        Exception? failure = null;
+        _lockSpans.BeginCommand(caller);
         try
         {
             // I6. A command that has its whole transaction keeps no lock while it waits for a thread.
             if (IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit))
             {
                 if (!IsInTransaction && Array.Exists(statements, statement => statement.BeginsWriting))
-                    _lane = await database.Lanes.QueueAsync(call).ConfigureAwait(false);
+                    _lane = await _lockSpans.TimeAsync(() => database.Lanes.QueueAsync(call)).ConfigureAwait(false);
                 else if (Array.Exists(statements, statement => statement.Kind == StatementKind.Write))
                     _lane ??= database.Lanes.TryTakeExtra();
             }
@@ -227,11 +267,12 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         catch (Exception error) when (operation is not null)
         {
-            SqlTelemetry.Fail(operation, error);
+            failure = error;
             throw;
         }
         finally
         {
+            if (operation is not null) SqlTelemetry.End(operation, statements, failure);
             operation?.SetNode(database.Nodes.Current.IdnHost, database.Nodes.Current.Port);
             if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
 
@@ -304,8 +345,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call, SharedSnapshot? shared = null)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        var fields = _snapshot.Fields with { SwitchesKeys = SwitchesKeys };
+        var fields = _snapshot.Fields with { SwitchesKeys = SwitchesKeys, Trace = LockSpans.CurrentTrace };
         var reply = await ExchangeAsync(settings, statements, fields, call).ConfigureAwait(false);
+        _lockSpans.Note(reply.Lock);
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);

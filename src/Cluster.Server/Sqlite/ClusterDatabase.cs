@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
@@ -15,6 +16,9 @@ internal sealed record DatabaseNode(Guid Id, Func<Guid, bool> CanReach, PageLogW
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
 
+    /// <summary>Whether leadership avoids that node more than this one, as when its disk hangs.</summary>
+    public Func<Guid, bool> IsImpaired { get; init; } = static _ => false;
+
     public Func<int> DatabaseCount { get; init; } = static () => 1;
 
     /// <summary>
@@ -24,6 +28,12 @@ internal sealed record DatabaseNode(Guid Id, Func<Guid, bool> CanReach, PageLogW
 
     /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The same for a writer on an impaired node, which may never see the request.</summary>
+    public TimeSpan ImpairedReleaseTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a node leads before it asks a working writer to release. That request cannot be taken back.</summary>
+    public TimeSpan LeaderAge { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a planned move of the writer waits for an open transaction, such as a migration.</summary>
     public TimeSpan TransactionTimeout { get; init; } = TimeSpan.FromMinutes(10);
@@ -73,6 +83,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private (long Generation, long At) _vacancy = (-1, 0);
     private (int Count, long At) _failedTakeovers;
 
+    /// <summary>The last leadership that this node has been seen to have, and since when.</summary>
+    private (int Shard, long Term, long At)? _leadership;
+
     public ClusterDatabase(DatabaseContext database, DatabaseNode node)
     {
         (_database, _node, _head) = (database, node, new LocalHead(database));
@@ -98,6 +111,8 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     public PageLogHead Head => _writer?.Head is { } own && own.Revision > _head.Current.Revision ? own : _head.Current;
 
     public DatabaseWriter? Writer => _writer;
+
+    public LockUsage LockUsage => _database.LockUsage;
 
     public string ReplicaPath => _database.Folder.Replica;
 
@@ -219,7 +234,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             _standby.Follow(head, _stop.Token);
             (_standbyUpdatedAt, _loss) = (Stopwatch.GetTimestamp(), null);
             bool isCurrent = _standby.HasCaughtUp;
-            if (goesFirst ? !IsReleasePending(head) : IsLeftFree(head)) TakeOver();
+            if (goesFirst ? !LeavesWriter(head) && !IsReleasePending(head) : IsLeftFree(head)) TakeOver();
             _hasStoodBy |= isCurrent || _writer is not null;
             return Leads || head.Holder == Guid.Empty || head.Holder == _node.Id ? StepInterval : null;
         }
@@ -301,7 +316,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         var head = _database.Log.ReadHeadAsync(_stop.Token).Await();
         var catalog = new DatabaseCatalog(Log.Keys).ReadAsync(local: false, _stop.Token).Await();
         if (catalog.IdOf(Name) != Id) return; // I4
-        if (Leads && !Rests ? AwaitsRelease(head) : !IsLeftFree(head)) return;
+        if (Leads && !Rests ? LeavesWriter(head) || AwaitsRelease(head) : !IsLeftFree(head)) return;
         var lifetime = new CancellationTokenSource();
         PageLogWriter? lease = null;
         try
@@ -327,16 +342,29 @@ internal sealed class ClusterDatabase : IAsyncDisposable
         }
     }
 
+    /// <summary>A writer that works stays until this node has led for a while, because each move is a pause.</summary>
+    private bool LeavesWriter(PageLogHead head)
+    {
+        var shard = _database.Shard;
+        long term = shard.Leadership.Term;
+        if (_leadership?.Shard != shard.Shard || _leadership?.Term != term) _leadership = (shard.Shard, term, Stopwatch.GetTimestamp());
+        bool works = head.Holder != _node.Id && _node.CanReach(head.Holder) && !_node.IsImpaired(head.Holder);
+        return works && Stopwatch.GetElapsedTime(_leadership!.Value.At) < _node.LeaderAge;
+    }
+
+    private bool HasTimeToRelease(PageLogHead head) =>
+        Stopwatch.GetElapsedTime(_requested.At) < (_node.IsImpaired(head.Holder) ? _node.ImpairedReleaseTimeout : _node.ReleaseTimeout);
+
     /// <summary>The holder was asked at this head, and still has time. That needs no read of the log.</summary>
     private bool IsReleasePending(PageLogHead head) =>
         (_requested.Generation, _requested.Revision) == (head.Generation, head.Revision) && _node.CanReach(head.Holder)
-        && Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        && HasTimeToRelease(head);
 
     private bool AwaitsRelease(PageLogHead head)
     {
         if (head.Holder == _node.Id || !_node.CanReach(head.Holder)) return false;
         if (_requested.Generation != head.Generation) _database.Log.RequestReleaseAsync(head.Generation, _stop.Token).Await();
-        else if (_requested.Revision == head.Revision) return Stopwatch.GetElapsedTime(_requested.At) < _node.ReleaseTimeout;
+        else if (_requested.Revision == head.Revision) return HasTimeToRelease(head);
         _requested = (head.Generation, head.Revision, Stopwatch.GetTimestamp());
         return true;
     }

@@ -97,6 +97,8 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         {
             IsReader = () => context.Topology?.Content.IsReader(context.Contact.Self.Id) == true,
             DatabaseCount = () => _all.Length,
+            IsImpaired = other => context.Topology?.Penalties is { } penalties
+                && penalties.GetValueOrDefault(other) > penalties.GetValueOrDefault(context.Contact.Self.Id),
         };
         lock (_gate)
         {
@@ -172,16 +174,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         }
     }
 
-    public void WriteMetrics(MetricWriter to)
-    {
-        Each(to.Gauge("cluster_sqlite_healthy", "1 while the database has no alarm on this node."), db => db.Problem is null ? 1 : 0);
-        Each(to.Gauge("cluster_sqlite_writer", "1 while this node is the writer."), db => db.Writer is { IsEnding: false } ? 1 : 0);
-        Each(to.Gauge("cluster_sqlite_generation", "Generation of the newest lease."), db => db.Head.Generation);
-        Each(to.Gauge("cluster_sqlite_txid", "Newest committed transaction id that this node has seen."), db => db.Head.Position);
-        Each(to.Gauge("cluster_sqlite_replica_txid", "Transaction id of this node's replica file."), db => db.ReplicaPosition);
-        Each(to.Gauge("cluster_sqlite_log_bytes", "Bytes of the retained LTX files in the shard."), db => db.Head.Bytes);
-        Each(to.Gauge("cluster_sqlite_streams", "Open SQL streams on this node."), db => db.Writer?.Sql.Streams ?? 0);
-    }
+    public void WriteMetrics(MetricWriter to) => DatabaseMetrics.Write(to, _all);
 
     /// <summary>Releases the leases. Call while the shards still run.</summary>
     public async ValueTask DisposeAsync()
@@ -287,11 +280,6 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         if (IsWatching) return;
         _watching = Task.Run(() => _node!.Watch.RunAsync(_node.Router, _node.Shards, _stop.Token));
         _onFirst(this);
-    }
-
-    private void Each(MetricWriter metric, Func<ClusterDatabase, long> value)
-    {
-        foreach (var database in _all) metric.Sample("database", database.Name, value(database));
     }
 
     private sealed record Surroundings(

@@ -1,4 +1,5 @@
 using Cluster.Server.Settings;
+using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
@@ -15,6 +16,9 @@ internal sealed record DatabaseContext(
 
     /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
     public Func<bool> KeepsSteps { get; init; } = () => true;
+
+    /// <summary>It outlasts the leases.</summary>
+    public LockUsage LockUsage { get; } = new();
 
     /// <summary>The one that has the log now.</summary>
     public ShardCell Shard => FindShard();

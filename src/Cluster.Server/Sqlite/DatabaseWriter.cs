@@ -13,7 +13,7 @@ internal sealed class DatabaseWriter : IDisposable
 {
     /// <summary>The pause after a sync that has failed, or has left a checkpoint or an audit to do.</summary>
     private static readonly TimeSpan UnsettledPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ShutdownPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReleasePoll = TimeSpan.FromMilliseconds(25);
 

@@ -25,8 +25,8 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
     private readonly List<(int At, RowRange Range)> _gaps = [];
 
     public static SqlReply Write(
-        string databaseId, string? baton, bool isResting, string? snapshot, HranaRequest[] requests, object?[] outcomes, bool isCursor,
-        ResultBudget results)
+        string databaseId, string? baton, bool isResting, string? snapshot, LockNews writeLock, HranaRequest[] requests, object?[] outcomes,
+        bool isCursor, ResultBudget results)
     {
         var bytes = new ArrayBufferWriter<byte>(FirstBytes);
         using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
@@ -37,11 +37,21 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
         json.WriteNull("base_url");
         if (results.IsPacked) json.WriteBoolean("is_resting", isResting);
         if (results.IsPacked) json.WriteString("snapshot", snapshot);
+        if (results.IsPacked && writeLock != default) reply.Lock(writeLock);
         if (isCursor) reply.Entries((object?[])outcomes[0]!);
         else reply.List("results", requests.Zip(outcomes), pair => reply.Response(pair.First.Type, pair.Second));
         reply.EndLine();
         if (results.IsPacked) reply.Rows(new(0, results.Rows.Length));
         return new(bytes.WrittenMemory, Txid: null) { Rows = results.Rows, Gaps = reply._gaps };
+    }
+
+    private void Lock(LockNews news)
+    {
+        json.WriteStartObject("lock");
+        json.WriteNumber("wait_us", (long)news.Waited.TotalMicroseconds);
+        json.WriteString("holder", news.Holder);
+        json.WriteBoolean("held", news.IsHeld);
+        json.WriteEndObject();
     }
 
     private void Rows(RowRange range)

@@ -110,7 +110,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
 /// <summary>What the .NET provider adds to a pipeline (docs/formats/sql-session.md).</summary>
 internal sealed record HranaSession(
     byte[]? Zone = null, uint? WaitMs = null, uint? RunMs = null, bool SwitchesKeys = false, bool IsScalar = false, bool Holds = false,
-    string? Snapshot = null, bool Releases = false, Guid? Id = null, Guid? Interrupts = null, Guid? Abandons = null, Guid? Client = null);
+    string? Snapshot = null, bool Releases = false, Guid? Id = null, Guid? Interrupts = null, Guid? Abandons = null, Guid? Client = null,
+    string? Trace = null);
 
 internal sealed record HranaRequest(
     string Type, HranaStatement? Stmt = null, HranaBatch? Batch = null, string? Sql = null, int? SqlId = null, byte[]? Part = null,

@@ -1,4 +1,5 @@
 using Cluster.Server.Settings;
+using LockNews = Cluster.Sqlite.Client.LockNews;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -20,6 +21,7 @@ internal sealed class PipelineRun(
     private string? _snapshot = session.Snapshot;
     private bool _hasReader;
     private bool _isCommitting;
+    private LockNews _waits;
 
     /// <summary>A commit has begun. Until then the call can be repeated.</summary>
     public bool MayHaveCommitted { get; private set; }
@@ -38,6 +40,8 @@ internal sealed class PipelineRun(
     public required WaitingSeat Seat { get; init; }
 
     public CallNames Names => call.Names;
+
+    public LockNews Lock => new(Arrival.Waited + _waits.Waited, _waits.Holder, stream.HasTurn);
 
     /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
     public uint? State { get; private set; }
@@ -279,13 +283,14 @@ internal sealed class PipelineRun(
 
     private async ValueTask TakeTurnAsync()
     {
-        if (!stream.TryTakeTurn())
+        if (!stream.TryTakeTurn(session.Trace))
         {
             if (!Seat.TryTake() && !MayHaveCommitted) throw new NoSeatException();
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Interruption);
-            bool hasTurn = await stream.TryTakeTurnAsync(Wait, either.Token).ConfigureAwait(false);
+            var wait = await stream.AwaitTurnAsync(session.Trace, Wait, either.Token).ConfigureAwait(false);
+            _waits = wait with { Waited = _waits.Waited + wait.Waited };
             cancellation.ThrowIfCancellationRequested();
-            if (!hasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
+            if (!stream.HasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
         }
 
         // Otherwise the queue could keep a release waiting for ever.

@@ -15,7 +15,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private const int BatonDigits = 48;
 
     private readonly SqlLimits _limits = database.Settings.Limits;
-    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
+    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits, database.LockUsage);
     private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
     private readonly SemaphoreSlim _seats = new(Math.Max(1, database.Settings.Limits.Streams / 2));
     private int _committing;
@@ -49,7 +49,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         catch (NoSeatException)
         {
             var wait = PipelineRun.WaitOf(session, arrivedAt, _limits.Wait);
-            await seat.WaitAsync(wait, ended.Token, running.Interruption.Token).ConfigureAwait(false);
+            await seat.WaitAsync(database.LockUsage.Of(call.User.Name), wait, ended.Token, running.Interruption.Token)
+                .ConfigureAwait(false);
             return await AttemptAsync(call, pipeline, Start, memory, ended.Token, unheard.Token).ConfigureAwait(false);
         }
         finally
@@ -136,7 +137,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
-                pipeline.Requests, outcomes, call.IsCursor, results);
+                run.Lock, pipeline.Requests, outcomes, call.IsCursor, results);
             var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             bool needsSync = run.NeedsSync || run.MayHaveCommitted;

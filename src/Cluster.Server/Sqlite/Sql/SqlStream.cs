@@ -1,13 +1,18 @@
 using Cluster.Server.Settings;
+using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>What lasts between the calls of one client: a connection, its transaction, and stored SQL. One call at a time.</summary>
 /// <param name="giveBack">Takes the connection in the end.</param>
-internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTurn turn, string folder, Action giveBack) : IDisposable
+internal sealed class SqlStream(
+    SqlUser user, SqlConnection connection, WriteTurn turn, LockUsage usage, string folder, Action giveBack) : IDisposable
 {
     private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20, RestingLengthMax = 2048;
+
+    /// <summary>That of a W3C trace parent.</summary>
+    private const int TraceLength = 55;
 
     private readonly Dictionary<int, string> _stored = connection.State.Stored;
     private int _storedLength = connection.State.Stored.Values.Sum(sql => sql.Length);
@@ -32,14 +37,27 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
 
     public long TransactionDeadline { get; private set; } = long.MaxValue;
 
-    public bool TryTakeTurn() => HasTurn = turn.TryTake();
+    public bool TryTakeTurn(string? trace)
+    {
+        if (turn.TryTake()) BeginTurn(trace);
+        return HasTurn;
+    }
 
-    public async ValueTask<bool> TryTakeTurnAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        HasTurn = await turn.TryTakeAsync(timeout, cancellation).ConfigureAwait(false);
+    /// <summary>Afterwards, <see cref="HasTurn"/> is false after the timeout or a cancellation.</summary>
+    public async ValueTask<LockNews> AwaitTurnAsync(string? trace, TimeSpan timeout, CancellationToken cancellation)
+    {
+        string? holder = turn.Holder;
+        var own = usage.Of(user.Name);
+        long since = own.BeginWait();
+        if (await turn.TryTakeAsync(timeout, cancellation).ConfigureAwait(false)) BeginTurn(trace);
+        return new(own.EndWait(since), holder, HasTurn);
+    }
 
     public void ReleaseTurn()
     {
-        if (HasTurn) turn.Release();
+        if (!HasTurn) return;
+        usage.Of(user.Name).EndHold();
+        turn.Release();
         HasTurn = false;
     }
 
@@ -87,6 +105,13 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
         giveBack();
         ReleaseTurn();
         _upload?.Dispose();
+    }
+
+    private void BeginTurn(string? trace)
+    {
+        HasTurn = true;
+        turn.Holder = trace is { Length: TraceLength } ? trace : null;
+        usage.Of(user.Name).BeginHold();
     }
 
     private static StatementException Closed() =>

@@ -14,6 +14,7 @@ internal sealed class SqlStreams : IDisposable
     private readonly List<(SqlConnection Connection, bool MayWrite, long Deadline)> _spare = [];
     private readonly HashSet<SqlConnection> _inUse = [];
     private readonly WriteTurn _turn = new();
+    private readonly LockUsage _usage;
     private readonly SemaphoreSlim _places;
     private readonly string _path, _folder;
     private readonly SqlLimits _limits;
@@ -21,8 +22,9 @@ internal sealed class SqlStreams : IDisposable
     private bool _isSweeping;
     private bool _isClosed;
 
-    public SqlStreams(string path, string folder, SqlLimits limits)
+    public SqlStreams(string path, string folder, SqlLimits limits, LockUsage usage)
     {
+        _usage = usage;
         (_path, _folder, _limits, _places) = (path, folder, limits, new SemaphoreSlim(limits.Streams));
         _sweeping = new Timer(_ => Sweep(), null, Timeout.Infinite, Timeout.Infinite);
     }
@@ -58,7 +60,7 @@ internal sealed class SqlStreams : IDisposable
                 SetSweeping(true);
             }
 
-            return new SqlStream(user, connection, _turn, _folder, () => GiveBack(connection, user.MayWrite));
+            return new SqlStream(user, connection, _turn, _usage, _folder, () => GiveBack(connection, user.MayWrite));
         }
         catch
         {

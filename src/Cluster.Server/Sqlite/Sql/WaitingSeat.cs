@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Cluster.Server.Sqlite.Sql;
 
 /// <summary>A call has found the turn and all seats taken. It has committed nothing, and starts again when it has a seat.</summary>
@@ -25,14 +23,14 @@ internal sealed class WaitingSeat(SemaphoreSlim seats, bool mayRestart) : IDispo
     }
 
     /// <summary>After a timeout or an interruption the call goes on without a seat, and soon meets that error.</summary>
-    public async Task WaitAsync(TimeSpan timeout, CancellationToken ended, CancellationToken interrupted)
+    public async Task WaitAsync(UserLockUsage usage, TimeSpan timeout, CancellationToken ended, CancellationToken interrupted)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ended, interrupted);
-        long start = Stopwatch.GetTimestamp();
+        long start = usage.BeginWait();
         var waiting = seats.WaitAsync(timeout, either.Token);
         await ((Task)waiting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         (_isTaken, _hasWaited) = (waiting is { IsCompletedSuccessfully: true, Result: true }, true);
-        Waited = Stopwatch.GetElapsedTime(start);
+        Waited = usage.EndWait(start);
     }
 
     public void Dispose()

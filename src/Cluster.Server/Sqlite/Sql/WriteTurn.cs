@@ -14,6 +14,9 @@ internal sealed class WriteTurn
         }
     }
 
+    /// <summary>The trace of the request that has taken the turn last, if it has named one.</summary>
+    public string? Holder { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public bool TryTake()
     {
         lock (_waiting) return !Interlocked.Exchange(ref _isTaken, true);

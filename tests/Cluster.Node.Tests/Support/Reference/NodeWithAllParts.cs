@@ -4,7 +4,7 @@ using Cluster.Scenarios.Harness;
 
 namespace Cluster.Node.Tests.Support.Reference;
 
-/// <summary>A node that runs every part which has metrics: an archive with test restores, a certificate and buckets.</summary>
+/// <summary>A node that runs every part which has metrics: an archive with test restores, a certificate, buckets and SQL.</summary>
 internal sealed class NodeWithAllParts : IDisposable
 {
     private readonly Folder _folder = new();
@@ -21,6 +21,8 @@ internal sealed class NodeWithAllParts : IDisposable
         // The first request to a bucket loads that part.
         using var inserted = await _http.PostAsync("/api/buckets/one/documents", new StringContent("{}"));
         inserted.EnsureSuccessStatusCode();
+        using var created = await _http.PutAsync("/api/sqlite/one", content: null);
+        created.EnsureSuccessStatusCode();
     }
 
     public Task<string> GetAsync(string path) => _http.GetStringAsync(path);

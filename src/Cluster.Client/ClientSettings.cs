@@ -69,10 +69,13 @@ internal sealed partial class ClientSettings
 
     private bool? Enlist { get; }
 
+    public string ForSql(string database) => ForSql(database, "Nodes", HttpAddresses);
+
     /// <summary>A missing database is created, as a file is.</summary>
-    public string ForSql(string database) => new DbConnectionStringBuilder
+    /// <param name="placeKey">The key that says where the database is.</param>
+    public string ForSql(string database, string placeKey, string place) => new DbConnectionStringBuilder
     {
-        ["Nodes"] = HttpAddresses, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
+        [placeKey] = place, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
         ["Default Timeout"] = (int?)Timeout?.TotalSeconds, ["Local Reads"] = LocalReads, ["Max Staleness"] = MaxStalenessMillis,
         ["Enlist"] = Enlist, ["Create"] = true,
     }.ConnectionString;

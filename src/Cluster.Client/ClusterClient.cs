@@ -2,6 +2,7 @@ using System.Data.Common;
 using Cluster.Buckets;
 using Cluster.Feed;
 using Cluster.Sqlite.Client;
+using ClusterConnections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using StackExchange.Redis;
@@ -35,7 +36,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(connectionString);
         Settings = new(connectionString);
         _log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
-        _files = Settings.DataSource is { } source ? new(source, Settings.Timeout) : null;
+        _files = Settings.DataSource is null ? null : new(Settings);
         _http = new()
         {
             UseProxy = false,
@@ -70,9 +71,10 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     /// <summary>A SQLite database for ADO.NET and Dapper. Its first command creates it.</summary>
     public DbDataSource GetDatabase(string name) => Part(name, () =>
     {
+        StoreName.Check(name);
         if (_files is not null) return _files.OpenDatabase(name);
         string text = Settings.ForSql(name);
-        var nodes = RemoteDatabase.Of(text).Nodes;
+        var nodes = ((RemoteDatabase)DatabaseAccess.Of(text)).Nodes;
         var moved = LogOfMoves($"The database {name}");
         nodes.Moved += moved;
         _stopLogging += () => nodes.Moved -= moved;
@@ -134,7 +136,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         if (_files is null)
         {
             var call = new Call(isAsync: true, (int)RetryFor.TotalSeconds, cancellation);
-            await RemoteDatabase.Of(database.ConnectionString).ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
+            await DatabaseAccess.Of(database.ConnectionString).ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
             return;
         }
 

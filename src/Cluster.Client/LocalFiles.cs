@@ -1,44 +1,69 @@
 using System.Data.Common;
 using Cluster.Buckets;
-using Microsoft.Data.Sqlite;
+using Cluster.Sqlite.Client;
+using ClusterConnections;
 
 namespace Cluster.Client;
 
 /// <summary>The databases and document stores of a client without a cluster. One thread at a time.</summary>
-/// <param name="source">A folder, or ":memory:".</param>
-internal sealed class LocalFiles(string source, TimeSpan? timeout) : IDisposable
+internal sealed class LocalFiles(ClientSettings settings) : IDisposable
 {
-    private readonly string? _folder = source == ":memory:" ? null : Path.GetFullPath(source);
+    private readonly string? _folder = settings.DataSource == ":memory:" ? null : Path.GetFullPath(settings.DataSource!);
+    private readonly List<string> _connectionStrings = [];
 
-    /// <summary>A database in memory ends with its last connection.</summary>
-    private readonly List<SqliteConnection> _connections = [];
+    /// <summary>Has the databases of ":memory:". In memory SQLite has no WAL, so readers and the writer would block each other.</summary>
+    private DirectoryInfo? _temporary;
+
+    private string Folder => Directory.CreateDirectory(_folder!).FullName;
 
     public DbDataSource OpenDatabase(string name)
     {
-        var text = _folder is null
-            ? new SqliteConnectionStringBuilder($"Data Source={Guid.NewGuid()};Mode=Memory;Cache=Shared")
-            : new SqliteConnectionStringBuilder { DataSource = FileOf(name, ".db") };
-        if (timeout is { } time) text.DefaultTimeout = (int)time.TotalSeconds;
-        var connection = new SqliteConnection(text.ConnectionString);
-        _connections.Add(connection);
-        if (_folder is null) connection.Open();
-        return SqliteFactory.Instance.CreateDataSource(text.ConnectionString);
+        string text = _folder is null
+            ? settings.ForSql(name, ConnectionSettings.TemporaryFolderKey, TemporaryFolder())
+            : settings.ForSql(name, ConnectionSettings.FolderKey, Folder);
+        _connectionStrings.Add(text);
+        return ClusterSqliteFactory.Instance.CreateDataSource(text);
     }
 
-    public DocumentStore OpenDocuments(string name) =>
-        _folder is null ? DocumentStore.OpenInMemory() : DocumentStore.Open(FileOf(name, ".bucket"));
+    public DocumentStore OpenDocuments(string name)
+    {
+        StoreName.Check(name);
+        return _folder is null ? DocumentStore.OpenInMemory() : DocumentStore.Open(Path.Combine(Folder, name + ".bucket"));
+    }
 
     /// <summary>It closes the files, so that their folder can be deleted.</summary>
     public void Dispose()
     {
-        foreach (var connection in _connections)
+        if (_folder is null)
         {
-            SqliteConnection.ClearPool(connection);
-            connection.Dispose();
+            AppDomain.CurrentDomain.ProcessExit -= OnExit;
+            DeleteTemporary();
+            return;
         }
+
+        foreach (string text in _connectionStrings) DatabaseOf(text).CloseIdle();
     }
 
-    private string FileOf(string name, string extension) => name.AsSpan().ContainsAny('/', '\\', ':')
-        ? throw new ArgumentException("Expected a name, not a path. Data Source names the folder.", nameof(name))
-        : Path.Combine(Directory.CreateDirectory(_folder!).FullName, name + extension);
+    private static FileDatabase DatabaseOf(string connectionString) => (FileDatabase)DatabaseAccess.Of(connectionString);
+
+    private string TemporaryFolder()
+    {
+        if (_temporary is null) AppDomain.CurrentDomain.ProcessExit += OnExit;
+        _temporary ??= Directory.CreateTempSubdirectory("cluster-");
+        return _temporary.FullName;
+    }
+
+    private void OnExit(object? sender, EventArgs exit) => DeleteTemporary();
+
+    private void DeleteTemporary()
+    {
+        if (Interlocked.Exchange(ref _temporary, null) is not { } folder) return;
+        foreach (string text in _connectionStrings.ToArray())
+        {
+            DatabaseOf(text).Delete();
+            DatabaseAccess.Forget(text);
+        }
+
+        if (Directory.Exists(folder.FullName)) folder.Delete(recursive: true);
+    }
 }

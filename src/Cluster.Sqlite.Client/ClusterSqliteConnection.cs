@@ -17,7 +17,7 @@ public sealed class ClusterSqliteConnection : DbConnection
         "A connection cannot join a transaction of System.Transactions, such as a TransactionScope. Use BeginTransaction.";
 
     private string _connectionString = "";
-    private RemoteDatabase? _database;
+    private DatabaseAccess? _database;
     private Session? _session;
     private int? _defaultTimeout;
     private bool _isOpen;
@@ -36,7 +36,7 @@ public sealed class ClusterSqliteConnection : DbConnection
         {
             if (_isOpen) throw new InvalidOperationException("Close the connection before changing its connection string.");
             if (value != _connectionString) EndSession();
-            _database = string.IsNullOrEmpty(value) ? null : RemoteDatabase.Of(value);
+            _database = string.IsNullOrEmpty(value) ? null : DatabaseAccess.Of(value);
             _connectionString = value ?? "";
         }
     }
@@ -50,7 +50,8 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     public override string Database => _database?.Settings.Database ?? "";
 
-    public override string DataSource => string.Join(',', _database?.Settings.Nodes.Select(node => node.Authority) ?? []);
+    public override string DataSource =>
+        _database?.Settings.Folder ?? string.Join(',', _database?.Settings.Nodes.Select(node => node.Authority) ?? []);
 
     /// <summary>Asks the cluster for the version of its SQLite.</summary>
     public override string ServerVersion => (string)Ask("SELECT sqlite_version() FROM pragma_user_version").First()[0];
@@ -59,7 +60,7 @@ public sealed class ClusterSqliteConnection : DbConnection
 
     public override bool CanCreateBatch => true;
 
-    internal RemoteDatabase Remote => _database ?? throw new InvalidOperationException("The connection has no connection string.");
+    internal DatabaseAccess Access => _database ?? throw new InvalidOperationException("The connection has no connection string.");
 
     internal Session Session => _isOpen ? _session! : throw new InvalidOperationException("The connection is not open.");
 
@@ -76,14 +77,14 @@ public sealed class ClusterSqliteConnection : DbConnection
     public override void Open()
     {
         if (_isOpen) return;
-        if (Remote.Settings.Enlist && System.Transactions.Transaction.Current is not null)
+        if (Access.Settings.Enlist && System.Transactions.Transaction.Current is not null)
         {
             throw new InvalidOperationException(
                 $"{NoAmbientTransaction} To run outside the scope, use TransactionScopeOption.Suppress, or add Enlist=false to the "
                 + "connection string.");
         }
 
-        (_session ??= Remote.TakeSession()).Open();
+        (_session ??= Access.TakeSession()).Open();
         _isOpen = true;
         OnStateChange(new(ConnectionState.Closed, ConnectionState.Open));
     }

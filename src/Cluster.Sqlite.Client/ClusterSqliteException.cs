@@ -55,6 +55,19 @@ public sealed class ClusterSqliteException : SqliteException
 
     protected override DbBatchCommand? DbBatchCommand => FailedCommand;
 
+    /// <param name="kind">The error's code in Hrana.</param>
+    /// <param name="isUndone">It has broken a constraint, and has certainly left no row.</param>
+    internal static ClusterSqliteException OfStatement(int extendedCode, string? message, string? kind = null, bool isUndone = false)
+    {
+        int code = extendedCode & 0xff;
+        bool isLost = kind == StatementErrors.SnapshotLostKind;
+        string advice = message == StatementErrors.TimeIsOver ? $" {TimeoutAdvice}" : "";
+        return new($"SQLite Error {code}: '{message}'.{advice}", extendedCode, isTransient: code == SQLITE_BUSY && !isLost)
+        {
+            IsSnapshotLost = isLost, IsOfSilence = kind == "CLIENT_SILENT", MayKeepRows = code == SQLITE_CONSTRAINT && !isUndone,
+        };
+    }
+
     internal static ClusterSqliteException SnapshotLost(bool followsCommit = false) =>
         new("The statements of a split query could not keep one snapshot.", SQLITE_BUSY_SNAPSHOT)
         {

@@ -55,6 +55,9 @@ internal sealed class ConnectionKeys
         _ => throw Invalid($"needs true or false for {names[0]}"),
     };
 
+    /// <summary>For a key that users do not write. No message lists it.</summary>
+    public string? TakeUnlisted(string name) => _unread.Remove(name.Replace(" ", ""), out string? value) ? value : null;
+
     /// <summary>Accepts keys that have no effect. No message lists them.</summary>
     public void Ignore(params string[] names)
     {

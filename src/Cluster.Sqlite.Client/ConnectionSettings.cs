@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Net.Http.Headers;
 using System.Text;
+using ClusterConnections;
 
 namespace Cluster.Sqlite.Client;
 
@@ -8,6 +9,9 @@ namespace Cluster.Sqlite.Client;
 internal sealed class ConnectionSettings
 {
     public const int DefaultTimeoutSeconds = 30;
+
+    /// <summary>A ClusterClient with a Data Source puts one of these in the place of Nodes.</summary>
+    public const string FolderKey = "Folder", TemporaryFolderKey = "Temporary Folder";
 
     private const int DefaultPort = 8379;
 
@@ -34,15 +38,24 @@ internal sealed class ConnectionSettings
         Pooling = keys.Flag("Pooling") ?? true;
         Create = keys.Flag("Create") ?? false;
         Enlist = keys.Flag("Enlist") ?? true;
+        string? temporary = keys.TakeUnlisted(TemporaryFolderKey);
+        Folder = keys.TakeUnlisted(FolderKey) ?? temporary;
+        IsTemporary = temporary is not null;
         keys.Ignore("Strict Readers", "Keep Sessions"); // Both always hold.
         keys.RefuseOthers();
-        if (Nodes.Length == 0 || Database.Trim('.') == "")
+        if (Folder is null ? Nodes.Length == 0 || Database.Trim('.') == "" : Nodes.Length > 0 || !StoreName.IsValid(Database))
             throw ConnectionKeys.Invalid("needs Nodes and Database, as in Nodes=host:8379;Database=app");
         if ((RootCertificate ?? CertificateName) is not null && Nodes.Any(node => node.Scheme != Uri.UriSchemeHttps))
             throw ConnectionKeys.Invalid("names a certificate, so each of its Nodes must begin with https://");
     }
 
     public Uri[] Nodes { get; }
+
+    /// <summary>Has the file that stands in for the database. Null for a cluster.</summary>
+    public string? Folder { get; }
+
+    /// <summary>Commits to that file need not outlast the process.</summary>
+    public bool IsTemporary { get; }
 
     public string Database { get; }
 

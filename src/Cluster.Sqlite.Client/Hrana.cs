@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;
 
@@ -192,16 +191,6 @@ internal static class Hrana
         return new(columns, rows, changes, body, Snapshot: snapshot);
     }
 
-    private static ClusterSqliteException ReadError(JsonElement error)
-    {
-        int code = error.GetProperty("extended_code").GetInt32();
-        bool isLost = error.Text("code") == "SNAPSHOT_LOST", isTransient = (code & 0xff) == SQLITE_BUSY && !isLost;
-        string? message = error.Text("message");
-        string advice = message == "the command's timeout is over" ? $" {ClusterSqliteException.TimeoutAdvice}" : "";
-        return new($"SQLite Error {code & 0xff}: '{message}'.{advice}", code, isTransient)
-        {
-            IsSnapshotLost = isLost, IsOfSilence = error.Text("code") == "CLIENT_SILENT",
-            MayKeepRows = (code & 0xff) == SQLITE_CONSTRAINT && !error.TryGetProperty("is_undone", out _),
-        };
-    }
+    private static ClusterSqliteException ReadError(JsonElement error) => ClusterSqliteException.OfStatement(
+        error.GetProperty("extended_code").GetInt32(), error.Text("message"), error.Text("code"), error.TryGetProperty("is_undone", out _));
 }

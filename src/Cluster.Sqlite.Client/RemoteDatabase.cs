@@ -1,12 +1,10 @@
-using System.Collections.Concurrent;
 using ClusterConnections;
 
 namespace Cluster.Sqlite.Client;
 
-/// <summary>What the connections of one connection string share in a process. Any thread.</summary>
-internal sealed class RemoteDatabase
+/// <summary>A database in a cluster. Any thread.</summary>
+internal sealed class RemoteDatabase : DatabaseAccess
 {
-    private static readonly ConcurrentDictionary<string, RemoteDatabase> Known = new();
     private static readonly Statement[] Probe = SqlText.Split("SELECT 1");
 
     private readonly NodeClient _nodes;
@@ -15,14 +13,10 @@ internal sealed class RemoteDatabase
     private readonly SharedProbe<Position?> _probe;
     private readonly WriterShortcut _shortcut;
     private readonly ReadFloor _floor = new();
-    private readonly ConcurrentStack<Session> _pool = new();
 
-    /// <summary>The hashes of queries under whose readers other commands have run. A collision costs only a request.</summary>
-    private readonly int[] _outerQueries = new int[4096];
-
-    private RemoteDatabase(ConnectionSettings settings)
+    public RemoteDatabase(ConnectionSettings settings)
+        : base(settings)
     {
-        Settings = settings;
         _nodes = new(settings);
         _replica = new(_nodes, settings);
         _replicaPool = new(settings.Pooling);
@@ -32,27 +26,34 @@ internal sealed class RemoteDatabase
         Presence = new(this, _nodes);
     }
 
-    public ConnectionSettings Settings { get; }
-
     public NodeRing Nodes => _nodes.Ring;
 
-    public WriteLanes Lanes { get; }
+    public override Uri Node => Nodes.Current;
+
+    public override WriteLanes Lanes { get; }
 
     public Presence Presence { get; }
 
-    public static RemoteDatabase Of(string connectionString) => Known.GetOrAdd(connectionString, text => new(new(text)));
-
-    public bool IsOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] == hash;
-
-    public void AddOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] = hash;
-
-    public Session TakeSession() => _pool.TryPop(out var session) ? session : new(this);
-
-    /// <summary>It holds nothing on a node, and there are never more than were in use at once.</summary>
-    public void Return(Session session)
+    public override async Task<PipelineReply> ExchangeAsync(StreamRequest request, Call call)
     {
-        if (Settings.Pooling) _pool.Push(session);
+        using var interruption = request.HasTransaction || request.Fields.Holds ? new Interruption(this, call.Cancellation) : null;
+        var fields = request.Fields with { Id = interruption?.Id, Client = request.HasTransaction ? Presence.Use() : null };
+        var pipeline = Hrana.Write(request.Baton, request.Statements, request.Closes, call, fields);
+        try
+        {
+            var abort = interruption?.Abort ?? call.Cancellation;
+            return await SendAsync(pipeline, request.MayCommit, call, abort, request.Begins).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (interruption is not null)
+        {
+            // A baton has also expired if an earlier copy of this request has used it.
+            if (failure as ClusterSqliteException is null or { IsUnanswered: true } or { IsStreamExpired: true })
+                StreamRelease.OfRequest(this, interruption.Id);
+            throw;
+        }
     }
+
+    public override void Release(string baton, WriteLanes.Lane? lane) => StreamRelease.OfBaton(this, baton, lane);
 
     /// <param name="begins">It may begin a transaction, and has no baton that works only once.</param>
     public async Task<PipelineReply> SendAsync(
@@ -79,8 +80,7 @@ internal sealed class RemoteDatabase
         }
     }
 
-    /// <summary>A connection to a replica file that is new enough. Null if the writer has to answer.</summary>
-    public async Task<ReplicaConnection?> TryOpenReplicaAsync(Call call)
+    public override async Task<ReplicaConnection?> TryOpenReplicaAsync(Call call)
     {
         if (!Settings.LocalReads || !_replica.IsFound()) return null;
 
@@ -104,13 +104,14 @@ internal sealed class RemoteDatabase
         }
     }
 
-    public Task<bool> ExistsAsync(Call call, bool awaitsNodes = true) => IsThereAsync(() => ConfirmAsync(call), call, awaitsNodes);
+    public override Task<bool> ExistsAsync(Call call, bool awaitsNodes = true) =>
+        IsThereAsync(() => ConfirmAsync(call), call, awaitsNodes);
 
-    public Task CreateAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Put, call), call);
+    public override Task CreateAsync(Call call) => IsThereAsync(() => ChangeAsync(HttpMethod.Put, call), call);
 
-    public Task DeleteAsync(Call call)
+    public override Task DeleteAsync(Call call)
     {
-        _pool.Clear();
+        ClearPool();
         return IsThereAsync(() => ChangeAsync(HttpMethod.Delete, call), call);
     }
 

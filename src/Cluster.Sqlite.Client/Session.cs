@@ -15,7 +15,7 @@ namespace Cluster.Sqlite.Client;
 /// I6. While a transaction has a lane, its requests and the code between them need no thread of the runtime's pool.
 /// I7. A request that fails leaves no transaction behind: the writer is told to end it, with or without its baton.
 /// </summary>
-internal sealed class Session(RemoteDatabase database) : IDisposable
+internal sealed class Session(DatabaseAccess database) : IDisposable
 {
     private const int QuickReplyMillis = 250;
 
@@ -41,6 +41,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private string? _savepoint;
 
     public ConnectionSettings Settings => database.Settings;
+
+    /// <summary>Null without a stream.</summary>
+    public string? Baton => _baton;
 
     public bool IsInTransaction => _state.IsInTransaction;
 
@@ -237,12 +240,13 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         try
         {
             // I6. A command that has its whole transaction keeps no lock while it waits for a thread.
-            if (IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit))
+            bool staysOpen = IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit);
+            if (staysOpen && database.Lanes is { } lanes)
             {
                 if (!IsInTransaction && Array.Exists(statements, statement => statement.BeginsWriting))
-                    _lane = await _lockSpans.TimeAsync(() => database.Lanes.QueueAsync(call)).ConfigureAwait(false);
+                    _lane = await _lockSpans.TimeAsync(() => lanes.QueueAsync(call)).ConfigureAwait(false);
                 else if (Array.Exists(statements, statement => statement.Kind == StatementKind.Write))
-                    _lane ??= database.Lanes.TryTakeExtra();
+                    _lane ??= lanes.TryTakeExtra();
             }
 
             if (_lane is { } lane)
@@ -273,7 +277,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         finally
         {
             if (operation is not null) SqlTelemetry.End(operation, statements, failure);
-            operation?.SetNode(database.Nodes.Current.IdnHost, database.Nodes.Current.Port);
+            if (database.Node is { } node) operation?.SetNode(node.IdnHost, node.Port);
             if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
 
             // The application's code stays on that thread only until its transaction has ended.
@@ -380,16 +384,15 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     {
         bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
         bool hasTransaction = _state.HasTransactionDuring(statements);
-        using var interruption = hasTransaction || fields.Holds ? new Interruption(database, call.Cancellation) : null;
-        bool closes = onlyReads && _baton is null && !fields.Holds;
-        fields = fields with { Id = interruption?.Id, Client = hasTransaction ? database.Presence.Use() : null };
-        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, fields);
+        var request = new StreamRequest(_baton, [.. settings, .. statements], fields)
+        {
+            Closes = onlyReads && _baton is null && !fields.Holds, MayCommit = _state.MayCommit(statements),
+            HasTransaction = hasTransaction, Begins = hasTransaction && (_baton is null || _isResting),
+        };
         _sentAt = Environment.TickCount64;
         try
         {
-            var abort = interruption?.Abort ?? call.Cancellation;
-            bool begins = hasTransaction && (_baton is null || _isResting);
-            var reply = await database.SendAsync(pipeline, _state.MayCommit(statements), call, abort, begins).ConfigureAwait(false);
+            var reply = await database.ExchangeAsync(request, call).ConfigureAwait(false);
 
             // A cancellation that comes after the commit has no effect.
             bool isUnfinished = hasTransaction && (reply.IsInTransaction || reply.Error is not null);
@@ -399,12 +402,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         catch (Exception failure)
         {
-            // I7. A baton has also expired if an earlier copy of this request has used it.
-            var refusal = failure as ClusterSqliteException;
-            if (interruption is not null && refusal is null or { IsUnanswered: true } or { IsStreamExpired: true })
-                StreamRelease.OfRequest(database, interruption.Id);
-
             // A resting baton still holds the state from before a request that has changed nothing.
+            var refusal = failure as ClusterSqliteException;
             if (_isResting && refusal is not { IsStreamExpired: true } && (onlyReads || refusal is { IsTransient: true })) throw;
 
             // A commit may have ended the transaction, so no later error may say that it was rolled back (I1).
@@ -418,7 +417,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private void Abandon()
     {
         _state.LoseStream();
-        if (_baton is not null && !_isResting) StreamRelease.OfBaton(database, _baton, Interlocked.Exchange(ref _lane, null));
+        if (_baton is not null && !_isResting) database.Release(_baton, Interlocked.Exchange(ref _lane, null)); // I7
         (_baton, _isResting) = (null, false);
         _snapshot.Follow(held: null);
     }

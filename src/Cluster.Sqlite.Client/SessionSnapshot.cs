@@ -1,7 +1,7 @@
 namespace Cluster.Sqlite.Client;
 
 /// <summary>Which state a session asks the writer to hold, for its open readers or for a shared snapshot. Knows no network.</summary>
-internal sealed class SessionSnapshot(RemoteDatabase database)
+internal sealed class SessionSnapshot(DatabaseAccess database)
 {
     /// <summary>The readers that would keep a snapshot on a file, and the hash of the query that began it.</summary>
     private readonly HashSet<object> _readers = [];

@@ -105,6 +105,9 @@ internal sealed class Statement
     /// <summary>It begins a transaction, and takes the write lock at once.</summary>
     public bool BeginsWriting { get; }
 
+    /// <summary>libSQL's form, which the writer takes too.</summary>
+    public bool BeginsReadOnly => _tokens is ["BEGIN", "READONLY"] or ["BEGIN", "TRANSACTION", "READONLY"];
+
     /// <summary>A query that asks nothing about its own connection.</summary>
     public bool RunsAnywhere { get; }
 

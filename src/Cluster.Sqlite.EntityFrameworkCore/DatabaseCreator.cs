@@ -4,7 +4,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
 {
     private ContextConnection Connection => (ContextConnection)Dependencies.Connection;
 
-    private RemoteDatabase Remote => Connection.Client.Remote;
+    private DatabaseAccess Access => Connection.Client.Access;
 
     public override bool Exists() => Run(ExistsAsync);
 
@@ -15,9 +15,9 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     public override Task<bool> CanConnectAsync(CancellationToken cancellationToken = default) =>
         CanConnectAsync(isAsync: true, cancellationToken);
 
-    public override void Create() => Remote.CreateAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
+    public override void Create() => Access.CreateAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
 
-    public override Task CreateAsync(CancellationToken cancellationToken = default) => Remote.CreateAsync(Async(cancellationToken));
+    public override Task CreateAsync(CancellationToken cancellationToken = default) => Access.CreateAsync(Async(cancellationToken));
 
     public override void Delete() => DeleteAsync(Connection.StartCall(isAsync: false)).GetAwaiter().GetResult();
 
@@ -36,7 +36,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
 
     private Call Async(CancellationToken cancellation) => Connection.StartCall(isAsync: true, cancellation);
 
-    private Task<bool> ExistsAsync(Call call) => Connection.Client.IsInTransaction ? Task.FromResult(true) : Remote.ExistsAsync(call);
+    private Task<bool> ExistsAsync(Call call) => Connection.Client.IsInTransaction ? Task.FromResult(true) : Access.ExistsAsync(call);
 
     /// <summary>It waits for a new writer, but not for a node to start.</summary>
     private async Task<bool> CanConnectAsync(bool isAsync, CancellationToken cancellation)
@@ -44,7 +44,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
         try
         {
             var call = Connection.StartCall(isAsync, cancellation);
-            return Connection.Client.IsInTransaction || await Remote.ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
+            return Connection.Client.IsInTransaction || await Access.ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
         }
         catch (Exception error) when (error is not OperationCanceledException)
         {
@@ -55,7 +55,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     private Task DeleteAsync(Call call)
     {
         if (Connection.Client.State == System.Data.ConnectionState.Closed) Connection.Client.EndSession();
-        return Remote.DeleteAsync(call);
+        return Access.DeleteAsync(call);
     }
 
     private async Task<bool> HasTablesAsync(Call call)
@@ -67,7 +67,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     /// <summary>The check, the tables and the seed are one transaction, because other instances do the same.</summary>
     private Task<bool> EnsureCreatedAsync(Call call) => new SchemaStrategy(Dependencies.CurrentContext.Context).RunAsync(call, async () =>
     {
-        if (!await ExistsAsync(call).ConfigureAwait(false)) await Remote.CreateAsync(call).ConfigureAwait(false);
+        if (!await ExistsAsync(call).ConfigureAwait(false)) await Access.CreateAsync(call).ConfigureAwait(false);
         using var own = Connection.CurrentTransaction is null ? await Connection.BeginAsync(call).ConfigureAwait(false) : null;
         bool isNew = !await HasTablesAsync(call).ConfigureAwait(false);
         if (isNew && call.IsAsync) await CreateTablesAsync(call.Cancellation).ConfigureAwait(false);

@@ -50,6 +50,22 @@ public sealed class BrokenConnectionTests : IDisposable
         Assert.Equal(1, Rows);
     }
 
+    [Fact]
+    public void A_savepoint_that_was_not_sent_ends_with_its_transaction()
+    {
+        using (var lost = _db.BeginTransaction())
+        {
+            lost.Save("a");
+            _relay.DropRequest(Insert);
+            Assert.True(Assert.Throws<ClusterSqliteException>(() => _db.Execute(Insert)).IsTransient);
+            lost.Save("b");
+        }
+
+        _db.Execute(Insert);
+        using var other = TestNode.Open(_direct);
+        Assert.Equal(1, other.ExecuteScalar<int>("SELECT count(*) FROM t"));
+    }
+
     // In these three, the writer's idle limit would take 10 s.
     [Fact]
     public void A_repeated_BEGIN_does_not_wait_for_the_lock_of_its_first_copy()

@@ -66,6 +66,9 @@ public sealed class SideBySideTests(TestNode node) : IDisposable
             Add(1), Add(1), begin, () => work.Save("a\"; b"), Add(2), () => work.Rollback("a\"; b"), () => work.Release("a\"; b"),
             () => work.Release("none"), commit, Add(9), commit, commit, rollback, Add(3),
             begin, Add(4), Add(4, "ROLLBACK"), Add(5), commit, rollback,
+            begin, () => work.Save("a"), () => work.Release("a"), () => work.Release("a"), () => work.Rollback("a"),
+            () => work.Save("a"), Add(7), () => db.Execute("ROLLBACK TO a; RELEASE a", transaction: work), () => work.Release("a"),
+            () => work.Save("b"), Add(8), () => work.Release("b"), commit,
             begin, Add(6), () => work.Dispose(), () => db.BeginTransaction(IsolationLevel.Snapshot),
         ];
         string outcomes = string.Join('|', steps.Select(step => Outcome(() => Record.Exception(step) is { } error ? throw error : "ok")));

@@ -8,8 +8,7 @@ internal static class BucketAddresses
     public static NodeRing Parse(string nodes, string name)
     {
         ArgumentNullException.ThrowIfNull(nodes);
-        if (name is not { Length: > 0 and <= 64 } || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-            throw new ArgumentException("Expected 1 to 64 letters, digits, hyphens or underscores.", nameof(name));
+        StoreName.Check(name);
         string path = $"/api/buckets/{name}/";
         return new(Array.ConvertAll(nodes.Split(',', StringSplitOptions.TrimEntries), node =>
             Uri.TryCreate($"{(node.Contains("://") ? "" : "http://")}{node.TrimEnd('/')}{path}", UriKind.Absolute, out var url)

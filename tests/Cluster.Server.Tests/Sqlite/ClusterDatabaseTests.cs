@@ -85,6 +85,43 @@ public sealed class ClusterDatabaseTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("1,2", Run((await first.TakeOverAsync()).Path, Values));
     }
 
+    [Fact]
+    public async Task A_young_leader_leaves_a_working_writer_alone_and_does_not_wait_for_one_whose_disk_hangs()
+    {
+        var keys = new ObservedKeys(_shards.Backend.Router);
+        await using var first = new TestDatabase(new PageLog(keys, Log.Name));
+        var writer = await first.TakeOverAsync();
+        await using var young = new TestDatabase(Log, reachesOthers: true, leaderAge: 2 * Patience);
+        young.Lead();
+        Run(writer.Path, Table);
+        string standby = Path.Combine(young.Root, "work", "standby.db");
+        for (int round = 0; round < 3; round++)
+        {
+            // The step that updates the standby file also decides on the request.
+            Run(writer.Path, "INSERT INTO t VALUES(randomblob(10000))");
+            long before = new FileInfo(standby) is { Exists: true } file ? file.Length : 0;
+            Assert.NotNull(await writer.SyncAsync());
+            await young.UntilAsync(() => new FileInfo(standby) is { Exists: true } grown && grown.Length > before);
+        }
+
+        Assert.Equal((0, false), (await Log.ReadReleaseRequestAsync(default), writer.IsReleasing));
+
+        keys.OnWrite = _ => new TaskCompletionSource<WatchedValue>().Task;
+        young.OthersAreImpaired = true;
+        Assert.Equal("3", Run((await young.TakeOverAsync()).Path, Count));
+    }
+
+    [Fact]
+    public async Task A_working_writer_moves_to_a_leader_that_has_lasted()
+    {
+        var age = TimeSpan.FromMilliseconds(300);
+        await using TestDatabase first = new(Log), second = new(Log, reachesOthers: true, leaderAge: age);
+        await first.TakeOverAsync();
+        var leading = System.Diagnostics.Stopwatch.StartNew();
+        await second.TakeOverAsync();
+        Assert.InRange(leading.Elapsed, age, Patience);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(4)]

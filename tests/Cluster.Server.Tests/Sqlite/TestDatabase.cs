@@ -22,7 +22,7 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public TestDatabase(
         PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false,
-        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null)
+        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null, TimeSpan leaderAge = default)
     {
         Root = root ?? Path.Combine(_folder.Path, "app");
         var folder = new DatabaseFolder(Root, "app");
@@ -31,6 +31,9 @@ internal sealed class TestDatabase : IAsyncDisposable
             new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance) { Id = CatalogEntry.ListedId },
             new DatabaseNode(Guid.NewGuid(), other => reachesOthers && other != Guid.Empty, TestHost.Watch())
             {
+                IsImpaired = _ => OthersAreImpaired,
+                LeaderAge = leaderAge,
+                ImpairedReleaseTimeout = TimeSpan.FromMilliseconds(100),
                 ReleaseTimeout = 2 * Patience,
                 TransactionTimeout = transactionTimeout ?? 2 * Patience,
                 VacancyTimeout = vacancyTimeout ?? 2 * Patience,
@@ -40,6 +43,8 @@ internal sealed class TestDatabase : IAsyncDisposable
     public ClusterDatabase Database { get; }
 
     public string Root { get; }
+
+    public bool OthersAreImpaired { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public string[] WriterFolders => Directory.GetDirectories(Path.Combine(Root, "work"), "writer-*");
 

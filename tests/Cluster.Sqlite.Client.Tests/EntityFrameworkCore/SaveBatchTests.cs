@@ -12,11 +12,11 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
 
     [Theory]
     [InlineData("", 3)]
-    [InlineData("in a transaction", 4)]
+    [InlineData("in a transaction", 2)]
     [InlineData("with MaxBatchSize", 5)]
     [InlineData("with an interceptor", 53)]
     [InlineData("with large rows", 4)]
-    public async Task A_save_takes_one_request_for_each_level_and_at_most_two_more(string how, int requests)
+    public async Task A_save_takes_one_request_for_each_level_and_one_to_commit(string how, int requests)
     {
         var options = new DbContextOptionsBuilder()
             .UseClusterSqlite(_database + _relay.Setting, how == "with MaxBatchSize" ? sqlite => sqlite.MaxBatchSize(20) : null);
@@ -30,6 +30,23 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
         Assert.Equal(order.Lines.Select(Values).Order(), db.Lines.AsNoTracking().AsEnumerable().Select(Values).Order());
 
         static (int, int, string) Values(Line line) => (line.Id, line.OrderId, line.Product);
+    }
+
+    [Fact]
+    public async Task An_order_that_reads_and_saves_two_levels_holds_the_write_lock_for_four_requests()
+    {
+        await using var db = At(_database + _relay.Setting);
+        await db.Database.EnsureCreatedAsync();
+        db.Add(new Order());
+        await db.SaveChangesAsync();
+        await using var transaction = await db.Database.BeginTransactionAsync();
+        int before = _relay.Pipelines;
+        (await db.Orders.SingleAsync()).Version++;
+        db.Add(new Order { Lines = [new(), new()] });
+        await db.SaveChangesAsync();
+        await transaction.CommitAsync();
+        Assert.Equal(4, _relay.Pipelines - before);
+        Assert.Equal((1, 2), (await db.Orders.SumAsync(order => order.Version), await db.Lines.CountAsync()));
     }
 
     [Theory]

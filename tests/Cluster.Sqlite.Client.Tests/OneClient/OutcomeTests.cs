@@ -61,8 +61,8 @@ public sealed class OutcomeTests(TestNode node) : IDisposable
     [Fact]
     public async Task An_error_of_a_file_is_unknown()
     {
-        using var local = new ClusterClient("Data Source=:memory:");
-        await using var db = await local.GetDatabase(_name).OpenConnectionAsync();
+        await using var db = new Microsoft.Data.Sqlite.SqliteConnection("Data Source=:memory:");
+        await db.OpenAsync();
         var outcome = await OutcomeAsync(() => db.ExecuteAsync("CREATE TABLE t AS SELECT 1; DELETE FROM missing"));
         Assert.Equal((1, WriteOutcome.Unknown), (await db.ExecuteScalarAsync<int>("SELECT count(*) FROM t"), outcome));
     }

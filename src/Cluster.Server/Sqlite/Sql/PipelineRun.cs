@@ -1,5 +1,5 @@
 using Cluster.Server.Settings;
-using LockNews = Cluster.Sqlite.Client.LockNews;
+using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -72,9 +72,9 @@ internal sealed class PipelineRun(
     /// <summary>Null while the statement may run. Any thread.</summary>
     public StatementException? Timeout() =>
         Interruption.IsCancellationRequested ? Interrupted()
-        : SqlLimits.IsPast(Arrival.At + (session.RunMs ?? uint.MaxValue)) ? TimeIsOver("the command's timeout")
+        : SqlLimits.IsPast(Arrival.At + (session.RunMs ?? uint.MaxValue)) ? TimeIsOver(StatementErrors.TimeIsOver)
         : cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline)
-            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
+            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction is over")
             : null;
 
     /// <summary>Is asked before any commit reaches the file.</summary>
@@ -85,9 +85,9 @@ internal sealed class PipelineRun(
         return MayHaveCommitted = _isCommitting = true;
     }
 
-    private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
+    private static StatementException TimeIsOver(string message) => new(SQLITE_INTERRUPT, message, "STATEMENT_TIMEOUT");
 
-    private static StatementException Interrupted() => new(SQLITE_INTERRUPT, "the client has cancelled the command");
+    private static StatementException Interrupted() => new(SQLITE_INTERRUPT, StatementErrors.Cancelled);
 
     private async ValueTask<object?> OutcomeAsync(HranaRequest request)
     {
@@ -278,7 +278,7 @@ internal sealed class PipelineRun(
     private void CheckRight()
     {
         if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
-        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
+        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, StatementErrors.ReadOnlyTransaction);
     }
 
     private async ValueTask TakeTurnAsync()

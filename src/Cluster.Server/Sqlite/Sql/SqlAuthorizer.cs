@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;

@@ -110,7 +110,7 @@ internal sealed class SqlConnection : IDisposable
     public SqlStatement Prepare(SqlText text, PipelineRun run)
     {
         string keyword = text.Keyword;
-        sqlite3_limit(_db, SQLITE_LIMIT_SQL_LENGTH, text.MayChainTooFar ? SqlRules.ChainBytesMax : int.MaxValue);
+        sqlite3_limit(_db, SQLITE_LIMIT_SQL_LENGTH, text.MayChainTooFar ? SqlThreads.ChainBytesMax : int.MaxValue);
         _authorizer.BeginCompiling(keyword, hasZone: ClientZone.TryUse(run.Session.Zone));
         Watch.Begin(run.Timeout, mayForce: true);
         int code = sqlite3_prepare_v2(_db, text.Rest, out var handle, out var tail);
@@ -222,7 +222,7 @@ internal sealed class SqlConnection : IDisposable
     }
 
     private static StatementException LongChain() => new(
-        SQLITE_TOOBIG, $"all views together, or a statement with over 100 CTEs, may have {SqlRules.ChainBytesMax} bytes on this node");
+        SQLITE_TOOBIG, $"all views together, or a statement with over 100 CTEs, may have {SqlThreads.ChainBytesMax} bytes on this node");
 
     private StatementResult? TryRunOnce(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
     {
@@ -277,7 +277,7 @@ internal sealed class SqlConnection : IDisposable
     {
         const string sum = "SELECT ifnull(sum(length(CAST(sql AS BLOB))), 0) FROM", views = "WHERE lower(type) = 'view'";
         long stored = Number($"{sum} sqlite_master {views}") + Number($"{sum} temp.sqlite_master {views}");
-        if (stored + addedBytes > SqlRules.ChainBytesMax) throw LongChain();
+        if (stored + addedBytes > SqlThreads.ChainBytesMax) throw LongChain();
     }
 
     private long Setting(string name) => Number(name == SqlRules.CaseSensitiveLike ? "SELECT 'a' NOT LIKE 'A'" : $"PRAGMA {name}");

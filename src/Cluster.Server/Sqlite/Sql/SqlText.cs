@@ -21,7 +21,7 @@ internal sealed class SqlText
     {
         if (sql.Contains('\0')) throw new StatementException(SQLITE_ERROR, "the SQL has a NUL character; pass such text as an argument");
         _bytes = Encoding.UTF8.GetBytes(sql + '\0');
-        MayChainTooFar = _bytes.Length > SqlRules.ChainBytesMax && Link.Count(sql) > ShortChainMax;
+        MayChainTooFar = _bytes.Length > SqlThreads.ChainBytesMax && Link.Count(sql) > ShortChainMax;
         Advance(0);
     }
 

@@ -9,9 +9,12 @@ internal readonly struct SqlThreads : INotifyCompletion
 {
     /// <summary>
     /// SQLite follows chains of CTEs, views and triggers by unbounded recursion, and no overflow can be caught. So stacks are large, and
-    /// <see cref="SqlRules.ChainBytesMax"/> keeps the chains within them. Only the part that is used takes memory.
+    /// <see cref="ChainBytesMax"/> keeps the chains within them. Only the part that is used takes memory.
     /// </summary>
     public static readonly int StackBytes = Math.Max(128, MemoryBudget.Scale(1024)) << 20;
+
+    /// <summary>The text of all views, or of a statement with many CTEs. A byte of it takes less than 64 of the stack.</summary>
+    public static readonly int ChainBytesMax = StackBytes / 256;
 
     private static readonly WorkerPool Pool = new("sql", Math.Max(64, 4 * Environment.ProcessorCount)) { StackBytes = StackBytes };
 

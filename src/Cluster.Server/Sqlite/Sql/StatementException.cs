@@ -1,3 +1,4 @@
+using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -23,11 +24,8 @@ internal sealed class StatementException(int extendedCode, string message, strin
 
     public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
 
-    public static StatementException SnapshotLost() => new(
-        SQLITE_BUSY_SNAPSHOT,
-        "database is locked: a reader of this connection is open, and the database or its writer has changed since that query. "
-            + "Close the reader first, or run both in one transaction",
-        "SNAPSHOT_LOST");
+    public static StatementException SnapshotLost() =>
+        new(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, StatementErrors.SnapshotLostKind);
 
     /// <summary>A process that lives sends the statement again.</summary>
     public static StatementException SilentClient() =>

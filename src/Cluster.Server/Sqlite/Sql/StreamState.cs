@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text.Json;
+using Cluster.Sqlite.Client;
 
 namespace Cluster.Server.Sqlite.Sql;
 

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Globalization;
 
-namespace Cluster.Server.Sqlite.Sql;
+namespace Cluster.Sqlite.Client;
 
 /// <summary>Pragmas that have no effect, because the node manages the file, its locks and its cache. Names are in lower case.</summary>
 internal static class IdlePragmas

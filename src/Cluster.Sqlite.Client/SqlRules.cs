@@ -1,15 +1,15 @@
 using System.Collections.Frozen;
 using static SQLitePCL.raw;
 
-namespace Cluster.Server.Sqlite.Sql;
+namespace Cluster.Sqlite.Client;
 
-/// <summary>What the SQL of clients may do. It must reach no other file, and leave the WAL and the file's header to the node.</summary>
+/// <summary>
+/// What the SQL of clients may do, on a node and on a file that stands in for one. It must reach no other file, and leave the WAL and the
+/// file's header alone.
+/// </summary>
 internal static class SqlRules
 {
     public const string CaseSensitiveLike = "case_sensitive_like";
-
-    /// <summary>The text of all views, or of a statement with many CTEs. A byte of it takes less than 64 of the stack.</summary>
-    public static readonly int ChainBytesMax = SqlThreads.StackBytes / 256;
 
     /// <summary>The pragmas that belong to a stream, with their defaults. Any value of the first one changes LIKE for good.</summary>
     public static readonly FrozenDictionary<string, long> Settings = new Dictionary<string, long>

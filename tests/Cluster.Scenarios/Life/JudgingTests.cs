@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Life.Checks;
 using Cluster.Scenarios.Life.Clients;
 using Cluster.Scenarios.Life.Machines;
 using Cluster.TestSupport;
@@ -52,6 +53,20 @@ public class JudgingTests
             long now = Stopwatch.GetTimestamp();
             using (outage) return outages.LongestOwed(application, now, now + Stopwatch.Frequency).TotalSeconds;
         }
+    }
+
+    [Theory]
+    [InlineData(new[] { 4, 8, 12, 16 }, "a queue, in which all lanes had 4 commits and none for 4 s")]
+    [InlineData(new[] { 1, 19 }, "a stall, in which all lanes had 2 commits and none for 18 s")]
+    [InlineData(new[] { 0, 20, 21 }, "a stall, in which all lanes had 0 commits and none for 20 s")]
+    public void The_commits_of_all_lanes_tell_a_queue_from_a_stall(int[] seconds, string explanation)
+    {
+        LedgerEntry[] entries =
+        [
+            .. seconds.Select(second => new LedgerEntry($"b#1.0.{second}", Outcome.Acknowledged, 0, second * Stopwatch.Frequency)),
+            new("a#1.0.1", Outcome.Refused, 0, 10 * Stopwatch.Frequency),
+        ];
+        Assert.Equal(explanation, new Commits(entries).Explain(0, 20 * Stopwatch.Frequency));
     }
 
     [Fact]

@@ -55,6 +55,10 @@ internal sealed class ClientCheck(World world)
                 Length: world.Outages.LongestOwed(shop.Name, Math.Max(gap.First, _checkedUntil), gap.Second));
         var longest = pauses.DefaultIfEmpty().MaxBy(pause => pause.Length);
         world.Report.Raise($"longest-pause-ms.{shop.Name}", (long)longest.Length.TotalMilliseconds);
+        var commits = new Commits(shop.Ledger.Entries);
+        var gaps = commits.GapsBetween(Math.Max(longest.From, _checkedUntil), Math.Max(longest.To, _checkedUntil));
+        var stall = gaps.Max(gap => world.Outages.LongestOwed(shop.Name, gap.From, gap.To));
+        world.Report.Raise($"longest-stall-ms.{shop.Name}", (long)stall.TotalMilliseconds);
         if (longest.Length <= Limited.Pause) return;
         string errors = string.Join("; ", longest.Lane
             .Where(entry => entry.End > longest.From && entry.Begin < longest.To && entry.Message != "")
@@ -62,7 +66,9 @@ internal sealed class ClientCheck(World world)
             .OrderByDescending(error => error.Value).Take(2).Select(error => $"{error.Value} times {error.Key}"));
         bool metSilentNode = shop.Name == Shops.ByDefault && errors.Contains("RedisTimeoutException", StringComparison.Ordinal);
         if (metSilentNode && longest.Length <= PauseByDefault) return;
-        world.Report.Found("pause", $"{shop.Name} paused for {longest.Length.TotalSeconds:F0} s while a majority served: {errors}");
+        string cause = commits.Explain(longest.From, longest.To);
+        double seconds = longest.Length.TotalSeconds;
+        world.Report.Found("pause", $"{shop.Name} paused for {seconds:F0} s while a majority served: {cause}; {errors}");
     }
 
     private void JudgeErrors(Application shop, LedgerEntry[] entries)

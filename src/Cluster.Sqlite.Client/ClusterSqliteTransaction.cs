@@ -65,9 +65,6 @@ internal sealed class ClusterSqliteTransaction(ClusterSqliteConnection connectio
     {
         ArgumentNullException.ThrowIfNull(savepointName);
         CheckOpen();
-        cancellation.ThrowIfCancellationRequested();
-        if (verb == "SAVEPOINT" && connection.Session.TrySaveLater(savepointName)) return;
-        if (verb == "RELEASE" && connection.Session.TryReleaseLater(savepointName)) return;
         await connection.RunAsync($"{verb} {SqlText.Quote(savepointName)}", isAsync, cancellation).ConfigureAwait(false);
     }
 }

@@ -76,6 +76,8 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
 
     public Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
     {
+        if (statements is [var only] && !call.Cancellation.IsCancellationRequested && TrySendLater(only))
+            return Task.FromResult<List<StatementResult>>([new([], [], Changes: 0)]);
         if (Array.Exists(statements, statement => statement.Verb is "RELEASE" or "ROLLBACK" or "COMMIT" or "END")) _savepoint = null;
         if (BeginsLater) return BeginWithAsync(statements, call);
 
@@ -86,24 +88,6 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
         var running = RunAsync(statements, call);
         if (waits) Task.WaitAny([running], QuickReplyMillis);
         return running;
-    }
-
-    /// <summary>Sends the savepoint with the next request, which saves a round trip under the write lock. False if it cannot.</summary>
-    public bool TrySaveLater(string name)
-    {
-        if (!IsInTransaction) return false;
-        _savepoint = name;
-        SendLater($"SAVEPOINT {SqlText.Quote(name)}");
-        return true;
-    }
-
-    /// <summary>The same for a release. False unless the name is that of the newest savepoint.</summary>
-    public bool TryReleaseLater(string name)
-    {
-        if (!IsInTransaction || name != _savepoint) return false;
-        _savepoint = null;
-        SendLater($"RELEASE {SqlText.Quote(name)}");
-        return true;
     }
 
     /// <inheritdoc cref="SessionSnapshot.BeginReader"/>
@@ -160,10 +144,15 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
 
     private static Statement Pragma(string text) => SqlText.Split("PRAGMA " + text)[0];
 
-    private void SendLater(string sql)
+    /// <summary>Inside a transaction, a savepoint and the release of the newest one cannot fail. Each saves a round trip.</summary>
+    private bool TrySendLater(Statement statement)
     {
-        var statements = SqlText.Split(sql);
-        _ = InTurnAsync(() => _unsent = [.. _unsent, .. statements]);
+        if (!IsInTransaction || _state.IsTransactionLost || statement.Savepoint is not { } name) return false;
+        bool releases = statement.Kind == StatementKind.Release;
+        if (releases && name != _savepoint) return false;
+        _savepoint = releases ? null : name;
+        _ = InTurnAsync(() => _unsent = [.. _unsent, statement]);
+        return true;
     }
 
     private void SetLater(Statement setting)

@@ -105,6 +105,11 @@ internal sealed class Statement
     /// <summary>It begins a transaction, and takes the write lock at once.</summary>
     public bool BeginsWriting { get; }
 
+    /// <summary>Of a SAVEPOINT or RELEASE. Null unless the name is in double quotes, which makes the statement certainly valid.</summary>
+    public string? Savepoint => _tokens is ["SAVEPOINT" or "RELEASE", _] or ["RELEASE", "SAVEPOINT", _] && _tokens[^1] is ['"', .., '"']
+        ? _tokens[^1]
+        : null;
+
     /// <summary>libSQL's form, which the writer takes too.</summary>
     public bool BeginsReadOnly => _tokens is ["BEGIN", "READONLY"] or ["BEGIN", "TRANSACTION", "READONLY"];
 

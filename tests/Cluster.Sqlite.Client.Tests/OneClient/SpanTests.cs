@@ -40,7 +40,7 @@ public sealed class SpanTests : IDisposable
             ("INSERT INTO \"t\"(v) VALUES('secret'); SELECT [secret]", "INSERT INTO \"t\"(v) VALUES(?); SELECT"),
             ("INSERT INTO t(v) VALUES('secret'); SELECT 1", "INSERT INTO t(v) VALUES(?); SELECT"),
             ("PRAGMA user_version = secret", "PRAGMA"),
-            ("secret", "OTHER"),
+            ("secret word", "OTHER"),
         ];
         foreach (var (sql, _) in cases) Record.Exception(() => db.Execute(sql));
         var own = _spans.Where(span => span.DisplayName.EndsWith(_name, StringComparison.Ordinal));

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cluster.Client;
 
 namespace Cluster.Twins;
 
@@ -20,6 +21,9 @@ internal sealed class Run(Round round, Servers servers, string folder, Action<St
     public static string Digest(string text) => $"#{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 6)}";
 
     public string PathOf(string file) => Path.Join(folder, $"{Name}-{file}");
+
+    /// <summary>In a folder for even seeds, and in memory for odd ones. The last release may wait out its timeout.</summary>
+    public ClusterClient LocalClient() => new($"Data Source={(Seed % 2 == 0 ? PathOf("local") : ":memory:")};Default Timeout=2");
 
     /// <summary>Returns whether the results agree. A program ends if they do not, and the states may have parted.</summary>
     public bool Compare(

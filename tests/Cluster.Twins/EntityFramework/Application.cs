@@ -36,6 +36,9 @@ internal sealed class Application
     public static Application OnCluster(Servers servers, string database, string keys = "") => new((options, instance) =>
         options.UseClusterSqlite($"{servers.Sql(database, instance)};Default Timeout={30 + instance}{keys}"));
 
+    public static Application On(string connectionString) => new((options, instance) =>
+        options.UseClusterSqlite($"{connectionString};Default Timeout={2 + instance}"));
+
     public Shop Open(int instance) => instance == Pooled ? _pool.CreateDbContext() : new NewShop(_newer);
 
     public string HistoryScript()

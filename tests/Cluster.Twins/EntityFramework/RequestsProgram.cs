@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace Cluster.Twins.EntityFramework;
 
-/// <summary>Requests of two instances, on a SQLite file and on the cluster. Each takes a context, and runs a few actions with it.</summary>
+/// <summary>Requests of two instances, on the cluster and on a file. Each takes a context, and runs a few actions with it.</summary>
 internal static class RequestsProgram
 {
     private const int Requests = 40;
@@ -26,15 +26,24 @@ internal static class RequestsProgram
         .. await r.Shop.Orders.AsNoTracking().OrderBy(o => o.Id).Include(o => o.Lines).ToListAsync(),
     ]);
 
-    public static async Task RunAsync(Run run)
+    public static Task RunAsync(Run run) =>
+        RunAsync(run, Application.OnFile(run.PathOf("db")), Application.OnCluster(run.Servers, run.Name));
+
+    public static async Task RunLocalAsync(Run run)
+    {
+        using var client = run.LocalClient();
+        var cluster = Application.OnCluster(run.Servers, run.Name);
+        await RunAsync(run, cluster, Application.On(client.GetDatabase("shop").ConnectionString));
+        cluster.Delete();
+    }
+
+    private static async Task RunAsync(Run run, Application reference, Application subject)
     {
         // On a file, EF Core parses decimals by the culture when it sorts them, and a failure there ends the process.
         CultureInfo.CurrentCulture = new(CultureInfo.CurrentCulture.Name) { NumberFormat = NumberFormatInfo.InvariantInfo };
         var random = new Random(run.Seed);
         var actions = new Actions(random);
         bool usesSessions = run.Seed % 3 != 1;
-        var file = Application.OnFile(run.PathOf("db"));
-        var cluster = Application.OnCluster(run.Servers, run.Name);
         SortedSet<string> earlier = new(StringComparer.Ordinal);
         for (int number = 1; number <= Requests; number++)
         {
@@ -48,18 +57,18 @@ internal static class RequestsProgram
             if (statement is not null) earlier.Add(string.Join(' ', statement.Split(' ')[..3]));
         }
 
-        run.Compare("the script of an own history table", file.HistoryScript(), cluster.HistoryScript());
-        cluster.Delete();
+        run.Compare("the script of an own history table", reference.HistoryScript(), subject.HistoryScript());
+        subject.Delete();
 
         ShopAction Next(int number) => number < 5 ? actions.AddCustomer() : random.OneIn(5) ? actions.Report() : actions.Bounded();
 
         async Task<bool> CompareAsync(int instance, List<ShopAction> request, string text)
         {
-            await using Shop onFile = file.Open(instance), onCluster = cluster.Open(instance);
+            await using Shop onReference = reference.Open(instance), onSubject = subject.Open(instance);
             foreach (var action in request)
             {
-                string expected = await action.OutcomeAsync(new(onFile, () => file.Open(1 - instance)));
-                string actual = await action.OutcomeAsync(new(onCluster, () => cluster.Open(1 - instance)));
+                string expected = await action.OutcomeAsync(new(onReference, () => reference.Open(1 - instance)));
+                string actual = await action.OutcomeAsync(new(onSubject, () => subject.Open(1 - instance)));
                 if (!run.Compare($"{text}: {action.Name}", expected, actual)) return false;
             }
 

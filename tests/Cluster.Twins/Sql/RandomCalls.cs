@@ -7,7 +7,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Cluster.Twins.Sql;
 
-/// <summary>Makes the same random calls on a pooled file connection and on the cluster.</summary>
+/// <summary>Makes the same random calls on a pooled file connection and on the cluster, or on that and on a Data Source.</summary>
 internal sealed class RandomCalls(Run run)
 {
     public const string LocalQueries = "local queries";
@@ -75,6 +75,18 @@ internal sealed class RandomCalls(Run run)
         return Task.CompletedTask;
     }
 
+    public static Task RunLocalAsync(Run run)
+    {
+        string text = $"{run.Servers.Sql(run.Name, run.Seed)};Create=true;Pooling=false";
+        using ClusterSqliteConnection cluster = new(text), otherCluster = new(text);
+        using var client = run.LocalClient();
+        using DbConnection local = client.GetDatabase("calls").CreateConnection(), other = client.GetDatabase("calls").CreateConnection();
+        otherCluster.Execute(Schema);
+        other.Execute(Schema);
+        new RandomCalls(run).Compare((cluster, local), (otherCluster, other));
+        return Task.CompletedTask;
+    }
+
     private static string BytesOf(DbDataReader row, int i) => row[i] is string ? Convert.ToHexString(row.GetFieldValue<byte[]>(i)) : "";
 
     private string Execute(DbConnection db, string sql, SqliteParameter[] arguments)
@@ -108,15 +120,15 @@ internal sealed class RandomCalls(Run run)
     }
 
     /// <param name="other">A second instance, which must see each commit and nothing else.</param>
-    private void Compare((DbConnection File, DbConnection Cluster) own, (DbConnection File, DbConnection Cluster) other)
+    private void Compare((DbConnection Reference, DbConnection Subject) own, (DbConnection Reference, DbConnection Subject) other)
     {
         for (int number = 1; number <= CallsPerSeed; number++)
         {
-            bool isOther = _random.OneIn(12), hasTransaction = _transactions.GetValueOrDefault(own.File)?.Connection is not null;
-            var (name, call) = isOther ? Sql(Pick(Queries[..2])) : Next(own.File.State == ConnectionState.Open, hasTransaction);
-            var (file, cluster) = isOther ? other : own;
+            bool isOther = _random.OneIn(12), hasTransaction = _transactions.GetValueOrDefault(own.Reference)?.Connection is not null;
+            var (name, call) = isOther ? Sql(Pick(Queries[..2])) : Next(own.Reference.State == ConnectionState.Open, hasTransaction);
+            var (reference, subject) = isOther ? other : own;
             _wasLocal = null;
-            string expected = SideBySide.Outcome(() => call(file)), actual = SideBySide.Outcome(() => call(cluster));
+            string expected = SideBySide.Outcome(() => call(reference)), actual = SideBySide.Outcome(() => call(subject));
             string? tally = _wasLocal switch { true => LocalQueries, false => "remote queries", null => null };
             if (!run.Compare($"call {number}{(isOther ? " of the other instance" : "")}: {name}", expected, actual, tally: tally)) return;
         }

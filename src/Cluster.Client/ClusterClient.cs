@@ -37,17 +37,8 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         Settings = new(connectionString);
         _log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
         _files = Settings.DataSource is null ? null : new(Settings);
-        _http = new()
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectTimeout = AttemptTimeout / 3,
-            // Shorter than a node's, which would otherwise close a connection under a request.
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-            SslOptions = Settings.Trust.OptionsFor(host: null),
-        };
+        bool usesTls = Array.Exists(Settings.Hosts, host => host.Http.Scheme == Uri.UriSchemeHttps);
+        _http = NodeHandlers.Shared(usesTls ? Settings.Trust : null, AttemptTimeout / 3);
     }
 
     internal ClientSettings Settings { get; }
@@ -123,7 +114,6 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         _stopLogging?.Invoke();
         foreach (var part in _parts.Values) part.Dispose();
         _files?.Dispose();
-        _http.Dispose();
     }
 
     /// <summary>Closing files may wait for the disk.</summary>

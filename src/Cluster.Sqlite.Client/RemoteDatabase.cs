@@ -22,8 +22,7 @@ internal sealed class RemoteDatabase : DatabaseAccess
         _replicaPool = new(settings.Pooling);
         _probe = new(ConfirmAsync, settings.TimeoutSeconds);
         _shortcut = new(_nodes, settings.Nodes);
-        Lanes = new(_nodes.NewHandler, _shortcut);
-        Presence = new(this, _nodes);
+        Lanes = new(_nodes, _shortcut);
     }
 
     public NodeRing Nodes => _nodes.Ring;
@@ -32,12 +31,11 @@ internal sealed class RemoteDatabase : DatabaseAccess
 
     public override WriteLanes Lanes { get; }
 
-    public Presence Presence { get; }
-
     public override async Task<PipelineReply> ExchangeAsync(StreamRequest request, Call call)
     {
         using var interruption = request.HasTransaction || request.Fields.Holds ? new Interruption(this, call.Cancellation) : null;
-        var fields = request.Fields with { Id = interruption?.Id, Client = request.HasTransaction ? Presence.Use() : null };
+        Guid? client = request.HasTransaction ? _nodes.Shared.Presence.Use(_nodes) : null;
+        var fields = request.Fields with { Id = interruption?.Id, Client = client };
         var pipeline = Hrana.Write(request.Baton, request.Statements, request.Closes, call, fields);
         try
         {
@@ -61,12 +59,13 @@ internal sealed class RemoteDatabase : DatabaseAccess
     {
         try
         {
+            if (begins) await _nodes.Shared.Presence.AwaitStartAsync(call).ConfigureAwait(false);
             var request = new Request<PipelineReply>(HttpMethod.Post, "/v3/pipeline", Hrana.Read, pipeline, mayCommit);
             var reply = mayCommit ? null : await _shortcut.TrySendAsync(request, begins, call, abort).ConfigureAwait(false);
             if (reply is null)
             {
                 reply = await _nodes.SendAsync(request, call, abort).ConfigureAwait(false);
-                call.Lane?.MarkWarm();
+                call.Lane?.MarkWarm(Nodes.Current);
             }
 
             if (reply.Position is { } position) _floor.Raise(position);

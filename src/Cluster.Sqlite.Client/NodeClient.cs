@@ -36,7 +36,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
     public async Task<T> SendAsync<T>(Request<T> request, Call call, CancellationToken abort, Uri? only = null)
     {
         var unreached = new List<(Uri Node, Exception Cause)>();
-        var http = call.Lane?.Http ?? Shared.Http;
+        var http = call.IsAsync ? Shared.Http : call.Lane?.Http ?? Shared.BlockingHttp;
         var failover = _nodes.TryEachOnce(only);
         int refusalsOfRoom = 0;
         bool keepsNode;

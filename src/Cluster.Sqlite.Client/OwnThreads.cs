@@ -19,8 +19,9 @@ internal readonly struct OwnThreads : INotifyCompletion
     /// <summary>Only work that is bounded otherwise should come here then.</summary>
     public static bool IsCrowded => Volatile.Read(ref _busy) >= CrowdedAt;
 
+    /// <summary>Null on any other thread.</summary>
     [field: ThreadStatic]
-    public static bool IsCurrent { get; private set; }
+    public static Work? CurrentWork { get; private set; }
 
     public bool IsCompleted => false;
 
@@ -56,9 +57,13 @@ internal readonly struct OwnThreads : INotifyCompletion
     // The work is in a box, so that an idle thread does not keep a dropped connection alive.
     private static void Run(object? first)
     {
-        IsCurrent = true;
         var next = (StrongBox<Action?>)first!;
-        do Interlocked.Exchange(ref next.Value, null)!();
+        do
+        {
+            CurrentWork = new();
+            Interlocked.Exchange(ref next.Value, null)!();
+            CurrentWork.HasEnded = true;
+        }
         while (TryTake(next));
     }
 
@@ -73,5 +78,11 @@ internal readonly struct OwnThreads : INotifyCompletion
             _idle--;
             return false;
         }
+    }
+
+    /// <summary>One action on one of these threads.</summary>
+    internal sealed class Work
+    {
+        public bool HasEnded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
     }
 }

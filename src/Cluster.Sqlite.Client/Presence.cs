@@ -4,11 +4,11 @@ namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// Keeps one request open at a node while this process has transactions in any database there. When the process dies, its operating system
-/// closes that connection, and the node has all writers end them. Like a lane, it needs the runtime's pool only to connect. Any thread.
+/// closes that connection, and the node has all writers end them. Like a lane, it needs no thread of the runtime's pool. Any thread.
 /// If that request breaks while the process lives, the next one has its name spared. The process also takes a new name, so that a notice
 /// which still gets through ends no later transaction.
 /// </summary>
-internal sealed class Presence(Func<SocketsHttpHandler> createHandler)
+internal sealed class Presence(Func<BlockingHandler> createHandler)
 {
     /// <summary>Has the key of the name. Only its owner can end the transactions that the name has under other users.</summary>
     public const string KeyHeader = "Cluster-Presence";
@@ -73,7 +73,6 @@ internal sealed class Presence(Func<SocketsHttpHandler> createHandler)
     private void Run(TaskCompletionSource start)
     {
         var connection = new LaneConnection(createHandler);
-        connection.Lend(shortcut: null);
         List<Guid> broken = [];
         while (IdentityIfNeeded() is var (key, name))
         {

@@ -32,12 +32,8 @@ internal sealed class ReplicaCheck
     public Task<string?> AskAsync(Call call) =>
         Environment.TickCount64 < Volatile.Read(ref _pausedUntil) ? Task.FromResult<string?>(null) : _probe.AskAsync(call);
 
-    public static HttpClient NewHttp(SocketsHttpHandler handler)
-    {
-        // The check is a part of its query, and gets no span of its own.
-        handler.ActivityHeadersPropagator = null;
-        return new(handler) { Timeout = ReplyTimeout, MaxResponseContentBufferSize = ReplyBytesMax };
-    }
+    public static HttpClient NewHttp(HttpMessageHandler handler) =>
+        new(handler) { Timeout = ReplyTimeout, MaxResponseContentBufferSize = ReplyBytesMax };
 
     private async Task<string?> ExchangeAsync(Call call)
     {

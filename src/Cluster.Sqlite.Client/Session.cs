@@ -17,8 +17,6 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal sealed class Session(DatabaseAccess database) : IDisposable
 {
-    private const int QuickReplyMillis = 250;
-
     private static readonly Statement KeysOn = Pragma("foreign_keys = 1"), KeysOff = Pragma("foreign_keys = 0");
     private static readonly Statement ChecksOn = Pragma("ignore_check_constraints = 0");
     private static readonly Statement Begin = SqlText.Split("BEGIN IMMEDIATE")[0];
@@ -79,15 +77,7 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
         if (statements is [var only] && !call.Cancellation.IsCancellationRequested && TrySendLater(only))
             return Task.FromResult<List<StatementResult>>([new([], [], Changes: 0)]);
         if (Array.Exists(statements, statement => statement.Verb is "RELEASE" or "ROLLBACK" or "COMMIT" or "END")) _savepoint = null;
-        if (BeginsLater) return BeginWithAsync(statements, call);
-
-        // I6. If a task ends just while its caller begins to await it, the caller continues in the pool's queue. So one of the provider's
-        // threads waits for a quick reply itself, and its caller finds the task complete.
-        bool waits = _lane is not null && OwnThreads.IsCurrent
-            && statements is [.., { Kind: not (StatementKind.Commit or StatementKind.Rollback) }];
-        var running = RunAsync(statements, call);
-        if (waits) Task.WaitAny([running], QuickReplyMillis);
-        return running;
+        return BeginsLater ? BeginWithAsync(statements, call) : RunAsync(statements, call);
     }
 
     /// <inheritdoc cref="SessionSnapshot.BeginReader"/>
@@ -220,6 +210,7 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
     private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
     {
         if (statements.Length == 0) return [];
+        var callingThread = CallingThread.Current;
         var caller = Activity.Current?.Context ?? default;
         using var operation = SqlTelemetry.Start(Settings.Database, statements);
         await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
@@ -273,6 +264,7 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
             bool returnsToPool = hasLeftPool && !IsInTransaction;
             LeaveTurn();
             if (returnsToPool) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            else if (hasLeftPool) callingThread.AwaitReturn(); // I6
         }
     }
 

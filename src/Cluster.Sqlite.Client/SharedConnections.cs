@@ -18,15 +18,23 @@ internal sealed class SharedConnections
     {
         _trust = trust;
         Http = new(NodeHandlers.Shared(trust, ConnectTimeout), disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
-        BlockingChecks = ReplicaCheck.NewHttp(NewHandler());
-        AsynchronousChecks = ReplicaCheck.NewHttp(NewHandler());
+        var blocking = NewHandler();
+        BlockingHttp = new(blocking) { Timeout = Timeout.InfiniteTimeSpan };
+        BlockingChecks = ReplicaCheck.NewHttp(blocking);
+
+        // A check is a part of its query, and gets no span of its own.
+        var unseen = NodeHandlers.Create(trust, ConnectTimeout);
+        unseen.ActivityHeadersPropagator = null;
+        AsynchronousChecks = ReplicaCheck.NewHttp(unseen);
         Presence = new(NewHandler);
     }
 
-    /// <summary>For requests without a lane.</summary>
+    /// <summary>For asynchronous requests.</summary>
     public HttpClient Http { get; }
 
-    /// <summary>Apart from the asynchronous ones. After one asynchronous call, a socket's blocking calls need another thread.</summary>
+    /// <summary>For blocking requests without a lane.</summary>
+    public HttpClient BlockingHttp { get; }
+
     public HttpClient BlockingChecks { get; }
 
     public HttpClient AsynchronousChecks { get; }
@@ -42,7 +50,7 @@ internal sealed class SharedConnections
         return Known.GetOrAdd((nodes, trust?.Key), _ => new(trust));
     }
 
-    public SocketsHttpHandler NewHandler() => NodeHandlers.Create(_trust, ConnectTimeout);
+    public BlockingHandler NewHandler() => new(_trust, ConnectTimeout);
 
     private static NodeTrust TrustOf(ConnectionSettings settings)
     {

@@ -4,7 +4,7 @@ namespace Cluster.Sqlite.Client;
 
 /// <summary>
 /// HTTP connections, each lent to one transaction from its request for the write lock to its end. A shared one could go to a request that
-/// waits for the lock, and opening another needs the runtime's pool. Each database has its own queue, and all share the idle ones.
+/// waits for the lock, and a full node may refuse another. Each database has its own queue, and all share the idle ones.
 /// Any thread.
 /// </summary>
 internal sealed class WriteLanes(NodeClient nodes, WriterShortcut shortcut)
@@ -30,7 +30,7 @@ internal sealed class WriteLanes(NodeClient nodes, WriterShortcut shortcut)
         var connection = idle.TryPop(out var rested) ? rested : new(nodes.Shared.NewHandler);
 
         // The commit takes no shortcut, so its connection must be open already.
-        connection.Lend(queue is not null && connection.IsWarm(nodes.Ring.Current) ? shortcut.Current : null);
+        connection.Shortcut = queue is not null && connection.IsWarm(nodes.Ring.Current) ? shortcut.Current : null;
         return new(idle, connection, queue);
     }
 
@@ -44,7 +44,6 @@ internal sealed class WriteLanes(NodeClient nodes, WriterShortcut shortcut)
         public void Dispose()
         {
             GC.SuppressFinalize(this);
-            connection.Rest();
             idle.Push(connection);
             queue?.Leave();
         }

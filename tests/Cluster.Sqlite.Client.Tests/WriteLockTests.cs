@@ -58,6 +58,29 @@ public sealed class WriteLockTests(TestNode node)
     }
 
     [Fact]
+    public async Task A_holders_call_does_not_end_while_its_caller_may_be_beginning_to_await_it() => await Task.Run(async () =>
+    {
+        await using var db = TestNode.Open(_database);
+        using var other = TestNode.Open(_database);
+        db.Execute("CREATE TABLE t(v)");
+        var transaction = await db.BeginTransactionAsync();
+        while (Thread.CurrentThread.IsThreadPoolThread) await db.ExecuteAsync(Count, transaction: transaction);
+        for (int round = 0; round < 3; round++)
+        {
+            // The reply arrives during this work, after which the runtime could still send the caller to its pool.
+            var clock = Stopwatch.StartNew();
+            var write = db.ExecuteAsync(Insert, transaction: transaction);
+            while (clock.ElapsedMilliseconds < 100) Thread.SpinWait(1000);
+            Assert.True(!write.IsCompleted || clock.ElapsedMilliseconds >= 1000);
+            await write;
+            Assert.False(Thread.CurrentThread.IsThreadPoolThread);
+        }
+
+        await transaction.CommitAsync();
+        Assert.Equal(3, other.ExecuteScalar<int>(Count));
+    });
+
+    [Fact]
     [Trait("Tier", "2")] // It waits for the writer's idle limit.
     public async Task A_holder_keeps_its_lock_and_commits_while_no_thread_of_the_pool_is_free_and_a_dropped_one_lets_go()
     {
@@ -80,23 +103,12 @@ public sealed class WriteLockTests(TestNode node)
         ThreadPool.GetMaxThreads(out int threads, out _);
         Assert.Equal(2, threads);
 
-        // Opening an HTTP connection needs the pool, which cannot grow here. So some are opened first, by waiting in vain.
-        using (var other = TestNode.Open(database + ";Pooling=false"))
-        using (other.BeginTransaction())
-            Task.WaitAll(Enumerable.Range(0, 3).Select(_ => Assert.ThrowsAsync<ClusterSqliteException>(BeginBrieflyAsync)));
         Assert.True(HoldAsync().Wait(TestNode.Patience));
         Assert.Equal(3 + 20, db.ExecuteScalar<int>(Count));
 
         Drop(database);
         GC.Collect();
         Assert.Equal(1, db.Execute(Insert));
-
-        async Task BeginBrieflyAsync()
-        {
-            using var waiter = TestNode.Open(database);
-            waiter.DefaultTimeout = 1;
-            await waiter.BeginTransactionAsync();
-        }
 
         void Write()
         {
@@ -111,6 +123,15 @@ public sealed class WriteLockTests(TestNode node)
             var transaction = await holder.BeginTransactionAsync();
             var waiting = Enumerable.Range(0, 20).Select(_ => Task.Run(Write)).ToArray();
             Thread.Sleep(TimeSpan.FromSeconds(12));
+
+            // Another name of the node shares no connection, so a query and a lane must open theirs now.
+            using (var reader = TestNode.Open($"{database.Replace("127.0.0.1", "localhost")};Local Reads=true"))
+            {
+                Assert.Equal(0, reader.ExecuteScalar<int>(Count));
+                reader.Execute("BEGIN; CREATE TEMP TABLE s(v)");
+                reader.Execute("COMMIT");
+            }
+
             for (int row = 0; row < 3; row++) await holder.ExecuteAsync(Insert, transaction: transaction);
             await transaction.CommitAsync();
             await Task.WhenAll(waiting);

@@ -273,6 +273,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         var context = new DatabaseContext(name, log, () => _node.Shards[ShardAt(slot)], folder, _settings, logger)
         {
             Id = id, KeepsSteps = () => _node.Topology.Features.Allows(Feature.EntrySteps),
+            KeepsBatons = () => _node.Topology.Features.Allows(Feature.BegunBatons),
         };
         _all = [.. _all, new ClusterDatabase(context, _node.Self)];
     }

@@ -93,6 +93,9 @@ internal sealed class DatabaseWriter : IDisposable
         return request;
     }
 
+    /// <inheritdoc cref="PageLogWriter.StoreBatonsAsync"/>
+    public Task StoreBatonsAsync(Func<long[]> ids) => _lease.StoreBatonsAsync(ids);
+
     /// <summary>A sync notices files that were deleted or overwritten.</summary>
     public void LookAtFiles() => _syncing.Wake();
 

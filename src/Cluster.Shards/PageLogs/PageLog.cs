@@ -67,6 +67,10 @@ internal sealed class PageLog : IPageLogReader
     public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
 
+    /// <summary>What a writer has stored last with <see cref="PageLogWriter.StoreBatonsAsync"/>.</summary>
+    internal async Task<long[]> ReadBatonsAsync(CancellationToken cancellation) =>
+        PageLogFormat.ReadBatons(await GetAsync(PageLogFormat.BatonsKey(Name), cancellation).ConfigureAwait(false));
+
     /// <summary>For each of some logs of this one's shard, the stored head and release request. Any change of a log changes them.</summary>
     internal async Task<byte[]?[][]> ReadRootsAsync(IEnumerable<PageLog> logs)
     {

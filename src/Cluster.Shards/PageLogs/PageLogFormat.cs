@@ -28,6 +28,12 @@ internal static class PageLogFormat
 
     public static byte[] StepsKey(string log) => Key($"{log}/steps");
 
+    public static byte[] BatonsKey(string log) => Key($"{log}/batons");
+
+    public static byte[] WriteBatons(long[] ids) => Pack(ids);
+
+    public static long[] ReadBatons(byte[]? value) => value is null ? [] : Unpack(value);
+
     public static byte[] Write(PageLogHead head)
     {
         byte[] holder = head.Holder.ToByteArray(bigEndian: true);

@@ -106,12 +106,20 @@ internal sealed class PageLogWriter : IDisposable
         await _lease.CommitAsync((head, changes) =>
         {
             for (int level = 0; level < PageLogHead.LevelCount; level++) DropStaged(head, level, changes);
+            changes.Add(new(PageLogFormat.BatonsKey(_log.Name)));
             return head with { ClearedIn = head.Generation, Levels = PageLogHead.Empty.Levels };
         }).ConfigureAwait(false);
     }
 
     /// <summary>Raises only the revision, which shows a waiting successor that this writer is at work.</summary>
     public Task TouchAsync() => _lease.CommitAsync((head, _) => head);
+
+    /// <summary>Replaces the ids of batons that later writers must refuse. They are asked for when this change has its turn.</summary>
+    internal Task StoreBatonsAsync(Func<long[]> ids) => _lease.CommitAsync((head, changes) =>
+    {
+        changes.Add(new(PageLogFormat.BatonsKey(_log.Name), PageLogFormat.WriteBatons(ids())));
+        return head;
+    });
 
     /// <inheritdoc cref="PageLogLease.ConfirmAsync"/>
     internal Task ConfirmAsync(bool isForWrite) => _lease.ConfirmAsync(isForWrite);

@@ -21,4 +21,7 @@ internal enum Feature
 
     /// <summary>A page log keeps the single transactions of an entry for an undo. An older node would never delete them.</summary>
     EntrySteps = 1150,
+
+    /// <summary>A database's log keeps the batons with which transactions have begun. An older node would never delete them.</summary>
+    BegunBatons = 1161,
 }

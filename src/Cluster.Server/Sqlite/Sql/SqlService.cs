@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using Cluster.Shards.Batches;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite.Sql;
 
@@ -140,6 +141,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             stream = state is not null
                 ? await _streams.OpenAsync(call.User, state, ended).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
+            if (stream.BegunWith is { } heard) _used.RemoveBegun(heard);
+            stream.BegunWith = null;
+            long? restingId = once is null ? null : state!.Id;
             await SqlThreads.Enter();
             run = start(stream, results, once);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
@@ -152,6 +156,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             bool needsSync = run.NeedsSync || run.MayHaveCommitted;
             long? txid = needsSync ? await SyncAsync(run.MayHaveCommitted, aborted).ConfigureAwait(false) : null;
+            if (restingId is { } id && stream.IsInTransaction) await NoteBeginAsync(stream, id, ended).ConfigureAwait(false);
             if (reply is null || run.Session.Holds) reply = Reply(txid);
 
             // A client that has gone would never learn the baton, and its transaction would keep the write lock.
@@ -186,6 +191,22 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         {
             if (once is { } baton) writer.Receipts.Finish(baton, reply: default);
             writer.Receipts.Finish(call.Id, reply);
+        }
+    }
+
+    /// <summary>A client that misses the reply shows that baton again. No writer may then run its statements one by one.</summary>
+    private async Task NoteBeginAsync(SqlStream stream, long baton, CancellationToken ended)
+    {
+        if (!stream.User.MayWrite || !database.KeepsBatons()) return;
+        stream.BegunWith = baton;
+        _used.AddBegun(baton);
+        try
+        {
+            await writer.StoreBatonsAsync(_used.ListBegun).WaitAsync(_limits.Wait, ended).ConfigureAwait(false);
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
+        {
+            throw new OperationCanceledException();
         }
     }
 

@@ -35,6 +35,9 @@ internal sealed class SqlStream(
 
     public bool IsReadOnlyTransaction { get; set; }
 
+    /// <summary>The id of the resting baton with which its transaction began, until its next call.</summary>
+    public long? BegunWith { get; set; }
+
     public long TransactionDeadline { get; private set; } = long.MaxValue;
 
     public bool TryTakeTurn(string? trace)

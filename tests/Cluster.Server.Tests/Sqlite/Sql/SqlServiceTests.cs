@@ -260,6 +260,22 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("1", await RunAsync(Count));
     }
 
+    [Fact]
+    public async Task Later_writers_refuse_a_resting_baton_that_has_begun_a_transaction_whose_reply_was_missed()
+    {
+        await StartAsync(Patient);
+        string? missed = (await CallAsync(Body(null, Count))).Baton(), baton = (await CallAsync(Body(null, Count))).Baton();
+        await CallAsync(Body(missed, "BEGIN"));
+        await using TestDatabase second = new(Log), third = new(Log);
+        _writer = await second.TakeOverAsync();
+        foreach (string sql in (string[])["BEGIN IMMEDIATE", "COMMIT", "BEGIN", "COMMIT", "BEGIN", "COMMIT"])
+            baton = (await CallAsync(Body(baton, sql))).Baton();
+        Assert.Equal(2, (await Log.ReadBatonsAsync(default)).Length);
+        _writer = await third.TakeOverAsync();
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(missed, Insert))));
+        Assert.Equal("0", (await CallAsync(Body(baton, Count))).Summary());
+    }
+
     [Theory]
     [InlineData(false, "2")]
     [InlineData(true, "SNAPSHOT_LOST")]

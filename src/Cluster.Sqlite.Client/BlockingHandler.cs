@@ -33,6 +33,9 @@ internal sealed class BlockingHandler(NodeTrust? trust, TimeSpan connectTimeout)
         {
             connection.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
+
+            // The node may just have closed an idle connection. A request without a body changes nothing, so it can go again.
+            if (idle is not null && request.Content is null) return Send(request, cancellationToken);
             throw new HttpRequestException(error.Message, error);
         }
         catch

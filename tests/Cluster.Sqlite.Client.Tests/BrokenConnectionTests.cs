@@ -58,7 +58,7 @@ public sealed class BrokenConnectionTests : IDisposable
             lost.Save("a");
             _relay.DropRequest(Insert);
             Assert.True(Assert.Throws<ClusterSqliteException>(() => _db.Execute(Insert)).IsTransient);
-            lost.Save("b");
+            Assert.True(Assert.Throws<ClusterSqliteException>(() => lost.Save("b")).IsTransient);
         }
 
         _db.Execute(Insert);

@@ -57,7 +57,7 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
 
     private static object KeyOf(DbConnection connection) => connection switch
     {
-        ClusterSqliteConnection cluster => cluster.Remote,
+        ClusterSqliteConnection cluster => cluster.Access,
         SqliteConnection { Handle: { } file } => file,
         _ => connection,
     };

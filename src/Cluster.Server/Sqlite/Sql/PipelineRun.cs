@@ -1,4 +1,5 @@
 using Cluster.Server.Settings;
+using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -20,6 +21,7 @@ internal sealed class PipelineRun(
     private string? _snapshot = session.Snapshot;
     private bool _hasReader;
     private bool _isCommitting;
+    private LockNews _waits;
 
     /// <summary>A commit has begun. Until then the call can be repeated.</summary>
     public bool MayHaveCommitted { get; private set; }
@@ -38,6 +40,8 @@ internal sealed class PipelineRun(
     public required WaitingSeat Seat { get; init; }
 
     public CallNames Names => call.Names;
+
+    public LockNews Lock => new(Arrival.Waited + _waits.Waited, _waits.Holder, stream.HasTurn);
 
     /// <summary>The state of the file that the client has seen. Null if its snapshot is not held although it has asked for that.</summary>
     public uint? State { get; private set; }
@@ -68,9 +72,9 @@ internal sealed class PipelineRun(
     /// <summary>Null while the statement may run. Any thread.</summary>
     public StatementException? Timeout() =>
         Interruption.IsCancellationRequested ? Interrupted()
-        : SqlLimits.IsPast(Arrival.At + (session.RunMs ?? uint.MaxValue)) ? TimeIsOver("the command's timeout")
+        : SqlLimits.IsPast(Arrival.At + (session.RunMs ?? uint.MaxValue)) ? TimeIsOver(StatementErrors.TimeIsOver)
         : cancellation.IsCancellationRequested || SqlLimits.IsPast(_deadline)
-            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
+            ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction is over")
             : null;
 
     /// <summary>Is asked before any commit reaches the file.</summary>
@@ -81,9 +85,9 @@ internal sealed class PipelineRun(
         return MayHaveCommitted = _isCommitting = true;
     }
 
-    private static StatementException TimeIsOver(string limit) => new(SQLITE_INTERRUPT, $"{limit} is over", "STATEMENT_TIMEOUT");
+    private static StatementException TimeIsOver(string message) => new(SQLITE_INTERRUPT, message, "STATEMENT_TIMEOUT");
 
-    private static StatementException Interrupted() => new(SQLITE_INTERRUPT, "the client has cancelled the command");
+    private static StatementException Interrupted() => new(SQLITE_INTERRUPT, StatementErrors.Cancelled);
 
     private async ValueTask<object?> OutcomeAsync(HranaRequest request)
     {
@@ -274,18 +278,19 @@ internal sealed class PipelineRun(
     private void CheckRight()
     {
         if (!stream.User.MayWrite) throw new StatementException(SQLITE_READONLY, "this user may only read: it lacks the rule sqlite:NAME");
-        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, "the transaction is read-only");
+        if (stream.IsReadOnlyTransaction) throw new StatementException(SQLITE_READONLY, StatementErrors.ReadOnlyTransaction);
     }
 
     private async ValueTask TakeTurnAsync()
     {
-        if (!stream.TryTakeTurn())
+        if (!stream.TryTakeTurn(session.Trace))
         {
             if (!Seat.TryTake() && !MayHaveCommitted) throw new NoSeatException();
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Interruption);
-            bool hasTurn = await stream.TryTakeTurnAsync(Wait, either.Token).ConfigureAwait(false);
+            var wait = await stream.AwaitTurnAsync(session.Trace, Wait, either.Token).ConfigureAwait(false);
+            _waits = wait with { Waited = _waits.Waited + wait.Waited };
             cancellation.ThrowIfCancellationRequested();
-            if (!hasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
+            if (!stream.HasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
         }
 
         // Otherwise the queue could keep a release waiting for ever.

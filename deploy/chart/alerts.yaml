@@ -24,7 +24,7 @@ groups:
           summary: A shard has no leader and rejects commands. `cluster status` names the nodes to start.
 
       - alert: ClusterWritesStopped
-        expr: cluster_alarms{job="cluster", kind=~"disk-full|writes-stopped|writes-refused"} > 0
+        expr: cluster_alarms{job="cluster", kind=~"disk-full|writes-stopped|writes-refused|maxmemory"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -57,7 +57,7 @@ groups:
         expr: |
           max by (job, kind) (cluster_alarms{job="cluster",
             kind!~"no-leader|disk-full|writes-stopped|damaged|diverged|records-lost|replica-stopped|node-down|replica-out|few-copies",
-            kind!~"unrestorable|test-restore|writes-refused"}) > 0
+            kind!~"unrestorable|test-restore|writes-refused|maxmemory"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

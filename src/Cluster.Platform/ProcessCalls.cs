@@ -30,6 +30,9 @@ internal static partial class ProcessCalls
     /// <summary>Why <see cref="RunAgain"/> would fail; null if nothing shows that.</summary>
     public static string? ProblemOfRunningAgain() => CurrentPlatform.IsPortable ? null : LinuxProgram.Problem();
 
+    /// <summary>The program that <see cref="RunAgain"/> would run, and then its arguments. Null if the platform has no such call.</summary>
+    public static string[]? NextLine() => CurrentPlatform.IsPortable ? null : LinuxProgram.Line();
+
     /// <summary>
     /// Replaces this program with the one that its command line names now. If it returns, that has failed for the returned cause, or with
     /// null, the platform has no such call.

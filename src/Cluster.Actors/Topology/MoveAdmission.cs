@@ -30,9 +30,16 @@ internal static class MoveAdmission
             ReportOf(members[shard].Leader!.Value) is { } report ? (report.SizeOf(shard), report.DatabasesOf(shard)) : default;
         var combined = content.Nodes.SelectMany(other => members.LastReportOf(other.Id)?.Combined ?? [])
             .Concat(directory.Combined.Report(now));
+        long? WatchedBy(Guid other) =>
+            other == node.Contact.Self.Id ? directory.Combined.WatchedSeconds(now) : members.LastReportOf(other)?.WatchedSeconds;
+        var watched = content.Nodes.Where(other => !content.IsReader(other.Id)).Select(other => (other.Name, WatchedBy(other.Id)));
         var cost = new MoveCost(planned, ContentOf, ReportOf)
         {
-            Warnings = MoveWarnings.Of(planned, combined, node.Membership.IsStandaloneIn(content)),
+            Warnings =
+            [
+                .. MoveWarnings.OfWatch(planned.Map, watched),
+                .. MoveWarnings.Of(planned, combined, node.Membership.IsStandaloneIn(content)),
+            ],
         };
         return order.Verb == AdminOperation.PreviewMove ? ("", cost.ToString()) : (cost.Refusal, "");
     }

@@ -483,6 +483,7 @@ internal sealed class TopologyActor : UntypedActor, IWithTimers
         Replicas = _replicas,
         Settled = _node.Members.Settled.Leaderless(_content, Hears),
         Combined = _directory?.Combined.Report(_clock.Now),
+        WatchedSeconds = _directory?.Combined.WatchedSeconds(_clock.Now),
     };
 
     private void OnReport(NodeReport report)

@@ -75,13 +75,14 @@ internal sealed record Launch(StartRequest Request)
     private async Task<int> RunOneAsync(InvocationConfiguration console)
     {
         var stopWait = StopWait.OfEnvironment();
+        var environment = new EnvironmentFile();
         var parentAsked = new Lazy<Task>(() => WithParent ? ParentWatch.WhenAskedAsync() : Task.Delay(Timeout.Infinite));
         while (true)
         {
             var start = await PrepareAsync(console.Error).ConfigureAwait(false);
             // Under --nodes a second Ctrl-C ends the parent, and so its nodes.
             using var signals = new StopSignals(HangUp.IsIgnored, survivesRepeats: WithParent);
-            var running = RunUntilRestartAsync(start, console, signals, stopWait, parentAsked);
+            var running = RunUntilRestartAsync(start, console, signals, stopWait, environment, parentAsked);
             if (await running.ConfigureAwait(false) is { } code) return code;
 
             // A signal that has come since the node stopped would be lost with this program.
@@ -94,7 +95,8 @@ internal sealed record Launch(StartRequest Request)
 
     /// <summary>Returns the exit code, or null if the node has stopped to start again.</summary>
     private async Task<int?> RunUntilRestartAsync(
-        PreparedStart start, InvocationConfiguration console, StopSignals signals, StopWait stopWait, Lazy<Task> parentAsked)
+        PreparedStart start, InvocationConfiguration console, StopSignals signals, StopWait stopWait, EnvironmentFile environment,
+        Lazy<Task> parentAsked)
     {
         var loaded = start.Settings;
         using var output = new ServerOutput(console.Output, console.Error);
@@ -116,7 +118,11 @@ internal sealed record Launch(StartRequest Request)
             int code;
             await using (host.ConfigureAwait(false))
             {
-                host.Health.Restart = new SelfRestart(() => ProblemOfRunningAgain(loaded, host), () => restart.TrySetResult());
+                host.Health.Restart = new SelfRestart(
+                    () => environment.ProblemOfRestart ?? ProblemOfRunningAgain(loaded, host),
+                    () => NextProgram.TryAsync(StoredTopology.In(loaded.Settings.DataDir)!.RequiredLevel),
+                    () => restart.TrySetResult());
+                host.Health.AdviceSources.Enqueue(() => environment.AdviceFor(loaded.Settings.NodeName));
                 Guide(host, start);
                 await host.StartAsync().ConfigureAwait(false);
                 using var ended = new CancellationTokenSource();

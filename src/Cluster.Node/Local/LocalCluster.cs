@@ -4,7 +4,7 @@ namespace Cluster.Node.Local;
 
 /// <summary>
 /// Runs the nodes of a plan and relays their output: ready lines to stdout, and logs to stderr prefixed with the node name. A node that
-/// exits is reported and not restarted. If it exits before it is ready, the cluster stops with its exit code.
+/// exits is reported and not restarted. If it exits during its start, the cluster stops with its exit code.
 /// </summary>
 internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter errors) : IAsyncDisposable
 {
@@ -55,12 +55,13 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
 
     private async Task FollowAsync(LocalProcess process)
     {
-        bool ready = false;
+        bool ready = false, hasStarted = false;
         var logging = PumpErrorsAsync(process);
         while (await process.Output.ReadLineAsync().ConfigureAwait(false) is { } line)
         {
             await _output.WriteLineAsync(line).ConfigureAwait(false);
             await _output.FlushAsync().ConfigureAwait(false);
+            hasStarted |= line.StartsWith("started ", StringComparison.Ordinal);
             if (ready || !line.StartsWith("ready ", StringComparison.Ordinal)) continue;
             ready = true;
             ReadyCounted(line);
@@ -68,7 +69,7 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
 
         await logging.ConfigureAwait(false);
         await process.Ended.ConfigureAwait(false);
-        EndCounted(process, ready);
+        EndCounted(process, ready || hasStarted);
     }
 
     /// <summary>A line of JSON has the node's name already.</summary>
@@ -95,12 +96,12 @@ internal sealed class LocalCluster(LocalPlan plan, TextWriter output, TextWriter
     private static string FieldOf(string readyLine, string name) =>
         readyLine.Split(' ').First(field => field.StartsWith(name, StringComparison.Ordinal))[name.Length..];
 
-    private void EndCounted(LocalProcess process, bool wasReady)
+    private void EndCounted(LocalProcess process, bool hasStarted)
     {
         if (!_stopping)
         {
             _errors.WriteLine($"{process.Name} | ended with code {process.ExitCode}");
-            if (!wasReady) _failed.TrySetResult(process.ExitCode == ExitCode.Refused ? ExitCode.Refused : ExitCode.Failed);
+            if (!hasStarted) _failed.TrySetResult(process.ExitCode == ExitCode.Refused ? ExitCode.Refused : ExitCode.Failed);
         }
 
         lock (_lock)

@@ -41,8 +41,9 @@ internal static class StartVerb
             Description = "Short for -D cluster.shards=1 -D cluster.identity=standalone, which a new cluster has anyway.",
         };
         var withParent = new Option<bool>(LocalProcess.WithParentOption) { Hidden = true };
+        var trial = new Option<bool>(TrialStart.Option) { Hidden = true };
         var command = new Command(Name, "Runs a node, also if no command is given. The same line starts it again.")
-            { listen, join, archive, authority, nodes, config, data, definitions, standalone, withParent };
+            { listen, join, archive, authority, nodes, config, data, definitions, standalone, withParent, trial };
         command.Aliases.Add(OtherName);
         command.SetAction(parsed =>
         {
@@ -53,6 +54,7 @@ internal static class StartVerb
                 throw new NodeRefusedException("--authority is for the first node: one that joins gets the cluster's");
             var request = new StartRequest(
                 parsed.GetValue(config)!, settings, parsed.GetValue(data), parsed.GetValue(listen), token, parsed.GetValue(authority));
+            if (parsed.GetValue(trial)) return Task.FromResult(TrialStart.Run(request, parsed.InvocationConfiguration.Output));
             var launch = new Launch(request) { Nodes = parsed.GetValue(nodes), WithParent = parsed.GetValue(withParent) };
             return launch.RunAsync(parsed.InvocationConfiguration);
         });

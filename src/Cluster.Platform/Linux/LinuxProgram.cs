@@ -13,6 +13,13 @@ internal static unsafe partial class LinuxProgram
     /// <summary>Null if the program is there, and may be run.</summary>
     public static string? Problem() => access(GivenPath, X_OK) == 0 ? null : LastError();
 
+    /// <summary>What <see cref="Replace"/> would run: the program, and then its arguments.</summary>
+    public static string[] Line()
+    {
+        string[] words = File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1];
+        return [Path.Combine(Environment.CurrentDirectory, Marshal.PtrToStringUTF8((nint)GivenPath)!), .. words[1..]];
+    }
+
     /// <summary>Returns only if it fails, with the cause. The process keeps its id, its environment and its standard streams.</summary>
     public static string Replace()
     {

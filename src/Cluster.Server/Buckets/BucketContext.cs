@@ -12,6 +12,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
     /// <summary>Transactions below this size are not replaced by a snapshot.</summary>
     public long SnapshotAfterBytes { get; init; } = 16 << 20;
 
+    /// <summary>The pause after a snapshot that has failed.</summary>
+    public int SnapshotRetryMillis { get; init; } = 10_000;
+
     /// <summary>How long the request that makes the copy catch up waits for that. The work goes on without it.</summary>
     public TimeSpan CatchUpTimeout { get; init; } = Timeout + TimeSpan.FromMinutes(1);
 

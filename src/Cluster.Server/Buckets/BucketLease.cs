@@ -15,7 +15,6 @@ internal sealed class BucketLease : IDisposable
 {
     /// <summary>What an entry costs beyond its bytes: its keys, and the time to replay it.</summary>
     private const int EntryWeight = 2048;
-    private const int SnapshotRetryMillis = 10_000;
 
     private readonly BucketContext _context;
     private readonly CancellationTokenSource _lifetime;
@@ -60,14 +59,14 @@ internal sealed class BucketLease : IDisposable
     /// <summary>A write may have changed nothing only because the copy is stale.</summary>
     public void Confirm() => AwaitProgress(_writer.ConfirmAsync(isForWrite: true));
 
-    /// <summary>Replaces the transactions by a snapshot, in the background, once they outweigh the last one.</summary>
+    /// <summary>Replaces the transactions by a snapshot, in the background, once they outweigh the last one or it failed.</summary>
     public void CompactIfDue(Bucket bucket)
     {
         if (IsCompacting || Environment.TickCount64 < _retryAt) return;
         var (transactions, snapshots) = (Head.Levels[BucketLog.TransactionLevel], Head.Levels[BucketLog.SnapshotLevel]);
         long weight = transactions.Bytes + (transactions.End - transactions.Start) * EntryWeight;
-        if (weight <= Math.Max(snapshots.Bytes, _context.SnapshotAfterBytes) || snapshots.Last == Head.Position) return;
-        _snapshot = CompactAsync(bucket, keepsLast: true);
+        bool isDue = weight > Math.Max(snapshots.Bytes, _context.SnapshotAfterBytes) && snapshots.Last != Head.Position;
+        if (isDue || Problem is not null) _snapshot = CompactAsync(bucket, keepsLast: true);
     }
 
     /// <summary>After a vacuum, whose own transaction is as large as a snapshot. A failure becomes <see cref="Problem"/>.</summary>
@@ -112,7 +111,7 @@ internal sealed class BucketLease : IDisposable
     {
         await _snapshot.ConfigureAwait(false);
         var compacting = WorkerPool.Shared.RunAsync(() => _compaction.TryRun(() => Compact(bucket, keepsLast), _lifetime.Token));
-        if (!await compacting.ConfigureAwait(false)) _retryAt = Environment.TickCount64 + SnapshotRetryMillis;
+        if (!await compacting.ConfigureAwait(false)) _retryAt = Environment.TickCount64 + _context.SnapshotRetryMillis;
         OnCompacted();
     }
 

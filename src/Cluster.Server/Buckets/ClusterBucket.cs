@@ -118,7 +118,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         Head = local;
         bool isCurrent = _copy.At(local, local: true) is not null && _lease?.HasEnded(local) != true && _following.Problem is null
-            && _lease?.Damage is null;
+            && _lease?.Damage is null && _lease?.Problem is null;
         return (isCurrent ? null : _turn.TryStart(() => _following.TryRun(() => Tend(local), _context.Stop))) ?? Task.CompletedTask;
     }
 
@@ -136,6 +136,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         if (_lease?.Damage is { } damage) Rebuild(damage);
         if (_lease?.HasEnded(local) == true) EndLease();
+        if (_lease is { Problem: not null } && _copy.At(_lease.Head, local: false) is { } copy) _lease.CompactIfDue(copy);
         if (!IsOpen || _lease is not null || _copy.At(local, local: true) is not null) return;
         if (BucketLog.Exists(local)) _copy.CatchUp(local: true);
         else _copy.Discard();

@@ -258,8 +258,10 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or BucketException or StorageException)
             {
-                log.LogWarning("copies of deleted buckets cannot be removed: {Problem}", e.Message);
-                (HasCaughtUp, _sweepProblem) = (true, $"the copies of buckets cannot be removed or updated: {e.Message}");
+                string problem = $"the copies of buckets cannot be removed or updated: {e.Message}";
+                if (problem != _sweepProblem) log.LogWarning("{Problem}", problem);
+                (HasCaughtUp, _sweepProblem) = (true, problem);
+                pause = UpkeepInterval; // The alarm must end soon after its cause.
             }
 
             await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

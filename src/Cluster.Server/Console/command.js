@@ -4,6 +4,12 @@ import { h } from './dom.js';
 import { counted, number, readable } from './format.js';
 import { Outlet, card, confirmAction, databases, empty, field, form, scroller } from './parts.js';
 
+/** The commands that need a confirmation. */
+const questions = [
+  { command: /^flush(all|db)\b/i, title: 'Delete all keys?' },
+  { command: /^config\s+set\b/i, title: 'Change a setting? That can stop writes or evict keys.' },
+];
+
 /** @typedef {{ type: string, text?: string, items?: Reply[], omitted?: number }} Reply */
 
 /** @param {string} db @param {string[]} commands */
@@ -45,8 +51,9 @@ export function commandPage(parameters, signal) {
       [recalled, editor.value] = [earlier.push(editor.value), ''];
       return Promise.resolve('The command is sent.');
     };
-    if (!lines.some(line => /^flush(all|db)\b/i.test(line))) void run();
-    else confirmAction({ title: 'Delete all keys?', preview: h('pre', '', lines.join('\n')), verb: 'Run', isDangerous: true, run });
+    const title = questions.find(({ command }) => lines.some(line => command.test(line)))?.title;
+    if (title === undefined) void run();
+    else confirmAction({ title, preview: h('pre', '', lines.join('\n')), verb: 'Run', isDangerous: true, run });
   }
 
   editor.onkeydown = event => {

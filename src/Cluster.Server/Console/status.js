@@ -54,7 +54,8 @@ export const backupCard = ({ backup }) => backup && card('Backup',
   backup.checkedAt ? `checked by a listing of the store at ${moment(backup.checkedAt)}` : 'not checked yet',
   facts([
     [backup.isOutdated ? 'Restorable before the store failed' : 'Restorable to',
-      backup.restorableTo ? moment(backup.restorableTo) : backup.checkedAt ? badge('no moment', 'bad') : '–'],
+      backup.restorableTo ? moment(backup.restorableTo)
+        : backup.isInDoubt ? badge('waiting for uploads', 'warn') : backup.checkedAt ? badge('no moment', 'bad') : '–'],
     ['Hashes verified', backup.verifiedAt ? moment(backup.verifiedAt) : 'unverified'],
     ['Test restore', backup.testRestoredAt ? moment(backup.testRestoredAt) : 'none'],
   ]));

@@ -104,7 +104,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
 
     public bool OffersHttps => _peers.Tls is not null;
 
-    /// <summary>Completes with the node's addresses when it prints its ready line.</summary>
+    /// <summary>Completes with the node's addresses when its start has ended, even if it still waits for other nodes.</summary>
     public Task<NodeEntry> Ready => _signals.Ready.Task;
 
     /// <summary>Null until the shards run.</summary>
@@ -401,23 +401,28 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         await prepared.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (prepared.Exception is { } failure)
             _log.LogWarning(failure.GetBaseException(), "warming up the leader code failed: the first writes to each shard will be slower");
-        if (!_signals.IsStopping) await ReportReadyAsync(node.Contact.Self).ConfigureAwait(false);
+        if (!_signals.IsStopping) await ReportStartAsync(node.Contact.Self, waits).ConfigureAwait(false);
     }
 
-    private async Task ReportReadyAsync(NodeEntry self)
+    /// <summary>The line `ready` promises that requests work. A node that cannot promise that yet prints `started` first.</summary>
+    private async Task ReportStartAsync(NodeEntry self, ReadinessWaits waits)
     {
-        if ((_health.Shards!.Problem() ?? _health.Hold()) is { } problem)
+        string? problem = _health.NotReadyAfterStart;
+        if (problem is not null)
             _log.LogWarning("started, but /health/ready answers 503: {Problem}. `cluster placement` lists unreachable nodes", problem);
         _health.NotReadyBecause = null;
         string console = $"{(OffersHttps ? "https" : "http")}://{HostAndPort.InUrl(_addresses.AnnouncedHttp)}/";
         _log.LogInformation("the console is at {Url}", console);
         _signals.Ready.SetResult(self);
-        string remoting = Dials.HostAndPort(self.Remote);
-        await _output.WriteLineAsync($"ready name={_settings.NodeName} resp={_addresses.Resp} http={_addresses.Http} remoting={remoting}")
-            .ConfigureAwait(false);
+        string addresses = $"name={_settings.NodeName} resp={_addresses.Resp} http={_addresses.Http} "
+            + $"remoting={Dials.HostAndPort(self.Remote)}";
+        await _output.WriteLineAsync($"{(problem is null ? "ready" : "started")} {addresses}").ConfigureAwait(false);
         foreach (string line in Greeting(self)) await _output.WriteLineAsync(line).ConfigureAwait(false);
         await _output.FlushAsync().ConfigureAwait(false);
         await _health.Settings!.LogAsync(_log).ConfigureAwait(false);
+        if (problem is null || !await waits.ForReadinessAsync().ConfigureAwait(false)) return;
+        await _output.WriteLineAsync($"ready {addresses}").ConfigureAwait(false);
+        await _output.FlushAsync().ConfigureAwait(false);
     }
 
     private void WarnOfLoweredClientLimit(ClientGuard guard)

@@ -11,7 +11,7 @@ namespace Cluster.Server.Hosting;
 /// </summary>
 internal sealed class ReadinessWaits(NodeContext node, NodeHealth health, NodeSignals signals, TimeSpan limit) : IDisposable
 {
-    /// <summary>How long the ready line waits for a slow meta shard to confirm the users.</summary>
+    /// <summary>How long the start waits for a slow meta shard to confirm the users.</summary>
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(5);
@@ -49,6 +49,13 @@ internal sealed class ReadinessWaits(NodeContext node, NodeHealth health, NodeSi
         while (IsWithin(limit) && (HasLeaderlessShard() || health.Shards!.LacksLinkToLeader))
             await _timer.WaitForNextTickAsync().ConfigureAwait(false);
         while (IsWithin(ConfirmationTimeout) && health.IsHoldEnding) await Task.Delay(10 * Poll).ConfigureAwait(false);
+    }
+
+    /// <summary>Has no time limit. Returns false if the node stops first.</summary>
+    public async Task<bool> ForReadinessAsync()
+    {
+        while (!signals.IsStopping && health.NotReadyAfterStart is not null) await Task.Delay(10 * Poll).ConfigureAwait(false);
+        return !signals.IsStopping;
     }
 
     public void Dispose() => _timer.Dispose();

@@ -63,6 +63,17 @@ internal sealed class Preparation
         return new(loaded, _folder, _notes, bringsArchive);
     }
 
+    /// <inheritdoc cref="StartRequest.Try"/>
+    public void Try()
+    {
+        var topology = StoredTopology.In(_folder.Data) ?? throw new NodeRefusedException($"{_folder.Data} is in no cluster");
+        if (FeatureRange.OfThisProcess().Refusal("this node", topology.RequiredLevel) is { } refusal)
+            throw new NodeRefusedException(refusal);
+        RefuseOpenPort(topology, FindHost());
+        if (File.Exists(_folder.NodeFile)) _layers.Add(ConfigLayer.FromFile(_folder.NodeFile));
+        SharedDocument.SettingsOf(topology).ApplyTo(SettingsLoader.Load(_layers));
+    }
+
     /// <summary>Null unless the data folder has the node's secrets, or is to get them.</summary>
     private ListenHost? FindHost()
     {

@@ -21,6 +21,10 @@ internal sealed record StartRequest(
     /// <exception cref="NodeRefusedException">The request does not fit the folder, or the cluster refuses it.</exception>
     /// <exception cref="SettingsException">A setting is invalid.</exception>
     public Task<PreparedStart> PrepareAsync() => new Preparation(this).RunAsync();
+
+    /// <summary>Judges the settings and the folder as the next start will, beside the node that runs on them. Writes nothing.</summary>
+    /// <inheritdoc cref="PrepareAsync" path="/exception"/>
+    public void Try() => new Preparation(this).Try();
 }
 
 /// <param name="Notes">Lines for the operator.</param>

@@ -35,6 +35,7 @@ internal sealed class CombinedCommands
     private const int ReportedMax = 32;
 
     private readonly ConcurrentDictionary<(string Name, KeyRange Keys, bool HasOneSlot), Use> _uses = [];
+    private long? _firstReportAt;
 
     /// <param name="shard">The keys of the shard that runs it.</param>
     /// <param name="databases">A bit for each database that it uses.</param>
@@ -43,6 +44,14 @@ internal sealed class CombinedCommands
         var keys = KeyRange.Of(shard.Whole & databases, shard.Spread & databases, shard.First, shard.Last);
         var use = _uses.GetOrAdd((name, keys, hasOneSlot), static _ => new Use());
         if (!use.IsNew) use.IsNew = true;
+    }
+
+    /// <summary>How far back its reports reach. The thread that makes them calls it.</summary>
+    /// <param name="now">Monotonic µs.</param>
+    public long WatchedSeconds(long now)
+    {
+        _firstReportAt ??= now;
+        return Math.Min(KeptSeconds, (now - _firstReportAt.Value) / 1_000_000);
     }
 
     /// <summary>Also dates the new ones, and forgets the old ones. One thread calls it, about once a second.</summary>

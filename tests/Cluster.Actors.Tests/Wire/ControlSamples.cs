@@ -44,7 +44,7 @@ internal static class ControlSamples
             Memory: new MemoryReport(7, -8, 9, 10, [1, 2, 3, 4, 5], 6, [65_538]),
             Slots: new SlotSummary(11, new SlotDefaults(new(1, 2, 3), SlotLimitsOrigin.Journal)))
         {
-            Settled = [-1, 12], Combined = [new CombinedCommand("mset", 1, 2, 3, 4, HasOneSlot: true, 5)],
+            Settled = [-1, 12], Combined = [new CombinedCommand("mset", 1, 2, 3, 4, HasOneSlot: true, 5)], WatchedSeconds = 6,
         },
         new NodeReportRequest(),
         new AdminRequest(1, AdminOperation.Drain, Node.Id, 2, new SetSlotLimits(3, 4, 5), new SharedConfig("{}"),

@@ -115,7 +115,7 @@ internal sealed partial class NodeProcess : IDisposable
     public static partial int Signal(int process, int signal);
 }
 
-/// <summary>`ready name=… resp=… http=… remoting=…`</summary>
+/// <summary>`ready name=… resp=… http=… remoting=…`, or the same with `started` from a node that waits for others.</summary>
 internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoint Http, string Remoting)
 {
     public static ReadyLine Parse(string line)
@@ -126,7 +126,7 @@ internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoin
             match.Groups[1].Value, IPEndPoint.Parse(match.Groups[2].Value), IPEndPoint.Parse(match.Groups[3].Value), match.Groups[4].Value);
     }
 
-    [GeneratedRegex(@"^ready name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]
+    [GeneratedRegex(@"^(?:ready|started) name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]
     private static partial Regex Pattern();
 }
 

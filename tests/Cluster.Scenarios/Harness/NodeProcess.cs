@@ -122,8 +122,8 @@ internal sealed partial class NodeProcess : IDisposable
 
     public async Task<ReadyLine> ReadyAsync()
     {
-        await LinesAsync("the ready line", lines => lines.Any(line => line.StartsWith("ready ", StringComparison.Ordinal)));
-        return ReadyLine.Parse(Output.First(line => line.StartsWith("ready ", StringComparison.Ordinal)));
+        await LinesAsync("the ready line", lines => lines.Any(ReadyLine.Is));
+        return ReadyLine.Parse(Output.First(ReadyLine.Is));
     }
 
     /// <summary>Waits for the expected output. Fails immediately if the process exits first.</summary>
@@ -198,9 +198,11 @@ internal sealed partial class NodeProcess : IDisposable
     }
 }
 
-/// <summary>`ready name=… resp=… http=… remoting=…`</summary>
+/// <summary>`ready name=… resp=… http=… remoting=…`, or the same with `started` from a node that waits for others.</summary>
 internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoint Http, Uri Remoting)
 {
+    public static bool Is(string line) => Pattern().IsMatch(line);
+
     public static ReadyLine Parse(string line)
     {
         var match = Pattern().Match(line);
@@ -210,6 +212,6 @@ internal sealed partial record ReadyLine(string Name, IPEndPoint Resp, IPEndPoin
             new Uri($"tcp://{match.Groups[4].Value}"));
     }
 
-    [GeneratedRegex(@"^ready name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]
+    [GeneratedRegex(@"^(?:ready|started) name=(\S+) resp=(\S+) http=(\S+) remoting=(\S+)$")]
     private static partial Regex Pattern();
 }

@@ -10,7 +10,7 @@ public sealed class RestartScenarios(ITestOutputHelper output)
 {
     private const string StopWait = "CLUSTER_STOP_WAIT";
 
-    [Fact, Trait("Tier", "2"), Trait(AlarmScenarios.Alarms, "writes-refused")]
+    [Fact, Trait("Tier", "2"), Trait(AlarmScenarios.Alarms, "writes-refused maxmemory")]
     public async Task A_setting_holds_by_one_command_and_one_that_stops_writes_is_refused_or_can_be_undone()
     {
         using var cluster = new ThreeNodes();
@@ -46,7 +46,8 @@ public sealed class RestartScenarios(ITestOutputHelper output)
         await Poll.UntilAsync("a bound below the data gets a warning", async () =>
             await nodes[0].RunAsync("config set maxmemory 1KiB") is var said && said.Contains("Warning: it stops") ? null : said);
         Assert.StartsWith("OOM", await WriteAsync(nodes[0]));
-        Assert.Contains("advice: maxmemory is reached", await nodes[0].RunAsync("status"));
+        await nodes[0].FollowAsync((await nodes[0].AlarmAsync("maxmemory", "maxmemory 0")).Remedy);
+        Assert.Equal("OK", await WriteAsync(nodes[0]));
     }
 
     [Fact, Trait("Tier", "2"), Trait("Platform", "Linux")]

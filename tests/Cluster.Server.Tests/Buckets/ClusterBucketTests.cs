@@ -217,6 +217,28 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         }
     }
 
+    [Fact, Trait("Platform", "Linux")]
+    public async Task The_alarm_of_a_failed_snapshot_ends_without_another_write()
+    {
+        await using var a = Node("a");
+        await InsertAsync(a, 1, bytes: 2 << 20);
+        await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
+        await InsertAsync(a, 2, bytes: 1 << 20);
+
+        // So large a snapshot is gathered in a file.
+        string folder = Path.Combine(_folder.Path, "a");
+        Directory.Move(folder, folder + "-away");
+        await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
+        Assert.Contains("writing a snapshot failed", a.Problem);
+        Directory.Move(folder + "-away", folder);
+
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var patience = new CancellationTokenSource(Patience);
+        while (a.Problem is not null && await timer.WaitForNextTickAsync(patience.Token)) await a.TendAsync(await HeadAsync());
+        var head = await HeadAsync();
+        Assert.Equal(head.Position, head.Levels[BucketLog.SnapshotLevel].Last);
+    }
+
     [Fact]
     public async Task Damage_that_only_a_snapshot_reads_is_mended_too()
     {
@@ -334,6 +356,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
         {
             SnapshotAfterBytes = snapshotAfterBytes,
+            SnapshotRetryMillis = 100,
         });
 
     private void Damage(int page, int offset = 100)

@@ -10,7 +10,8 @@ internal static class RestartVerb
         var nodes = new Argument<string[]>("NODE") { Description = "The default is all nodes.", Arity = ArgumentArity.ZeroOrMore };
         var (http, timeout) = (SharedOptions.Http(), Timeout());
         var command = new Command("restart", "Restarts the nodes one at a time, each when the others can do without it. A node runs its "
-            + "command line again, so it takes new settings, files and programs.") { nodes, http, timeout };
+            + "command line again, so it takes new settings, files and programs, but keeps its arguments and environment variables. "
+            + "Each tries its next program before the first one stops.") { nodes, http, timeout };
         command.SetAction((parsed, cancellation) =>
         {
             var roll = new RollingRestart(parsed.GetValue(http)!, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) };

@@ -27,6 +27,9 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
 
     private readonly Uri _root = AdminClient.RootOf(address);
 
+    /// <summary>The state of each node at its return.</summary>
+    private readonly List<RestartDocument> _returned = [];
+
     private enum Outcome
     {
         Restarted,
@@ -57,14 +60,15 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
             throw new NodeRefusedException($"there is no node {unknown}, only {string.Join(", ", order.Order(StringComparer.Ordinal))}");
         await CheckAsync(cancellation).ConfigureAwait(false);
         List<string> left = [.. order.Where(name => names?.Contains(name) != false)];
-        foreach (string name in left.ToArray())
+        bool isFit = await TryProgramsAsync(left, cancellation).ConfigureAwait(false);
+        foreach (string name in isFit ? left.ToArray() : [])
         {
             var outcome = await RestartAsync(name, cancellation).ConfigureAwait(false);
             if (outcome == Outcome.Halted) break;
             if (outcome == Outcome.Restarted) left.Remove(name);
         }
 
-        if (left is []) return ExitCode.Ok;
+        if (left is []) return await VerifyAsync(cancellation).ConfigureAwait(false) ? ExitCode.Ok : ExitCode.Failed;
         console.Error.WriteLine($"cluster: not restarted: {string.Join(", ", left)}");
         return ExitCode.Failed;
     }
@@ -80,11 +84,53 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
                 $"runs a release that cannot restart itself: {ByHand}, or name a newer node with --at").ConfigureAwait(false);
     }
 
+    /// <summary>False if a node would refuse its restart. One that is silent or embedded is dealt with at its turn.</summary>
+    private async Task<bool> TryProgramsAsync(List<string> names, CancellationToken cancellation)
+    {
+        bool isFit = true;
+        foreach (string name in names)
+        {
+            var wait = new Wait(this, $"{name}: waiting");
+            var state = await AskAsync(name, NodeRestart.TrialOnly, cancellation).ConfigureAwait(false);
+            while (state.IsTrying && await wait.TryGoOnAsync(state.Obstacle!, cancellation).ConfigureAwait(false))
+                state = await AskAsync(name, NodeRestart.TrialOnly, cancellation).ConfigureAwait(false);
+            string? refusal = state.IsTrying ? "the trial of its next program has not ended in time" : state.Refusal;
+            if (refusal is null || state.NeedsOperator) continue;
+            console.Error.WriteLine($"cluster: {name}: {refusal}");
+            isFit = false;
+        }
+
+        return isFit;
+    }
+
+    /// <summary>False if a node has failed since its return. A new process may be that of another restart at the same time.</summary>
+    private async Task<bool> VerifyAsync(CancellationToken cancellation)
+    {
+        bool allRun = true;
+        foreach (var returned in _returned.SkipLast(1))
+        {
+            var wait = new Wait(this, $"{returned.Node}: checking it again");
+            var state = await AskAsync(returned.Node, process: null, cancellation).ConfigureAwait(false);
+            while (state.Process is null && wait.Elapsed < SilenceMax
+                && await wait.TryGoOnAsync(state.Pending!, cancellation).ConfigureAwait(false))
+                state = await AskAsync(returned.Node, process: null, cancellation).ConfigureAwait(false);
+            if (state.Process is not null) continue;
+            console.Error.WriteLine($"cluster: {returned.Node}: it was back, but is silent again, so read its log");
+            allRun = false;
+        }
+
+        var releases = _returned.GroupBy(state => state.Version, state => state.Node).ToList();
+        if (releases.Count > 1)
+            console.Error.WriteLine("warning: the nodes have come back with different releases: "
+                + string.Join("; ", releases.Select(same => $"{same.Key} on {string.Join(", ", same)}")));
+        return allRun;
+    }
+
     private async Task<Outcome> RestartAsync(string name, CancellationToken cancellation)
     {
         var turn = new Wait(this, $"{name}: waiting to restart");
         var answeredAt = TimeSpan.Zero;
-        string? ordered = null;
+        string? ordered = null, tried = null;
         while (true)
         {
             var state = await AskAsync(name, process: null, cancellation).ConfigureAwait(false);
@@ -99,7 +145,9 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
             {
                 string? pause = state.Pause;
                 state = await AskAsync(name, process, cancellation).ConfigureAwait(false);
+                if (state.Refusal is { } failedTrial) return Report(Outcome.Halted, name, failedTrial);
                 ordered = state.Process is null ? process : null;
+                tried = state.NextVersion;
                 if (state.IsRestarting)
                 {
                     if (pause is not null) console.Error.WriteLine($"warning: writes may pause while {name} restarts: {pause}");
@@ -114,10 +162,11 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
         }
 
         console.Output.WriteLine($"{name}: restarting");
-        return await AwaitReturnAsync(name, ordered, cancellation).ConfigureAwait(false);
+        return await AwaitReturnAsync(name, ordered, tried, cancellation).ConfigureAwait(false);
     }
 
-    private async Task<Outcome> AwaitReturnAsync(string name, string ordered, CancellationToken cancellation)
+    /// <param name="tried">The release that has passed its trial, if the node has said so.</param>
+    private async Task<Outcome> AwaitReturnAsync(string name, string ordered, string? tried, CancellationToken cancellation)
     {
         var wait = new Wait(this, $"{name}: waiting for its return");
         while (true)
@@ -127,6 +176,9 @@ internal sealed class RollingRestart(string address, InvocationConfiguration con
                 return Report(Outcome.Halted, name, "it is back with a release that cannot restart itself, so go on by hand");
             if ((state.Process == ordered ? "it has not stopped yet" : state.Pending) is not { } cause)
             {
+                if (tried is not null && tried != state.Version)
+                    return Report(Outcome.Halted, name, $"it has tried release {tried}, but is back with {state.Version}");
+                _returned.Add(state);
                 console.Output.WriteLine($"{name}: in service again after {wait.Elapsed.TotalSeconds:F0} s, with release {state.Version}");
                 return Outcome.Restarted;
             }

@@ -31,10 +31,10 @@ internal static class StatusText
         $"may stop, one at a time: {string.Join(", ", nodes.DefaultIfEmpty("none"))}";
 
     public static void WriteNodes(ClusterStatus status, TextWriter to) =>
-        WriteTable(to, ["node", "status", "clients", "http", "replicas", "leads"], status.Nodes.Select(node => new[]
+        WriteTable(to, ["node", "status", "clients", "http", "replicas", "leads", "release"], status.Nodes.Select(node => new[]
         {
             node.Name, node.Role is null ? node.Status : $"{node.Status}, {node.Role}", node.Resp, node.Http,
-            $"{node.Replicas}", $"{node.Leads}",
+            $"{node.Replicas}", $"{node.Leads}", node.Release ?? "unknown",
         }));
 
     private static void WriteVerdict(ClusterStatus.VerdictRow verdict, ClusterStatus.NodeRow[] nodes, TextWriter to)

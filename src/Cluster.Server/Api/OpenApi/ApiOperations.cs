@@ -67,7 +67,7 @@ internal static class ApiOperations
         "GET /api/restart" => new("getRestart", "Whether a node may restart, or is back", Of<RestartDocument>(), OneNode),
         "POST /api/restart" => new(
             "restartNode", "Restart a node if it gets its permit now", Of<RestartDocument>(), OneNode,
-            Text("process", "From the GET. Any other restarts nothing.").Required()),
+            Text("process", "From the GET. `trial` only tries the next program, and any other restarts nothing.").Required()),
         "POST /api/join/token" => new(
             "createToken", "A token with which nodes join", Of<TokenDocument>(), Number("seconds", "Its lifetime, by default 3600.")),
         "GET /api/join/authority" => new("getAuthority", "The certificate authority of the nodes", Of<AuthorityDocument>()),

@@ -24,6 +24,10 @@ internal enum AlarmKind
     /// <remarks>Follow the other alarms, or relax `commit-policy`.</remarks>
     WritesRefused,
 
+    /// <summary>The data is at `maxmemory`, and nothing can be evicted. Commands that add data fail.</summary>
+    /// <remarks>Delete keys, or change the limit or its policy. See docs/redis/eviction.md.</remarks>
+    Maxmemory,
+
     /// <summary>A shard has fewer voters than configured.</summary>
     /// <remarks>Add a node, cancel the drain, rebalance, or lower `CLUSTER REPLICAS`.</remarks>
     FewCopies,

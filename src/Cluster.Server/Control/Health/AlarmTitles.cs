@@ -17,6 +17,7 @@ internal static class AlarmTitles
         AlarmKind.NoLeader => "a shard has no leader",
         AlarmKind.ReplicaOut => "a replica is out of service",
         AlarmKind.WritesRefused => "writes wait or fail",
+        AlarmKind.Maxmemory => "maxmemory refuses writes",
         AlarmKind.FewCopies => "too few copies",
         AlarmKind.CutLink => "a link is cut",
         AlarmKind.NotReady => "a node is not ready",

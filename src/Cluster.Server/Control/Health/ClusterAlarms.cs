@@ -22,6 +22,14 @@ internal static class ClusterAlarms
             shards => ForCopies(health, shards)),
         .. health.Serving.Where(shard => shard.Leader is not null).GroupBy(health.RefusalOf).Where(same => same.Key is not null)
             .SelectMany(same => OfShards(AlarmKind.WritesRefused, $"writes wait or fail: {same.Key}", same, _ => ForRefusal(health))),
+        .. OfMaxmemory(health),
+    ];
+
+    private static Alarm[] OfMaxmemory(ClusterHealth health) => !health.IsAtMaxmemory ? [] :
+    [
+        Alarm.Of(AlarmKind.Maxmemory, "maxmemory is reached, and nothing can be evicted: commands that add data get -OOM",
+            "Delete keys, or raise the limit. `cluster config set maxmemory 0` removes it. "
+            + "If the data is only a cache, choose a maxmemory-policy that evicts."),
     ];
 
     private static string ForRefusal(ClusterHealth health) => health.Policies.Any(policy => health.WhyNeverMet(policy) is not null)

@@ -27,6 +27,9 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
     /// <summary>Each `cluster.commit-policy` that a node acts on. It may need more of a data shard than a majority.</summary>
     public WritePolicy[] Policies { get; init; } = [WritePolicy.Quorum];
 
+    /// <summary>Commands that add data get -OOM. No stop or restart changes that, so no probe and no permit depends on it.</summary>
+    public bool IsAtMaxmemory { get; init; }
+
     public ShardFacts? Meta => Array.Find(Shards, shard => shard.IsMeta);
 
     /// <summary>The data shards that have the keys.</summary>
@@ -52,6 +55,7 @@ internal sealed record ClusterHealth(int Replicas, NodeFacts[] Nodes, ShardFacts
         _ when Loading is { } cause => $"No node takes commands: {cause}.",
         _ when Serving.Select(RefusalOf).Where(IsGiven).ToArray() is [var cause, ..] refusing =>
             $"Writes wait or fail in {refusing.Length} of {Serving.Count()} shards: {cause}.",
+        _ when IsAtMaxmemory => "Commands that add data fail, because maxmemory is reached.",
         _ when Meta is { Leader: null } => "Every data shard serves, but the meta shard has no leader: nodes and users cannot change.",
         0 when Nodes.Length == 1 => "One node holds the only copy. It takes three to survive a failure.",
         0 when IsAlone => "One node is the only voter. It takes three to survive a failure.",

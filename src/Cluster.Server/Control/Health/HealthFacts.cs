@@ -12,6 +12,9 @@ internal sealed record NodeFacts(
 {
     public string Region { get; init; } = "";
 
+    /// <summary>Null unless it has just answered.</summary>
+    public string? Release { get; init; }
+
     /// <summary>It has lost its disk, and a new node runs at its address.</summary>
     public bool IsSuperseded { get; init; }
 

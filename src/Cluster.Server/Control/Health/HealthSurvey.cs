@@ -27,13 +27,14 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
         get
         {
             long now = new MonotonicClock(node.Time).Now;
+            ShardCell[] led = [.. shards.Directory.Serving.Where(cell => cell.State == ShardState.Leading)];
             var errors =
-                from cell in shards.Directory.Serving
-                where cell.State == ShardState.Leading
+                from cell in led
                 let error = ErrorOf(cell, now)
                 where error is not null
                 select (cell.Shard, error);
-            return new($"{policy}", Loading(), errors.ToDictionary() is { Count: > 0 } some ? some : null);
+            bool isAtMaxmemory = led is not [] && shards.Directory.Shares.IsFull;
+            return new($"{policy}", Loading(), errors.ToDictionary() is { Count: > 0 } some ? some : null, isAtMaxmemory ? true : null);
         }
     }
 
@@ -57,6 +58,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
                 entry.Id, entry.Name, content.MarkOf(entry.Id).Duty, isReached, report?.Unheard ?? [], node.CutLinks.Contains(entry.Id))
             {
                 Region = entry.Region,
+                Release = answers?.GetValueOrDefault(entry.Id)?.Release,
                 Loading = admissions.GetValueOrDefault(entry.Id)?.Loading,
                 NewAddress = NewAddressOf(entry),
                 IsReader = content.IsReader(entry.Id),
@@ -73,6 +75,7 @@ internal sealed class HealthSurvey(NodeContext node, NodeShards shards, WritePol
             [.. content.RunningShards.Select(FactsOf)], HasShrunk: content.HasLostVoter)
         {
             Policies = [.. admissions.Values.Select(PolicyOf).Distinct()],
+            IsAtMaxmemory = admissions.Values.Any(admission => admission?.IsAtMaxmemory == true),
         };
 
         ShardFacts FactsOf(int shard)

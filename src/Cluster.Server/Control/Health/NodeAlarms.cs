@@ -17,27 +17,31 @@ internal sealed class NodeAlarms(
 {
     private const int ObstaclesMax = 8;
 
+    /// <summary>A slot whose consumer keeps up may retain this much, because followers learn of its progress late.</summary>
+    private const long SlotBytesMin = 16 << 20;
+
     public NodeFindings Find()
     {
         string name = self.NodeName;
         var alarms = OfProcess(name);
         if (self.Backend is { } backend)
         {
+            var slots = backend.Directory.Running.Where(cell => cell.HasLocalReplica).SelectMany(cell => cell.Slots.Slots);
             alarms =
             [
                 .. alarms, .. OfReplicas(backend.Directory, name), .. OfArchiveSlot(backend, name), .. OfArchive(backend, name),
-                .. OfSlots(backend.Directory), .. OfSlotRoom(backend.Directory, health.SpareDiskBytes, name),
+                .. OfSlots(backend.Directory), .. OfSlotRoom(slots, health.SpareDiskBytes(), name),
             ];
         }
 
         var settings = health.Settings?.Judge();
         alarms = alarms.Concat(settings?.Alarms ?? []);
-        Advice[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source()), .. OfDataLimit()];
+        Advice[] advice = [.. settings?.Advice ?? [], .. health.AdviceSources.SelectMany(source => source())];
         return new(
             [.. alarms.Select(alarm => alarm with { Text = $"{name}: {alarm.Text}" })], health.Survey?.OwnReplicas ?? "",
             crossShard(self.Backend?.Router.Map), self.Backend is { } running ? ReaderLag.InLed(running.Directory) : null,
             BackupStatus.Of(self.Backend?.Archive), Advice.LinesOf(advice), health.Survey?.OwnAdmission,
-            health.Permit is { WaitsToStop: true } ? true : null, advice is [] ? null : advice);
+            health.Permit is { WaitsToStop: true } ? true : null, advice is [] ? null : advice, Release.Version);
     }
 
     public static IEnumerable<Alarm> OfDatabases(IEnumerable<string> problems, string node) => problems.Select(problem =>
@@ -57,13 +61,24 @@ internal sealed class NodeAlarms(
             $"Restore them from the archive, or have the applications repeat them. Then delete {mark.Path} on {node}."),
     ];
 
+    /// <summary>
+    /// The disk is half way to full when a slot keeps as much as is left, unless its limit comes first. On a full disk, a slot is the cause
+    /// only if it keeps as much as is missing. The archive has alarms of its own, and their remedies keep the backup.
+    /// </summary>
+    /// <param name="slots">Of all replicas on this node.</param>
+    /// <param name="spareBytes">Negative if the disk is full.</param>
+    public static IEnumerable<Alarm> OfSlotRoom(IEnumerable<SlotStatus> slots, long spareBytes, string name) =>
+        from standing in slots
+        where standing.Slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName }
+        group standing by standing.Slot.Name into slot
+        let kept = slot.Sum(one => one.RetainedBytes)
+        where kept > Math.Max(Math.Abs(spareBytes), SlotBytesMin)
+        where slot.Any(one => one.BytesBeforeLoss < 0) || slot.Sum(one => one.BytesBeforeLoss) > spareBytes
+        select Alarm.Of(AlarmKind.SlotAtRisk, $"replication slot {slot.Key} keeps more log than the disk has left",
+            $"Start what consumes it, or give {name} more disk. If nothing needs it, run `cluster slot drop {ShellWord.Of(slot.Key)}`.");
+
     private static Alarm OfFailure(string text, string name) =>
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");
-
-    /// <summary>A cache that refuses writes at its bound does what it was told to, so this is no alarm.</summary>
-    private Advice[] OfDataLimit() => self.Backend?.Directory.Shares.IsFull == true
-        ? [new("maxmemory is reached", "commands that add data get -OOM", "Delete keys, or change maxmemory or maxmemory-policy.")]
-        : [];
 
     private IEnumerable<Alarm> OfProcess(string name)
     {
@@ -125,19 +140,6 @@ internal sealed class NodeAlarms(
         select cell.Shard,
         $"Set `cluster.archive.url` on {name}, and restart it. If no node is to archive any more, "
         + $"run `cluster slot drop {ArchiveSource.SlotName}`.");
-
-    /// <summary>The disk is half way to full when a slot keeps as much as is left, unless its limit comes first.</summary>
-    private static IEnumerable<Alarm> OfSlotRoom(ShardDirectory directory, Func<long> spareBytes, string name) =>
-        from cell in directory.Running
-        where cell.HasLocalReplica
-        from standing in cell.Slots.Slots
-        where standing.Slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica }
-        group standing by standing.Slot.Name into slot
-        let kept = slot.Sum(one => one.RetainedBytes)
-        let spare = Math.Max(spareBytes(), 1 << 20)
-        where kept > spare && (slot.Any(one => one.BytesBeforeLoss < 0) || slot.Sum(one => one.BytesBeforeLoss) > spare)
-        select Alarm.Of(AlarmKind.SlotAtRisk, $"replication slot {slot.Key} keeps more log than the disk has left",
-            $"Start what consumes it, or give {name} more disk. If nothing needs it, run `cluster slot drop {ShellWord.Of(slot.Key)}`.");
 
     private static IEnumerable<Alarm> OfArchive(RespBackend backend, string name)
     {

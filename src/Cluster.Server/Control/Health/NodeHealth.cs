@@ -29,7 +29,10 @@ internal sealed class NodeHealth
     internal Func<string?> Rebuilding { get; set; } = static () => null;
 
     /// <summary>Null = ready. The host sets it while the node starts or stops; in between the shards decide.</summary>
-    public string? NotReadyBecause { get => _notReadyBecause ?? Shards?.Problem() ?? Hold(); set => _notReadyBecause = value; }
+    public string? NotReadyBecause { get => _notReadyBecause ?? NotReadyAfterStart; set => _notReadyBecause = value; }
+
+    /// <summary>Why requests fail here, even once the node has taken all steps of its start.</summary>
+    internal string? NotReadyAfterStart => Shards?.Problem() ?? Hold();
 
     /// <summary>What the node itself waits for, apart from its shards.</summary>
     internal string? Pending => _notReadyBecause ?? Hold();

@@ -10,6 +10,10 @@ namespace Cluster.Server.Control.Restarts;
 /// </summary>
 internal sealed class NodeRestart(NodeHandle self, NodeHealth health, NodeAlarms alarms)
 {
+    /// <summary>An order for this process only tries the next program. A node of release 0.6.0 only gives its state.</summary>
+    public const string TrialOnly = "trial";
+
+    private readonly Lazy<LatestTrial> _trial = new(() => new(health.Restart!.TryAsync, TimeProvider.System));
     private readonly string _process = Guid.NewGuid().ToString("N");
     private volatile bool _isRestarting;
 
@@ -17,10 +21,15 @@ internal sealed class NodeRestart(NodeHandle self, NodeHealth health, NodeAlarms
     public async Task<RestartDocument> OrderAsync(string process)
     {
         var state = Describe();
-        if (process != _process || state.Refusal is not null) return state;
+        if ((process != _process && process != TrialOnly) || state.Refusal is not null) return state;
 
         // A node without shards would get the permit at once, and only repeat its start.
         if (health.Survey is null) return state with { Obstacle = "it is starting" };
+        if (await _trial.Value.OutcomeAsync(mayReuse: process != TrialOnly).ConfigureAwait(false) is not { } trial)
+            return state with { Obstacle = "it tries its next program", IsTrying = true };
+        state = state with { Refusal = trial.Problem, NextVersion = trial.Release };
+        if (process == TrialOnly || trial.Problem is not null) return state;
+
         string? obstacle = await health.Permit!.TryAsync().ConfigureAwait(false);
         if (obstacle is not null) return state with { Obstacle = obstacle };
         _isRestarting = true;

@@ -17,6 +17,12 @@ internal sealed record RestartDocument(string Node, string? Process = null, stri
     /// <summary>Why writes would pause without it, even with a permit.</summary>
     public string? Pause { get; init; }
 
+    /// <summary>The trial of its next program has not ended yet.</summary>
+    public bool IsTrying { get; init; }
+
+    /// <summary>In the reply to an order: the release of its next program, which has passed the trial.</summary>
+    public string? NextVersion { get; init; }
+
     /// <summary>It has its permit, and stops.</summary>
     public bool IsRestarting { get; init; }
 

@@ -19,9 +19,11 @@ internal sealed record ClusterStatus(
     /// <param name="NeededBecause">Why it may not stop.</param>
     /// <param name="Role">"reader", or absent for a voter.</param>
     /// <param name="Lag">Of a reader, unless no leader has answered.</param>
+    /// <param name="Release">Absent if the node does not answer, or the asked node runs release 0.6.0.</param>
     public sealed record NodeRow(
         string Name, string Status, string Resp, string Http, int Replicas, int Leads,
-        string? Duty = null, bool? MayStop = null, string? NeededBecause = null, string? Role = null, ReaderLag? Lag = null);
+        string? Duty = null, bool? MayStop = null, string? NeededBecause = null, string? Role = null, ReaderLag? Lag = null,
+        string? Release = null);
 
     /// <param name="InService">Replicas that would store a record.</param>
     public sealed record ShardRow(int Shard, string? Leader, long Term, long CommitLsn, int Replicas, int InService);
@@ -74,7 +76,7 @@ internal sealed record ClusterStatus(
             node.Name, ApiJson.NameOf(status), view?.Resp ?? "", view?.Http ?? "",
             health.Serving.Count(shard => (shard.On(node.Id) ?? shard.ReaderOn(node.Id)) is not null),
             health.Serving.Count(shard => shard.Leader?.Id == node.Id), DutyName.Of(node.Duty), need is null, need,
-            node.IsReader ? "reader" : null, node.IsReader ? ReaderLag.Of(node.Id, answers) : null);
+            node.IsReader ? "reader" : null, node.IsReader ? ReaderLag.Of(node.Id, answers) : null, node.Release);
     }
 
     private static ShardRow RowOf(ShardFacts shard) => new(

@@ -23,10 +23,14 @@ internal sealed record BackupStatus(
         archive.Checks.TestedAt > archive.Checks.RestoredAt ? TextOf(archive.Checks.TestedAt) : null)
     {
         NeedsKey = archive.Archiver.Encrypts,
+        IsInDoubt = report.IsInDoubt,
     };
 
     /// <summary>The archive is encrypted. No check shows that the operator has its key.</summary>
     public bool NeedsKey { get; init; }
+
+    /// <summary>It is short, as for some seconds after a start or a failover. An alarm follows if the next checks confirm that.</summary>
+    public bool IsInDoubt { get; init; }
 
     /// <summary>
     /// The newest check counts, unless one has found the archive short: the others learn of damage in the contents only at their next.
@@ -43,6 +47,7 @@ internal sealed record BackupStatus(
         {
             VerifiedAt = checks.Select(static one => one.VerifiedAt).Order(StringComparer.Ordinal).FirstOrDefault(),
             TestRestoredAt = restored,
+            IsInDoubt = chosen.IsInDoubt && checks.TrueForAll(static one => one.IsInDoubt || !one.IsShort),
             HashesTestedAt = string.CompareOrdinal(hashed, restored) > 0 ? hashed : null,
         };
     }
@@ -54,7 +59,7 @@ internal sealed record BackupStatus(
         + (TestRestoredAt is null ? "; no test restore" : $"; test restore {Seconds(TestRestoredAt)}")
         + (HashesTestedAt is null ? "" : $" (the test of {Seconds(HashesTestedAt)} could not decrypt, and compared only hashes)");
 
-    private string Finding => RestorableTo is null ? "NOT RESTORABLE"
+    private string Finding => RestorableTo is null ? IsInDoubt ? "waiting for uploads of all shards" : "NOT RESTORABLE"
         : IsOutdated ? $"UNKNOWN while the store fails; it had everything up to {RestorableTo}"
         : $"restorable to {RestorableTo}{(NeedsKey ? " if you have its key" : "")}";
 

@@ -44,6 +44,10 @@ internal sealed record NodeReport(
     [AddedField]
     internal ImmutableArray<CombinedCommand>? Combined { get; init => field = value is { IsEmpty: false } ? value : null; }
 
+    /// <summary>How far back <see cref="Combined"/> reaches. Null from release 0.6.0.</summary>
+    [AddedField]
+    internal long? WatchedSeconds { get; init; }
+
     public NodeLevels NodeLevels => new(Levels ?? FeatureRange.Unsaid, StoredLevel);
 
     internal bool HearsNoOther(TopologyContent content) =>

@@ -26,6 +26,7 @@ public sealed class ReshardVerbTests : IDisposable
         using var client = await FillAsync(at);
         Assert.Contains("nothing moves", await RunAsync(0, at, "1"));
         Assert.Matches("(?s)retires shard 0.*creates shard 2: slots 8192.*node-1 needs.*it fits", await RunAsync(0, at, "2 --dry-run"));
+        Assert.Matches(@"watched for only \d+ s, since the start of node-1", await RunAsync(0, at, "2 --dry-run"));
         Assert.Contains("no move is under way", await RunAsync(2, at, "--cancel"));
 
         var (slow, lines) = Start(at, "2 --rate 1KiB");

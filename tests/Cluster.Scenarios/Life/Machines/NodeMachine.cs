@@ -41,7 +41,7 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
         set => _variables["CLUSTER_CRASH_POINT"] = value;
     }
 
-    public static bool IsReadyLine(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
+    public static bool IsReadyLine(string line) => ReadyLine.Is(line);
 
     /// <summary>Only the holder may start, stop or pause the node. Whoever needs several takes them in the order of their places.</summary>
     public async Task<IDisposable> ClaimAsync()

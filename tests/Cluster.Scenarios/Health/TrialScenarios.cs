@@ -1,4 +1,5 @@
 using Cluster.Scenarios.Harness;
+using Cluster.Scenarios.Releases;
 using Xunit;
 
 namespace Cluster.Scenarios.Health;
@@ -47,7 +48,7 @@ public sealed class TrialScenarios : IDisposable
         var link = new ProgramLink(_folder.Path, NodeProcess.DefaultProgram);
         using var node = new Member("one", Path.Combine(_folder.Path, "one"), 0) { Program = link.Program };
         await node.StartAsync();
-        link.SwitchTo(LASTRELEASE);
+        link.SwitchTo(PastRelease.Program);
         Assert.Matches("supports feature levels .* to 10, but the cluster is at level", await node.RunAsync("restart", exitCode: 1));
         Assert.Equal("OK", await node.SendAsync("SET", "a", "1"));
     }

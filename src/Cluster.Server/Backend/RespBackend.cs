@@ -1,6 +1,7 @@
 using Cluster.Actors.Archive;
 using Cluster.Actors.Peers;
 using Cluster.Actors.Slots;
+using Cluster.Archive.Upload;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Status;
 
@@ -22,4 +23,9 @@ internal sealed record RespBackend(ShardRouter Router, ShardDirectory Directory)
 
     /// <summary>Null: this node archives nothing.</summary>
     public ArchiveContext? Archive { get; init; }
+
+    /// <summary>Why nobody may advance or drop that slot by a command; null if one may. It keeps what the archive still lacks.</summary>
+    public string? RefusalOfRelease(string slot) => Archive is not null && slot == ArchiveSource.SlotName
+        ? "that could leave a hole in the backup. To end the backup, first run `cluster config set archive.url \"\" --restart`"
+        : null;
 }

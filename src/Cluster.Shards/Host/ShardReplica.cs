@@ -304,6 +304,9 @@ internal sealed class ShardReplica
             case MarkerRead read:
                 _parts.Term?.Pages.ReadDone(read, now);
                 break;
+            case HeadSearch search:
+                _parts.Term?.Orphans.SearchDone(search, now);
+                break;
             case LongCommand command:
                 _parts.Term?.Scheduler.LongCommandDone(command);
                 break;

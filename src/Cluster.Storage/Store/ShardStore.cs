@@ -124,6 +124,9 @@ internal sealed class ShardStore : IDisposable
     /// <summary>Everything up to here is in the key directory and visible to committed reads. Any thread.</summary>
     public Lsn CommitLsn => _state.CommitLsn;
 
+    /// <inheritdoc cref="KeyState.Committing"/>
+    internal Lsn Committing => _state.Committing;
+
     /// <summary>The number of committed keys in all spaces. Any thread.</summary>
     public long Count => _state.Directory.Count + _state.Directory.SumOfSpaces(static space => space.Count);
 

@@ -1,3 +1,4 @@
+using Cluster.Storage.Integrity.Mending;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.DataFiles;
 using Cluster.Storage.Keys.Hints;
@@ -19,6 +20,7 @@ internal static class StoreRecovery
         // A value's offset in its file is kept in 32 bits; the last record may begin just below the limit.
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Log.SegmentBytes, uint.MaxValue - 2L * RecordFormat.RecordBytesMax);
         SnapshotInstall.FinishInterrupted(options.Log.Environment, options.Log.Folder);
+        UnsyncedRepair.FinishAll(options.Log.Environment.Files, options.Log.Folder);
         options.Merge.Validated();
         var state = new KeyState(options);
         ShardLog? log = null;

@@ -220,10 +220,8 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     [Fact, Trait("Platform", "Linux")]
     public async Task The_alarm_of_a_failed_snapshot_ends_without_another_write()
     {
-        await using var a = Node("a");
-        await InsertAsync(a, 1, bytes: 2 << 20);
-        await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
-        await InsertAsync(a, 2, bytes: 1 << 20);
+        await using var a = Node("a", snapshotAfterBytes: long.MaxValue);
+        for (int id = 1; id <= 3; id++) await InsertAsync(a, id, bytes: 2 << 20);
 
         // So large a snapshot is gathered in a file.
         string folder = Path.Combine(_folder.Path, "a");

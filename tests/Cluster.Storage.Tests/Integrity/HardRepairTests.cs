@@ -34,11 +34,13 @@ public sealed class HardRepairTests
         Assert.Equal(TopologyOf("the-second-delta"), a.Store.LastTopology!.Payload.ToArray());
     }
 
-    [Fact]
-    public void A_repair_that_was_neither_synced_nor_undone_is_made_again_once_the_page_cache_has_lost_it()
+    [Theory, InlineData(Segment), InlineData(Data)]
+    public void A_repair_that_was_neither_synced_nor_undone_reaches_the_disk_at_the_next_opening(string suffix)
     {
-        using DamagedReplica a = Filled(1, Segment), b = Filled(2, Segment);
-        a.Destroy(ValueOf(20), Segment);
+        using DamagedReplica a = Filled(1, suffix), b = Filled(2, suffix);
+        string path = a.Find(ValueOf(20), suffix).Path;
+        byte[] intact = a.Files.ReadAll(path);
+        a.Destroy(ValueOf(20), suffix);
         a.Run(seconds: 11);
         bool hasFailed = false;
         a.Files.Fault = made =>
@@ -47,12 +49,9 @@ public sealed class HardRepairTests
         a.Files.Fault = null;
         a.Reopen();
         Assert.Equal(ValueOf(20), a.Read("key-20"));
-
-        // The disk's old bytes return.
-        a.Destroy(ValueOf(20), Segment);
-
-        Assert.Throws<WalCorruptException>(() => a.Read("key-20"));
-        RepairAll(a, b);
+        Assert.Empty(a.PathsOf(".tmp"));
+        for (var seed = 0; seed < 20; seed++)
+            Assert.Equal(intact, a.Files.AfterPowerLoss(new Random(seed)).ReadAll(path));
     }
 
     private static byte[] TopologyOf(string version) =>

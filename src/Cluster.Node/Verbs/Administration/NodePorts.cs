@@ -26,6 +26,10 @@ internal static class NodePorts
             : throw new NodeRefusedException($"{needed} does not lead there{(hasTls ? " with trusted TLS" : "")}: name its address");
     }
 
+    /// <summary>The id of the cluster at either port of a node. Null if the server does not tell.</summary>
+    public static async Task<Guid?> ClusterAtAsync(Uri port, CancellationToken cancellation) =>
+        (await AskAsync(port, cancellation).ConfigureAwait(false))?.Cluster;
+
     private static async Task<PortsDocument?> AskAsync(Uri port, CancellationToken cancellation)
     {
         using var client = new HttpClient(AdminClient.NewTransport(followsRedirects: false)) { Timeout = Patience };

@@ -31,9 +31,11 @@ internal static class ArchiveRetentionVerb
         command.SetAction((parsed, cancellation) => source.RunAsync(parsed,
             "some objects may have been deleted, and the rest of the archive is intact", cancellation, async (archive, token) =>
         {
+            if (parsed.GetValue(days) is not >= 0)
+                throw new NodeRefusedException("--keep-for: expected a number of days, of 0 or more. Nothing was deleted");
             var policy = new RetentionPolicy
             {
-                KeepFor = TimeSpan.FromDays(Math.Clamp(parsed.GetValue(days), 0, 36500)),
+                KeepFor = TimeSpan.FromDays(Math.Min(parsed.GetValue(days), 36500)),
                 SnapshotsMin = Math.Max(1, parsed.GetValue(snapshots))
             };
             bool only = parsed.GetValue(dryRun);

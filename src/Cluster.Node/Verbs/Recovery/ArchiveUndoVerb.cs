@@ -49,6 +49,7 @@ internal static class ArchiveUndoVerb
             string address = parsed.GetValue(into)!;
             return source.RunAsync(parsed, "the same command goes on from here", cancellation, async (archive, token) =>
             {
+                await RefuseOtherClusterAsync(address, archive.Root.Cluster, token).ConfigureAwait(false);
                 long now = await TimeAtAsync(address, token).ConfigureAwait(false);
                 if (last > now) throw new NodeRefusedException($"--until is in the future: the cluster has {RestorePlanner.Moment(now)}");
                 var listing = new Listing<UndoEffect>(parsed.InvocationConfiguration.Output, parsed.GetValue(json));
@@ -71,6 +72,15 @@ internal static class ArchiveUndoVerb
         NamedData.Rows rows => RowUndo.RunAsync(job, rows, cancellation),
         _ => EventUndo.RunAsync(job, (NamedData.Events)named, cancellation),
     };
+
+    /// <summary>Another cluster's later writes are not in this archive, so the undo could not keep them.</summary>
+    private static async Task RefuseOtherClusterAsync(string address, Guid archived, CancellationToken cancellation)
+    {
+        string port = await AdminClient.FindClientPortAsync(address, "--into", cancellation).ConfigureAwait(false);
+        if (await NodePorts.ClusterAtAsync(AdminClient.UrlOf(port), cancellation).ConfigureAwait(false) is { } other && other != archived)
+            throw new NodeRefusedException($"--into is the cluster {other}, but the archive is that of {archived}. Nothing was changed. "
+                + "`cluster archive restore --into` copies data into another cluster");
+    }
 
     /// <summary>The undo must know every write so far. It goes by no wall clock here, because this machine's may be wrong.</summary>
     private static async Task WaitUntilArchivedAsync(ArchivedMoment present, CancellationToken cancellation)

@@ -39,6 +39,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         // Anyone can write a cursor, and an advance of this slot would leave a hole in the archive.
         if (_slot == ArchiveSource.SlotName && !Caller.Of(context).Has(Right.Admin))
             throw new FormatException("confirming the archive's slot needs the ACL rule http:admin");
+        if (self.Backend!.RefusalOfRelease(_slot) is { } harm) throw new FormatException(harm);
         var cursor = Parse(context.Query("cursor") ?? "");
         foreach (int shard in cursor.Finished(Slots.Map)) await AdvanceAsync(shard, long.MaxValue).ConfigureAwait(false);
         await Task.WhenAll(cursor.Positions.Where(static one => one.Value.Stage == FeedStage.Reading)

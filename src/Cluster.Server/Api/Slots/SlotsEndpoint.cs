@@ -22,6 +22,9 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     private const string LocalView = Path + "?view=local";
     private const string NoManager = "this node's slot manager is not responding: try again";
 
+    /// <summary>A smaller number was meant in another unit.</summary>
+    private const long LimitBytesMin = 1 << 20;
+
     private const string Usage =
         "expected POST with kind=elements, edits, consumer or archiver, and optionally from=LSN, maxRecords=N, maxBytes=N, "
         + "maxIdle=SECONDS; or PUT, or DELETE";
@@ -61,6 +64,13 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
 
     private async Task SetLimitsAsync(long records, long bytes, long idle)
     {
+        if (bytes is > 0 and < LimitBytesMin)
+        {
+            await InvalidAsync($"a limit of {bytes} bytes would end every slot: expected at least {LimitBytesMin}, or 0 for no limit")
+                .ConfigureAwait(false);
+            return;
+        }
+
         var limits = new SetSlotLimits(records, bytes, idle * 1_000_000);
         string? refusal = backend.Slots is { } manager ? await manager.ShareAsync(limits).ConfigureAwait(false) : NoManager;
         await (refusal is null ? HistoryAsync() : context.FailAsync(Status503ServiceUnavailable, refusal)).ConfigureAwait(false);
@@ -87,6 +97,12 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
         if (exceedsFeed && !Caller.Of(context).Has(Right.Admin))
         {
             await context.FailAsync(Status403Forbidden, "limits and archiver slots need the ACL rule http:admin").ConfigureAwait(false);
+            return;
+        }
+
+        if (command.Kind != SlotCommandKind.Create && backend.RefusalOfRelease(Name) is { } harm)
+        {
+            await InvalidAsync(harm).ConfigureAwait(false);
             return;
         }
 

@@ -64,6 +64,12 @@ internal static class ReplicationSlotCommands
     private static void Ask(CommandRouter router, CommandArguments arguments, SlotCommand command)
     {
         if (!ClusterAdministration.TryShard(router, arguments.Text(3), out int shard)) return;
+        if (command.Kind != SlotCommandKind.Create && router.Backend!.RefusalOfRelease(arguments.Text(4)) is { } harm)
+        {
+            router.Fail($"ERR {harm}");
+            return;
+        }
+
         Span<byte> value = stackalloc byte[SlotCommand.Bytes];
         command.Write(value);
         int batch = router.Round.NewBatch(shard, readOnly: false, router.Session.Policy);

@@ -378,7 +378,7 @@ internal sealed class StagedKeys : IStagedKeys
         DiscardPages(key, Lookup(key));
     }
 
-    /// <summary>Reads what names a collection's pages. Those of a lost head stay behind, so that the key can be deleted or set.</summary>
+    /// <summary>Reads what names a collection's pages. Those of a lost head are swept later, so the key can be deleted or set.</summary>
     public bool TryReadHead(ReadOnlySpan<byte> key, in KeyLookup lookup, Span<byte> head) =>
         KeyTags.HasPages(lookup.Tag) && !_store.Repair.IsLost(lookup.Location) && TryCopy(key, lookup.Location, 0, head);
 

@@ -30,11 +30,12 @@ internal sealed class LeaderTerm
         Func<bool> mayAppend = () => Scheduler.AdmitsUpkeep;
         Expiry = new ExpirySweep(context, term, progress.Abandoned, watched, events, mayAppend);
         Pages = new PageSweep(context, term, progress, execution.Appender.RecentReplies, Scheduler.Long, mayAppend);
+        Orphans = new OrphanSweep(context, term, mayAppend);
         Evictor = new Evictor(
             context, services.Directory, progress.Victims, progress.Growth, watched, events, execution.Throttle, mayAppend);
         Repair = new ExpiryRepair(context, term, watched, mayAppend);
         Clock = new ClockUpkeep(context.Leadership, clock, Repair);
-        Parts = [Clock, progress.Fields, Expiry, Pages, Evictor, Scheduler, waiters, Sender];
+        Parts = [Clock, progress.Fields, Expiry, Pages, Orphans, Evictor, Scheduler, waiters, Sender];
     }
 
     /// <summary>They take their place among the replica's parts.</summary>
@@ -47,6 +48,8 @@ internal sealed class LeaderTerm
     public ExpirySweep Expiry { get; }
 
     public PageSweep Pages { get; }
+
+    public OrphanSweep Orphans { get; }
 
     public Evictor Evictor { get; }
 

@@ -133,6 +133,7 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
             if (_isRetired || _isTruncating || extent.Damage != range)
                 return;
             _wasMended = true;
+            var note = UnsyncedRepair.Note(files, Path, extent.Start, bytes.Length);
             // A descriptor of its own: a sync on the writer's could take an error that the writer must see.
             using (var target = files.Open(Path, FileOpening.Write))
             {
@@ -154,6 +155,7 @@ internal sealed class CheckedFile(uint number, ulong segmentId, ExtentTable exte
             }
 
             TryReadExtent(extent, 0, []);
+            files.Delete(note);
         }
     }
 

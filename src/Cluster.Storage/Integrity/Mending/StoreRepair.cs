@@ -1,5 +1,6 @@
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Hints;
+using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Reading;
@@ -24,6 +25,10 @@ internal sealed class StoreRepair : FileRepair
     public override RepairAnswer Answer(RepairQuery query) => query.Kind == RepairQueryKind.LiveValues
         ? new LiveValues(_state).Answer(query, [.. Places(query.First, query.Last)])
         : base.Answer(query);
+
+    /// <summary>Whether a value is lost that says which pages belong to its key. No disk access.</summary>
+    public bool HasLostHead => _options.Damage.Ranges.Count > 0 && _options.Damage.Ranges.Any(static range =>
+        range.AllHaveAnswered && range.Missing.Keys.Any(static location => DataSize.HeadsAt(location) > 0));
 
     /// <summary>Whether all replicas have been asked for that value in vain. No disk access.</summary>
     public bool IsLost(ValueLocation location) => IsLost(location, out _);

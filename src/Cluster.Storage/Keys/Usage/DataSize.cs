@@ -22,7 +22,7 @@ internal readonly record struct DataSize(long Bytes, long Entries, long PageByte
     {
         if (location.Length == 0)
             return default;
-        long bytes = EntryBytes + location.Length, heads = (location.Tag & PagesFlag) != 0 ? 1 : 0;
+        long bytes = EntryBytes + location.Length, heads = HeadsAt(location);
         return hash.IsPage ? OfPages(bytes, 1)
             : IsVolatile(location) ? new(bytes, 1, 0, bytes, heads, heads)
             : new(bytes, 1, 0, 0, heads, 0);
@@ -32,6 +32,9 @@ internal readonly record struct DataSize(long Bytes, long Entries, long PageByte
     public static bool IsVolatile(ValueLocation location) => location.HasExpiry && location.Tag != ExpiresWithLastField;
 
     public static DataSize OfPages(long bytes, long pages) => new(bytes, pages, bytes, 0, 0, 0);
+
+    /// <summary>1 if the key with that value owns pages, else 0.</summary>
+    public static int HeadsAt(ValueLocation location) => (location.Tag & PagesFlag) != 0 ? 1 : 0;
 
     public static DataSize operator +(in DataSize a, in DataSize b) => new(a.Bytes + b.Bytes, a.Entries + b.Entries,
         a.PageBytes + b.PageBytes, a.ExpiringBytes + b.ExpiringBytes, a.Heads + b.Heads, a.ExpiringHeads + b.ExpiringHeads);

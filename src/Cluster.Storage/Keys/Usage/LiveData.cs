@@ -26,6 +26,9 @@ internal sealed class LiveData(EpochDomain epochs)
     /// <summary>Of the system keys, such as the logs of SQLite databases and buckets. No other measure here counts them.</summary>
     public long SystemBytes { get; private set; }
 
+    /// <summary>The owners of pages that have no marker, less the keys that own pages. Above 0, some pages belong to nothing.</summary>
+    public long SurplusOwners { get; private set; }
+
     /// <summary>While a flushed database still has heads, no page counts, because any may be theirs.</summary>
     public DataSize Measure(DatabaseTable databases, bool hasFlushedHeads = false)
     {
@@ -52,6 +55,8 @@ internal sealed class LiveData(EpochDomain epochs)
     public void Change(in KeyHash hash, ValueLocation before, ValueLocation after)
     {
         Replaced.Add(hash, before);
+        if (before.Tag != after.Tag && !hash.IsPage && !hash.IsMarker)
+            SurplusOwners += DataSize.HeadsAt(before) - DataSize.HeadsAt(after);
         if (hash.IsSystem)
             SystemBytes += after.Length - before.Length;
         if (hash.IsSystem || (before.Length == after.Length && before.Tag == after.Tag && before.HasExpiry == after.HasExpiry))
@@ -75,6 +80,7 @@ internal sealed class LiveData(EpochDomain epochs)
         Owners.Clear();
         Replaced.Clear();
         (_pages, Entries, SystemBytes) = (default, 0, 0);
+        SurplusOwners = 0;
     }
 
     private static ValueLocation Pack(in DataSize pages, bool isLive) =>
@@ -94,6 +100,8 @@ internal sealed class LiveData(EpochDomain epochs)
         var key = PageKey.HashOf(owner);
         Owners.TryFindAsWriter(key, out var packed, out _);
         var (size, isLive) = Unpack(packed);
+        if (isLive && size.Entries > 0)
+            SurplusOwners--;
         if (isLive)
             _pages -= size;
         if (hash.IsMarker)
@@ -102,6 +110,8 @@ internal sealed class LiveData(EpochDomain epochs)
             size += growth;
         if (isLive)
             _pages += size;
+        if (isLive && size.Entries > 0)
+            SurplusOwners++;
         if (isLive && size.Entries == 0)
             Owners.Remove(key);
         else

@@ -1,0 +1,67 @@
+using System.Globalization;
+using Cluster.Storage.State;
+
+namespace Cluster.Storage.Integrity.Mending;
+
+/// <summary>
+/// An empty file whose name says which range is being repaired in place. If the repair's sync fails and the process dies, the page cache
+/// has the good bytes and counts them as written, while the disk has the damaged ones. The next opening then writes the range again.
+/// The file needs no sync, because a power loss also empties the cache. Older builds delete it like any temporary file.
+/// </summary>
+internal static class UnsyncedRepair
+{
+    private const string Infix = ".repair-";
+    private const int PageBytes = 4096;
+
+    /// <summary>Returns the path to delete once the repair is synced.</summary>
+    public static string Note(IFileLayer files, string path, long start, int length)
+    {
+        var note = string.Create(CultureInfo.InvariantCulture, $"{path}{Infix}{start}-{length}{StateFile.TemporarySuffix}");
+        files.Open(note, FileOpening.Replace).Dispose();
+        return note;
+    }
+
+    /// <summary>Before anything reads the folder, and before its temporary files are deleted.</summary>
+    public static void FinishAll(IFileLayer files, string folder)
+    {
+        foreach (var name in files.FolderExists(folder) ? files.ListFiles(folder) : [])
+        {
+            if (!name.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal)
+                || name[..^StateFile.TemporarySuffix.Length].Split(Infix) is not [var file, var range]
+                || range.Split('-') is not [var first, var second]
+                || !long.TryParse(first, CultureInfo.InvariantCulture, out var start)
+                || !int.TryParse(second, CultureInfo.InvariantCulture, out var length))
+                continue;
+            if (files.FileExists(Path.Combine(folder, file)))
+                WriteAgain(files, Path.Combine(folder, file), start, start + length);
+            files.Delete(Path.Combine(folder, name));
+        }
+    }
+
+    private static void WriteAgain(IFileLayer files, string path, long start, long end)
+    {
+        using var file = files.Open(path, FileOpening.Write);
+        Span<byte> page = stackalloc byte[PageBytes];
+        for (var at = start; at < end; at += PageBytes - (at % PageBytes))
+        {
+            var count = ReadUnlessBad(file, at, page[..(int)Math.Min(end - at, PageBytes - (at % PageBytes))]);
+            if (count > 0)
+                file.Write(at, page[..count]);
+        }
+
+        file.Sync();
+    }
+
+    /// <summary>A page that cannot be read is not in the cache, so its damage shows.</summary>
+    private static int ReadUnlessBad(IDataFile file, long offset, Span<byte> bytes)
+    {
+        try
+        {
+            return file.Read(offset, bytes);
+        }
+        catch (StorageFailedException error) when (error.Failure == StorageFailure.Io)
+        {
+            return 0;
+        }
+    }
+}

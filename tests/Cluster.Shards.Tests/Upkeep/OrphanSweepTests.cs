@@ -25,7 +25,7 @@ public sealed class OrphanSweepTests : ShardTestKit
 
         DamageValueOf("the lost hash"u8, Directory.GetFiles(node.ShardFolder, "wal-*").Order().First());
         await AwaitAssertAsync(async () => Assert.StartsWith("MISCONF", await client.Call(0, "hlen", "the lost hash")), Patience);
-        await AwaitAssertAsync(async () => Assert.Equal(":1", await client.Delete(0, "the lost hash")), Patience);
+        await AwaitAssertAsync(async () => Assert.Equal("1", await client.Delete(0, "the lost hash")), Patience);
 
         int round = 0;
         await AwaitAssertAsync(async () =>

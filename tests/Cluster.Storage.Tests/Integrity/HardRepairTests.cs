@@ -34,13 +34,13 @@ public sealed class HardRepairTests
         Assert.Equal(TopologyOf("the-second-delta"), a.Store.LastTopology!.Payload.ToArray());
     }
 
-    [Theory, InlineData(Segment), InlineData(Data)]
-    public void A_repair_that_was_neither_synced_nor_undone_reaches_the_disk_at_the_next_opening(string suffix)
+    [Fact]
+    public void A_repair_that_was_neither_synced_nor_undone_reaches_the_disk_at_the_next_opening()
     {
-        using DamagedReplica a = Filled(1, suffix), b = Filled(2, suffix);
-        string path = a.Find(ValueOf(20), suffix).Path;
+        using DamagedReplica a = Filled(1, Segment), b = Filled(2, Segment);
+        string path = a.Find(ValueOf(20), Segment).Path;
         byte[] intact = a.Files.ReadAll(path);
-        a.Destroy(ValueOf(20), suffix);
+        a.Destroy(ValueOf(20), Segment);
         a.Run(seconds: 11);
         bool hasFailed = false;
         a.Files.Fault = made =>

@@ -23,7 +23,7 @@ public sealed class MistakeScenarios
         Assert.Contains(Hole, await node.RunAsync("slot drop archive", exitCode: 2));
         Assert.Contains(Hole, await node.RunAsync("slot advance archive 1000 --shard 0", exitCode: 2));
         Assert.Contains(Hole, await node.SendAsync("CLUSTER", "REPLSLOT", "DROP", "0", "archive"));
-        Assert.Contains("would end every slot", await node.RunAsync("slot limits --max-bytes 10", exitCode: 2));
+        Assert.Contains("would end every slot", await node.RunAsync("slot limits --max-bytes 10", exitCode: 1));
         Assert.DoesNotContain("limits: 10 bytes", await node.RunAsync("slot history"));
         Assert.Contains("Nothing was deleted", await RefusalAsync(node, "retention", "--from", archive, "--keep-for=-30"));
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Cluster.Commands.Scripting.Lua;
 using Cluster.Server;
 using Cluster.Server.Start;
 
@@ -13,8 +14,6 @@ namespace Cluster.Node.Launching;
 internal static class TrialStart
 {
     public const string Option = "--trial";
-
-    private static readonly string[] NativeLibraries = ["lua54", "e_sqlite3"];
 
     /// <exception cref="NodeRefusedException">It could not take over.</exception>
     public static int Run(StartRequest request, TextWriter output)
@@ -31,7 +30,8 @@ internal static class TrialStart
         string[] assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         foreach (string path in assemblies.Where(path => path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal)))
             Load(path, () => Assembly.Load(Path.GetFileNameWithoutExtension(path)));
-        foreach (string name in NativeLibraries) Load(name, () => NativeLibrary.Load(name, typeof(TrialStart).Assembly, searchPath: null));
+        Load("the library of Lua", () => Marshal.PrelinkAll(typeof(LuaNative)));
+        Load("the library of SQLite", SQLitePCL.Batteries_V2.Init);
         Load("the library for TLS", () => SHA256.HashData([]));
     }
 

@@ -226,8 +226,10 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         // So large a snapshot is gathered in a file.
         string folder = Path.Combine(_folder.Path, "a");
         Directory.Move(folder, folder + "-away");
+        File.WriteAllText(folder, "in the way");
         await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
         Assert.Contains("writing a snapshot failed", a.Problem);
+        File.Delete(folder);
         Directory.Move(folder + "-away", folder);
 
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));

@@ -129,6 +129,12 @@ internal sealed class BucketLease : IDisposable
             _damage = e;
             throw;
         }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
+        {
+            // No repeat could succeed. The end of the lease ends the alarm.
+            _lifetime.Cancel();
+            throw;
+        }
     }
 
     private long Append(int level, IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, Action? sending = null)

@@ -217,26 +217,20 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         }
     }
 
-    [Fact, Trait("Platform", "Linux")]
+    [Fact]
     public async Task The_alarm_of_a_failed_snapshot_ends_without_another_write()
     {
-        await using var a = Node("a", snapshotAfterBytes: long.MaxValue);
-        for (int id = 1; id <= 3; id++) await InsertAsync(a, id, bytes: 2 << 20);
-
-        // So large a snapshot is gathered in a file.
-        string folder = Path.Combine(_folder.Path, "a");
-        Directory.Move(folder, folder + "-away");
-        File.WriteAllText(folder, "in the way");
+        await using var a = Node("a");
+        await InsertAsync(a, 1);
+        FailWrite(1, arrives: false);
         await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
         Assert.Contains("writing a snapshot failed", a.Problem);
-        File.Delete(folder);
-        Directory.Move(folder + "-away", folder);
 
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
         using var patience = new CancellationTokenSource(Patience);
         while (a.Problem is not null && await timer.WaitForNextTickAsync(patience.Token)) await a.TendAsync(await HeadAsync());
-        var head = await HeadAsync();
-        Assert.Equal(head.Position, head.Levels[BucketLog.SnapshotLevel].Last);
+        await InsertAsync(a, 2);
+        Assert.Equal("1 2", await IdsAsync(a));
     }
 
     [Fact]

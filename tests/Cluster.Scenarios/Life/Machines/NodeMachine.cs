@@ -41,7 +41,21 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
         set => _variables["CLUSTER_CRASH_POINT"] = value;
     }
 
+    /// <summary>The access key in the environment that its supervisor gives it, from its next start on.</summary>
+    public string? StoreKey
+    {
+        get => _variables.GetValueOrDefault(Store.KeyVariable);
+        set => _variables[Store.KeyVariable] = value;
+    }
+
     public static bool IsReadyLine(string line) => ReadyLine.Is(line);
+
+    /// <summary>A start that has printed `started` prints `ready` later, and counts once.</summary>
+    public static int StartsIn(string[] output)
+    {
+        bool[] isReady = [.. output.Where(IsReadyLine).Select(line => line.StartsWith("ready ", StringComparison.Ordinal))];
+        return isReady.Where((ready, i) => !ready || i == 0 || isReady[i - 1]).Count();
+    }
 
     /// <summary>Only the holder may start, stop or pause the node. Whoever needs several takes them in the order of their places.</summary>
     public async Task<IDisposable> ClaimAsync()

@@ -218,6 +218,22 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_alarm_of_a_failed_snapshot_ends_without_another_write()
+    {
+        await using var a = Node("a");
+        await InsertAsync(a, 1);
+        FailWrite(1, arrives: false);
+        await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
+        Assert.Contains("writing a snapshot failed", a.Problem);
+
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var patience = new CancellationTokenSource(Patience);
+        while (a.Problem is not null && await timer.WaitForNextTickAsync(patience.Token)) await a.TendAsync(await HeadAsync());
+        await InsertAsync(a, 2);
+        Assert.Equal("1 2", await IdsAsync(a));
+    }
+
+    [Fact]
     public async Task Damage_that_only_a_snapshot_reads_is_mended_too()
     {
         await using (var before = Node("a")) await InsertAsync(before, 1, bytes: 9000);
@@ -357,6 +373,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         new BucketContext(_log, Guid.NewGuid(), Path.Combine(_folder.Path, name), Patience, NullLogger.Instance, default)
         {
             SnapshotAfterBytes = snapshotAfterBytes,
+            SnapshotRetryMillis = 100,
         });
 
     private void Damage(int page, int offset = 100)

@@ -104,7 +104,7 @@ internal sealed class Facts
         _values["program"] = world.Site.Build.Target;
         foreach (var node in world.Fleet.Members)
         {
-            if (node.Runs) _values[$"process {node.Name}"] = $"{node.Node!.Id}, start {node.Node.Output.Count(NodeMachine.IsReadyLine)}";
+            if (node.Runs) _values[$"process {node.Name}"] = $"{node.Node!.Id}, start {NodeMachine.StartsIn(node.Node.Output)}";
             foreach (string file in (string[])["secret", "authority.pem", "credentials.json"])
                 AddFile($"{file} {node.Name}", Path.Combine(node.Data, "start", file));
         }

@@ -48,7 +48,14 @@ internal sealed class NodeMachine(Machine machine, bool fakesClock)
         set => _variables[Store.KeyVariable] = value;
     }
 
-    public static bool IsReadyLine(string line) => line.StartsWith("ready ", StringComparison.Ordinal);
+    public static bool IsReadyLine(string line) => ReadyLine.Is(line);
+
+    /// <summary>A start that has printed `started` prints `ready` later, and counts once.</summary>
+    public static int StartsIn(string[] output)
+    {
+        bool[] isReady = [.. output.Where(IsReadyLine).Select(line => line.StartsWith("ready ", StringComparison.Ordinal))];
+        return isReady.Where((ready, i) => !ready || i == 0 || isReady[i - 1]).Count();
+    }
 
     /// <summary>Only the holder may start, stop or pause the node. Whoever needs several takes them in the order of their places.</summary>
     public async Task<IDisposable> ClaimAsync()

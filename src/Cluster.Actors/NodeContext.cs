@@ -65,6 +65,9 @@ internal sealed class NodeContext
     /// <summary>False until the cluster has confirmed that the node has missed no change while it was away. It must not block.</summary>
     internal Func<bool> HasNewestSettings { get; init; } = static () => true;
 
+    /// <summary>The archive is changing its store, so the next leader may have to upload again what this node has archived.</summary>
+    internal Func<bool> HoldsArchivedLog { get; init; } = static () => false;
+
     internal Dials Dials { get; } = new();
 
     internal LastingFailures Failures { get; init; } = new();

@@ -419,7 +419,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             if (_led.Sources.Count == 0) _watch.Clear();
             var failures = _rounds.Where(round => round.IsFailing(_archiver.MayUpload)).Select(round => $"{round.Name}: {round.Failure}");
             Publish(new ArchiveReport(_archiver.Address, _archiver.IsExcluded, shards, [.. failures, .. _snapshots.Failures]));
-            foreach (var shard in shards)
+            foreach (var shard in _node.HoldsArchivedLog() ? [] : shards)
                 if (shard.State == ShardArchiveState.Archiving) _slots.Archived(shard.Shard, shard.Segments);
             foreach (int shard in _behind.Look(shards)) GiveUp(shard);
             _led.AllowRests(shards, _archiver.HoldsLease);

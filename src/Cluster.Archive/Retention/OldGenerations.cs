@@ -40,7 +40,8 @@ internal static class OldGenerations
             await store.DeleteAsync(item.Name, cancellation).ConfigureAwait(false);
     }
 
-    private static async Task<List<StoredObject>> ListAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
+    /// <summary>The objects of that archive, without foreign ones.</summary>
+    public static async Task<List<StoredObject>> ListAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
     {
         var objects = new List<StoredObject>();
         await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))

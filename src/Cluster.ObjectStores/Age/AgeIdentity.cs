@@ -21,7 +21,7 @@ internal sealed class AgeIdentity
 
     public AgeRecipient Recipient { get; }
 
-    public static AgeIdentity Generate() => new(RandomNumberGenerator.GetBytes(X25519Wrap.KeyBytes));
+    public static AgeIdentity Generate(bool isHybrid = false) => new(RandomNumberGenerator.GetBytes(X25519Wrap.KeyBytes), isHybrid);
 
     /// <summary>Throws an <see cref="AgeException"/> (Key) that does not quote the text.</summary>
     public static AgeIdentity Parse(string text)

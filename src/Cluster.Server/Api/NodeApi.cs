@@ -56,6 +56,8 @@ internal sealed class NodeApi(
 
     public required KeysEndpoint Keys { private get; init; }
 
+    public required ArchiveChangeEndpoint ArchiveChanges { private get; init; }
+
     public required Func<HttpContext, FeedEndpoint> Feed { private get; init; }
 
     public required Func<ClusterSettings, HttpGuard> NewGuard { private get; init; }
@@ -99,7 +101,7 @@ internal sealed class NodeApi(
             new(Get, RemoteCommits.Path, pageLogs.RemoteCommits.ServeAsync, Right.SignedIn),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
-        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes(), .. Keys.Routes()]),
+        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes(), .. Keys.Routes(), .. ArchiveChanges.Routes()]),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),

@@ -1,6 +1,7 @@
 using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Administration;
+using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Feeds;
 using Cluster.Server.Api.Joining;
@@ -8,17 +9,21 @@ using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
 using Cluster.Server.Api.Status;
 using Cluster.Server.Buckets;
+using Cluster.Server.Control.Archiving;
 using Cluster.Server.Control.Health;
 using Cluster.Server.Control.Keys;
 using Cluster.Server.Control.Restarts;
 using Cluster.Server.Control.Status;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http;
+using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Redis;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Sqlite;
 using Cluster.Shards.Topology;
+using ClusterConnections;
 
 namespace Cluster.Server.Hosting;
 
@@ -54,10 +59,27 @@ internal static class ApiWiring
             Join = new JoinEndpoint(self, resp.Config.Settings, resp.Audit),
             Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
             Keys = new KeysEndpoint(self, keys),
+            ArchiveChanges = ArchiveChangesOf(resp, health.Settings, keys),
             Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), context),
             NewGuard = settings => new HttpGuard(settings, resp.Access, resp.Audit, resp.Sessions.BlankLine),
             Ports = resp.Options.Ports,
             ReadsAnyAge = resp.Options.MaxStaleness <= TimeSpan.Zero,
         };
+    }
+
+    private static ArchiveChangeEndpoint ArchiveChangesOf(RespServices resp, SettingsWatch? watch, NodeKeys? keys)
+    {
+        var mover = keys is null || watch is null ? null : new ArchiveMover(
+            keys, watch, resp.Config.Trials!, CommitAsync,
+            Path.Combine(watch.Settings.InForce.Settings.DataDir, ArchiveHosting.SpoolFolder));
+        return new(resp.Node, new ArchiveKeyChange(CommitAsync), mover);
+
+        // Of the two callers, only the one that demands the proof changes the recipients.
+        async Task CommitAsync(string key, string value)
+        {
+            var values = new Dictionary<string, string> { [key] = value };
+            var (error, _) = await StoredSettingCommands.CommitAsync(resp, values, isKeyProven: true).ConfigureAwait(false);
+            if (error is not null) throw RequestRefusedException.Invalid(RedisError.TextOf(error));
+        }
     }
 }

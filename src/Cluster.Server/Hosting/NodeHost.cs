@@ -328,6 +328,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             SpareDiskBytes = _health.SpareDiskBytes,
             Failures = _resp!.Failures,
             HasNewestSettings = () => !_resp.Access.IsBehind,
+            HoldsArchivedLog = () => _control!.Keys!.Stored.Recorded?.Move is { HoldsLog: true },
             IsDiskUnfit = () => machine.DiskProblem is not null,
             EditSharedConfig = SharedDocument.Edit,
         };

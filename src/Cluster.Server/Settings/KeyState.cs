@@ -45,13 +45,16 @@ internal sealed record KeyState(
     /// <summary>The other topics: the archive's key is on a node, and the operator's copy of the authority is outdated.</summary>
     public const string ArchiveKey = "archive-key", Keep = "keep";
 
-    public static readonly string[] Kinds = [Secret, Authority, Credentials], Topics = [.. Kinds, ArchiveKey, Keep];
+    public static readonly string[] Kinds = [Secret, Authority, Credentials], Topics = [.. Kinds, ArchiveKey, Keep, ArchiveMove.Topic];
 
     public static readonly KeyState None = new(
         0, 0, ImmutableSortedDictionary<string, Rotation>.Empty, ImmutableSortedDictionary<string, string>.Empty);
 
     [JsonIgnore]
     public IEnumerable<KeyValuePair<string, Rotation>> Unfinished => Rotations.Where(one => one.Value.Stage != RotationStage.Done);
+
+    [JsonIgnore]
+    public ArchiveMove? Move => Reminders.TryGetValue(ArchiveMove.Topic, out string? detail) ? ArchiveMove.Parse(detail) : null;
 
     /// <summary>Before anything is stored. If the first node is still there, it corrects the reminder.</summary>
     /// <param name="mayHaveLostArchiveKey">A node has left while the cluster could not store where that key was.</param>

@@ -89,8 +89,9 @@ internal sealed class KeepFolder(string path)
         }
     }
 
+    /// <summary>The newest. Earlier ones follow it in the file.</summary>
     private AgeIdentity ArchiveKey() =>
-        AgeIdentity.Parse(StartFolder.ReadOrCreate(ArchiveKeyFile, () => AgeIdentity.Generate().ToSecretText()));
+        AgeKeyFile.ParseIdentities(StartFolder.ReadOrCreate(ArchiveKeyFile, () => AgeIdentity.Generate().ToSecretText()))[0];
 
     private NodeAuthority Read() => new(
         File.Exists(AuthorityFile) ? File.ReadAllText(AuthorityFile) : "",

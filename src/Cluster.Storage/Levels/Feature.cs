@@ -19,6 +19,9 @@ internal enum Feature
     /// <summary>An archiver asks those of the other nodes to archive the time of their idle shards.</summary>
     ArchiveTimeRequests = 1140,
 
+    /// <summary>The archive moves to another store. An older node would release its log meanwhile, and mix up the credentials.</summary>
+    ArchiveMoves = 1141,
+
     /// <summary>A page log keeps the single transactions of an entry for an undo. An older node would never delete them.</summary>
     EntrySteps = 1150,
 }

@@ -73,6 +73,9 @@ internal static class ConfigVerb
             }
             else if (parsed.GetResult(timeout) is { Implicit: false }) throw new NodeRefusedException("--timeout goes with --restart");
 
+            string left = values.Exists(pair => pair.Key == Protection.ArchiveKey)
+                ? ArchiveUrlIn(await ReadAsync(address, cancellation).ConfigureAwait(false))
+                : "";
             using (var client = await AdminClient.OpenRespAsync(address, "--at", cancellation).ConfigureAwait(false))
                 client.Call(["CONFIG", "SET", .. values.SelectMany(pair => new[] { pair.Key, pair.Value })]);
             var output = parsed.InvocationConfiguration.Output;
@@ -83,6 +86,9 @@ internal static class ConfigVerb
             if (roll is null && pending is not [])
                 output.WriteLine($"These take it at their next start: {string.Join(", ", pending)}. {Restart}");
             foreach (string warning in WarningsOf(config, values)) output.WriteLine($"Warning: {warning}");
+            if (left.Length > 0 && ArchiveUrlIn(config) is [_, ..] url && url != left)
+                output.WriteLine("Warning: the earlier moments stay in the old store. "
+                    + $"`cluster archive move --from {ShellWord.Of(left)} --to {ShellWord.Of(url)}` brings them along.");
             if (roll is null) return ExitCode.Ok;
 
             // A node that has not answered may still run with the old value.
@@ -91,6 +97,8 @@ internal static class ConfigVerb
         });
         return command;
     }
+
+    private static string ArchiveUrlIn(ConfigDocument config) => config.Settings.Single(row => row.Key == Protection.ArchiveKey).Value;
 
     private static IEnumerable<string> WarningsOf(ConfigDocument config, List<KeyValuePair<string, string>> changes)
     {
@@ -119,7 +127,7 @@ internal static class ConfigVerb
         key.StartsWith(SettingScopes.Prefix, StringComparison.Ordinal) ? key[SettingScopes.Prefix.Length..] : key;
 
     /// <param name="changes">The document warns of those that stop writes.</param>
-    private static Task<ConfigDocument> ReadAsync(
+    public static Task<ConfigDocument> ReadAsync(
         string address, CancellationToken cancellation, params IEnumerable<KeyValuePair<string, string>> changes)
     {
         var query = QueryString.Create(changes.Where(pair => SettingsWatch.MayStopWrites(pair.Key))

@@ -157,7 +157,9 @@ internal sealed class ArchiveArguments
         return chosen.Id;
     }
 
-    private static List<AgeIdentity> Identities(string[] files)
+    /// <param name="option">The one that has led to the files, for a message.</param>
+    /// <exception cref="NodeRefusedException">A file cannot be read, or has no keys.</exception>
+    public static List<AgeIdentity> Identities(string[] files, string option = "--identity")
     {
         var identities = new List<AgeIdentity>();
         foreach (string file in files)
@@ -168,7 +170,7 @@ internal sealed class ArchiveArguments
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or AgeException)
             {
-                throw new NodeRefusedException($"--identity {file}: {e.Message}");
+                throw new NodeRefusedException($"{option} {file}: {e.Message}");
             }
         }
 

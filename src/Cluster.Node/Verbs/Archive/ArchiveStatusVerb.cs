@@ -89,7 +89,7 @@ internal static class ArchiveStatusVerb
             .SelectMany(node => node.Shards ?? [])
             .Where(shard => shard.State != "looking").DistinctBy(shard => shard.Shard).Count() > (status.ShardCount ?? 1);
 
-    private static Task<ArchiveDocument> AskAsync(Uri url, bool order, CancellationToken cancellation)
+    public static Task<ArchiveDocument> AskAsync(Uri url, bool order, CancellationToken cancellation)
     {
         var (method, path) = ArchiveGatherer.RouteOf(order);
         return AdminClient.AskAsync<ArchiveDocument>(url, method, path, Patience, cancellation);

@@ -4,10 +4,10 @@ using Cluster.Node.Verbs.Recovery;
 
 namespace Cluster.Node.Verbs.Archive;
 
-/// <summary>`archive …`: the archive verbs. `status`, `snapshot` and those with `--into` need a running node.</summary>
+/// <summary>`archive …`: the archive verbs. `status`, `snapshot`, `rekey`, `move` and those with `--into` need a running node.</summary>
 internal static class ArchiveVerb
 {
-    public static Command Create() => new("archive", "Inspects, verifies and restores archives.")
+    public static Command Create() => new("archive", "Inspects, verifies, restores and changes archives.")
     {
         ArchiveListVerb.Create(),
         ArchiveVerifyVerb.Create(),
@@ -19,5 +19,8 @@ internal static class ArchiveVerb
         ArchiveStatusVerb.Create(),
         ArchiveStatusVerb.CreateSnapshot(),
         ArchiveRetentionVerb.Create(),
+        ArchiveRekeyVerb.Create(),
+        ArchiveMoveVerb.Create(),
+        ArchiveRemoveVerb.Create(),
     };
 }

@@ -4,6 +4,7 @@ using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Joining;
 using Cluster.Server.Api.Slots;
 using Cluster.Server.Api.Status;
+using Cluster.Server.Control.Archiving;
 using Cluster.Server.Control.Keys;
 using Cluster.Server.Control.Restarts;
 using Cluster.Server.Control.Status;
@@ -93,6 +94,14 @@ internal static class ApiOperations
 
         "GET /api/archive" => new("getArchive", "What each node has archived", Of<ArchiveDocument>()),
         "POST /api/archive/snapshot" => new("orderSnapshots", "Order a snapshot of each shard", Of<ArchiveDocument>()),
+        "POST /api/archive/key" => new("changeArchiveKey", "Get the challenge for a new key, or answer it", Of<ArchiveKeyDocument>())
+        {
+            Request = Of<ArchiveKeyRequest>(),
+        },
+        "POST /api/archive/move" => new("moveArchive", "Take the next step of a move to another store", Of<ArchiveMoveDocument>())
+        {
+            Request = Of<ArchiveMoveRequest>(),
+        },
         "GET /api/archive/points" => new("getRestorePoints", "The times that can be restored", Of<PointsDocument>(), Generation),
         "GET /api/archive/verify" => new("verifyArchive", "Read and check the whole archive", Of<VerificationDocument>(), Generation),
         "GET /api/archive/plan" => new(

@@ -64,7 +64,9 @@ internal sealed class CredentialsFile(NodeHandle self, NodeSettings settings) : 
     {
         var before = Read();
         string[] replaced = [.. new[] { _digest }.OfType<string>().Union(before?.Replaced ?? []).Take(ReplacedMax)];
-        var next = new RotatedCredentials(RandomNumberGenerator.GetHexString(32), KeysOf(request), replaced);
+        var former = request.FormerUrl is { } url ? new FormerStore(url, before?.For(url))
+            : before?.Former?.Url == settings.StoredArchiveUrl ? null : before?.Former;
+        var next = new RotatedCredentials(RandomNumberGenerator.GetHexString(32), KeysOf(request), replaced, former);
         return Task.FromResult(new NewKey(next.Id, TextOf(next)));
     }
 

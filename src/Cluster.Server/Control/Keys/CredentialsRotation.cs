@@ -52,6 +52,21 @@ internal sealed class CredentialsRotation(NodeHandle self, PeerClient peers, Sto
         return new(unchanged, lost);
     }
 
+    /// <summary>Gives the nodes credentials for the store that the archive moves to. The present ones stay for the other.</summary>
+    /// <exception cref="RequestRefusedException">Nothing was changed.</exception>
+    public async Task OrderForMoveAsync(ArchiveMove move, StoreKeys keys, CancellationToken cancellation)
+    {
+        if (peers.Tls is null) throw Invalid("the nodes have no TLS, so the new credentials would travel in plain text");
+
+        // This rotation would end the reminder, although the present store still takes the credentials that it is about.
+        if (IsExposed(stored.Require().State))
+            throw Invalid("the folder of a forgotten node may have the present credentials. First rotate them, or run "
+                + $"`cluster dismiss {KeyState.Credentials}`");
+        await TryOnAllAsync(move.To, keys, cancellation).ConfigureAwait(false);
+        var request = new RotationRequest(KeyState.Credentials, AccessKey: keys.AccessKey, SecretKey: keys.SecretKey);
+        await rotations.OrderAsync(request with { FormerUrl = move.From }, cancellation).ConfigureAwait(false);
+    }
+
     private bool IsExposed(KeyState state) => state.Reminders.ContainsKey(KeyState.Credentials) && file.AreInFolder;
 
     /// <summary>A node that does not answer tries them when it takes them, and the rotation waits for that.</summary>

@@ -1,4 +1,5 @@
 using Cluster.Server.Control.Health;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 
 namespace Cluster.Server.Control.Keys;
@@ -24,6 +25,7 @@ internal static class KeyAdvice
             else if (isInFolder(KeyState.Secret)) yield return OnLeftArchiveKey();
         }
 
+        if (state.Move is { } move) yield return OnMove(move);
         if (state.Reminders.ContainsKey(KeyState.Keep))
             yield return new Advice("the authority has changed, and a restored cluster needs its key to serve your clients", "",
                 "`cluster keep` writes it into your folder keep.");
@@ -43,14 +45,20 @@ internal static class KeyAdvice
         + (kinds.Contains(KeyState.Credentials) ? "FILE must have new credentials, which you create at the store. " : "")
         + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', kinds)}` ends this advice.");
 
+    private static Advice OnMove(ArchiveMove move) => new(
+        "the move of the archive is not finished", move.HoldsLog ? "the nodes keep all their log until it is" : "",
+        $"`cluster archive move --to {ShellWord.Of(move.To)}` finishes it. If one of the stores is gone for good, set archive.url to "
+        + $"the other, restart the nodes, and dismiss {ArchiveMove.Topic}.");
+
     private static Advice OnArchiveKeyAt(string place) => new(
         "nothing can be restored if one disk is lost", $"{place} off that machine",
-        "If that disk is lost already, and you have no copy, set archive.recipients to a new key. "
+        "If that disk is lost already, and you have no copy, `cluster archive rekey --old-key-lost` makes a new key. "
         + $"`cluster dismiss {KeyState.ArchiveKey}` then ends this advice.");
 
     private static Advice OnLeftArchiveKey() => new(
         "check that you have the archive's private key, because a node that has left may have had the only copy", "",
-        $"If you do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.");
+        "If you do not, `cluster archive rekey --old-key-lost` makes a new one. "
+        + $"`cluster dismiss {KeyState.ArchiveKey}` ends this advice.");
 
     private static string CommandOf(string kind) => $"`cluster rotate {kind}{(kind == KeyState.Credentials ? " --config FILE" : "")}`";
 

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Cluster.Server.Control.Health;
 
 namespace Cluster.Server.Control.Keys;
@@ -11,6 +12,10 @@ internal sealed record RotationRequest(
     string Kind, bool? Finish = null, string? Authority = null, string? AccessKey = null, string? SecretKey = null,
     bool? FromEnvironment = null, bool? AllowFewerRights = null)
 {
+    /// <summary>For a move of the archive: the store that keeps the present credentials.</summary>
+    [JsonIgnore]
+    public string? FormerUrl { get; init; }
+
     public override string ToString() => Kind;
 }
 

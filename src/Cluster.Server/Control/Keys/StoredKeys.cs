@@ -31,17 +31,17 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
         get
         {
             if (access.IsBehind || !settings.Stored.AreKept || topology() is not { } content) return null;
-            var parsed = _parsed;
-            if (parsed is null || !ReferenceEquals(parsed.Of, content.SharedConfig))
-                _parsed = parsed = new(content.SharedConfig, SharedDocument.Read(content.SharedConfig));
             int forgotten = content.Life?.Left.Length ?? 0;
-            var stored = parsed.Document.Keys
+            var stored = DocumentOf(content).Keys
                 ?? KeyState.Unrecorded(forgotten > 0 && Protection.HasEncryptedArchive(settings.Stored.Values));
             var state = stored.WithForgotten(forgotten);
             if (FindArchiveKey is { } find) state = state.Reminding(KeyState.ArchiveKey, find());
             return new(content, stored, state);
         }
     }
+
+    /// <summary>As the node's topology has it, or null. It reads no file.</summary>
+    public KeyState? Recorded => topology() is { } content ? DocumentOf(content).Keys : null;
 
     /// <summary><see cref="Current"/>, for a change.</summary>
     /// <exception cref="RequestRefusedException">The cluster cannot store one.</exception>
@@ -58,6 +58,14 @@ internal sealed class StoredKeys(NodeSettings settings, AccessControl access, Fu
         var change = new KeysChange(to with { Revision = from.Stored.Revision + 1 }, [.. from.Topology.Nodes.Select(node => node.Id)]);
         if (await commit(new SharedChange { Keys = change }).ConfigureAwait(false) is ({ } error, _))
             throw new RequestRefusedException(Status503ServiceUnavailable, error);
+    }
+
+    private SharedDocument DocumentOf(TopologyContent content)
+    {
+        var parsed = _parsed;
+        if (parsed is null || !ReferenceEquals(parsed.Of, content.SharedConfig))
+            _parsed = parsed = new(content.SharedConfig, SharedDocument.Read(content.SharedConfig));
+        return parsed.Document;
     }
 
     private sealed record Parsed(SharedConfig? Of, SharedDocument Document);

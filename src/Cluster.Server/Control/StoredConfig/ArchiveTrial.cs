@@ -2,6 +2,7 @@ using Cluster.Archive.Upload;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Server.Control.StoredConfig;
 
@@ -35,13 +36,18 @@ internal sealed class ArchiveTrial(NodeSettings settings, Func<Guid?> cluster) :
         }
     }
 
-    /// <summary>The listing of a large archive may take longer than the limit of a trial.</summary>
+    /// <summary>Null unless the cluster would begin to archive beside another. A long listing may exceed the limit of a trial.</summary>
+    public static async Task<string?> WhyNotBesideAsync(
+        IObjectStore store, ArchiveTarget archive, Guid? own, CancellationToken cancellation) =>
+        await archive.StrangersInAsync(store, own, cancellation).ConfigureAwait(false) is [var first, ..] others
+            ? $"{archive.Address.Text} has the archive of cluster {first}. Give this one another URL. If that one is gone for good, "
+                + $"run `cluster config set archive.replaces {ShellWord.Of(archive.Replacing(others))}` and repeat this command, and "
+                + "retention will delete its archive in time"
+            : null;
+
     private async Task<string?> BeginAsync(StoreTrial trial, ArchiveTarget archive, SettingChange change, CancellationToken cancellation)
     {
-        if (await archive.StrangersInAsync(trial.Store, cluster(), cancellation).ConfigureAwait(false) is [var first, ..] others)
-            return $"{archive.Address.Text} has the archive of cluster {first}. Give this one another URL. If that one is gone for good, "
-                + $"run `cluster config set archive.url {ShellWord.Of(change.Next.ValueOf(Protection.ArchiveKey))} "
-                + $"archive.replaces {ShellWord.Of(archive.Replacing(others))} --restart`, and retention will delete its archive in time";
+        if (await WhyNotBesideAsync(trial.Store, archive, cluster(), cancellation).ConfigureAwait(false) is { } cause) return cause;
         await trial.LeaveMarkAsync(change.Id, cancellation).ConfigureAwait(false);
         return null;
     }

@@ -8,7 +8,7 @@ namespace Cluster.Server.Control.StoredConfig;
 /// <param name="IsForReaders">It also matters on a node that never leads.</param>
 internal sealed record Protection(string Key, Func<string, bool> IsGivenBy, string Harm, bool IsForReaders = false)
 {
-    public const string ArchiveKey = "cluster.archive.url";
+    public const string ArchiveKey = "cluster.archive.url", RecipientsKey = "cluster.archive.recipients";
 
     private static readonly Protection[] All =
     [
@@ -40,7 +40,7 @@ internal sealed record Protection(string Key, Func<string, bool> IsGivenBy, stri
     public static Advice? AdviceOnEncryption(IReadOnlyDictionary<string, string> values) =>
         values.GetValueOrDefault(ArchiveKey) is [_, ..] && values.GetValueOrDefault("cluster.archive.recipients") == "[]"
             ? new("the archive is not encrypted, and holds all data and the users' password hashes", "",
-                "Make a key with `age-keygen`, and give its public half to `cluster config set archive.recipients`.")
+                "`cluster archive rekey` gives it a key, and restarts the nodes.")
             : null;
 
     /// <summary>The other value would protect nothing on that node, which has no archive or no TLS for clients.</summary>

@@ -26,10 +26,11 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
         public bool WritesNull(string field) => field == "address" && State != Silent;
     }
 
+    /// <param name="NeedsEarlierKey">Present while its latest state needs objects of other recipients than the present ones.</param>
     public sealed record ShardRow(
         int Shard, string Name, string State, long ArchivedLsn, [Optional] string? ArchivedDigest,
         long ArchivedTime, long CommittedLsn, long SegmentsLsn, long GapRecords, long GapBytes, double GapSeconds,
-        long HeldBytes, long NewestSnapshot, string? Problem);
+        long HeldBytes, long NewestSnapshot, string? Problem, bool? NeedsEarlierKey = null);
 
     public static NodeRow RowOf(string node, ArchiveContext? archive)
     {
@@ -37,7 +38,7 @@ internal sealed record ArchiveDocument(ArchiveDocument.NodeRow[] Nodes, int? Sha
         var shards = report.Shards.Select(shard => new ShardRow(
             shard.Shard, ArchiveNames.Shard(shard.Shard), ApiJson.NameOf(shard.State), shard.Archived.Value, $"{shard.ArchivedDigest:x16}",
             shard.ArchivedTime, shard.Committed.Value, shard.Segments.Value, shard.GapRecords, shard.GapBytes, shard.GapAge.TotalSeconds,
-            shard.HeldBytes, shard.NewestSnapshot, shard.Problem));
+            shard.HeldBytes, shard.NewestSnapshot, shard.Problem, shard.HasOtherRecipients ? true : null));
         return new(
             node, StateOf(archive, report), report.Address, counters?.LastLag.TotalSeconds, counters?.Tails, counters?.MergedTails,
             counters?.Segments, counters?.Snapshots, counters?.Bytes, counters?.Failures, archive?.Archiver.UploadBytesPerSecond,

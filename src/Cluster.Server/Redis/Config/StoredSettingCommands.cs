@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Commands.Protocol;
+using Cluster.Server.Control.Archiving;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Settings;
@@ -26,7 +27,7 @@ internal static class StoredSettingCommands
     public static string? Set(CommandRouter router, CommandArguments arguments)
     {
         var services = router.Services;
-        if (services.Config.Settings is not { } settings) return "ERR this port has no settings of a cluster";
+        if (services.Config.Settings is null) return "ERR this port has no settings of a cluster";
         var typed = new Dictionary<string, string>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
@@ -39,13 +40,8 @@ internal static class StoredSettingCommands
                 return ConfigCommand.Failure(key, "duplicate parameter");
         }
 
-        // A node of level 10 that finds any stored setting ignores its files for all of them.
-        if (!settings.Stored.AreKept && router.Backend is not null && !services.Topology.Features.Allows(Feature.SingleSettings))
-            return "ERR each node of this cluster follows its own files. "
-                + $"Storing a setting needs {Features.Lacking(Feature.SingleSettings)}";
-
         // The check reads files.
-        SharedCommands.Commit(router, () => Task.Run(() => CommitAsync(services, settings, typed)), repliesWithCount: false);
+        SharedCommands.Commit(router, () => Task.Run(() => CommitAsync(services, typed, isKeyProven: false)), repliesWithCount: false);
         return null;
     }
 
@@ -60,10 +56,19 @@ internal static class StoredSettingCommands
             : $"unknown key; did you mean {EditDistance.Nearest(key, SettingScopes.Stored)}?";
     }
 
-    private static async Task<(string? Error, int Deleted)> CommitAsync(
-        RespServices services, NodeSettings settings, Dictionary<string, string> typed)
+    /// <summary>Checks, tries and stores the values. The port must have a node behind it.</summary>
+    /// <param name="isKeyProven">The caller has shown that it holds a key of the new recipients.</param>
+    public static async Task<(string? Error, int Deleted)> CommitAsync(
+        RespServices services, Dictionary<string, string> typed, bool isKeyProven)
     {
+        var settings = services.Config.Settings!;
         var stored = settings.Stored;
+
+        // A node of level 10 that finds any stored setting ignores its files for all of them.
+        if (!stored.AreKept && !services.Topology.Features.Allows(Feature.SingleSettings))
+            return ("ERR each node of this cluster follows its own files. "
+                + $"Storing a setting needs {Features.Lacking(Feature.SingleSettings)}", 0);
+
         // CLUSTER IDENTITY may have chosen another, and the new values must fit that.
         const string IdentityKey = "cluster.identity";
         string identity = SettingValues.OfCluster(services, settings)[IdentityKey];
@@ -79,8 +84,9 @@ internal static class StoredSettingCommands
         }
 
         var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
-        if (services.Config.Trials is { } trials && await trials.RefusalAsync(values).ConfigureAwait(false) is { } refusal)
-            return ($"ERR CONFIG SET failed - nothing was changed: {refusal.ReplaceLineEndings(" ")}", 0);
+        string? refusal = isKeyProven ? null : ArchiveKeyChange.RefusalWithoutProof(SettingValues.OfCluster(services, settings), values);
+        if (services.Config.Trials is { } trials) refusal ??= await trials.RefusalAsync(values).ConfigureAwait(false);
+        if (refusal is not null) return ($"ERR CONFIG SET failed - nothing was changed: {refusal.ReplaceLineEndings(" ")}", 0);
         var change = new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) };
         return await services.Config.Share(change).ConfigureAwait(false);
     }

@@ -116,11 +116,10 @@ public sealed class RestorableScenarios(ITestOutputHelper output) : IAsyncLifeti
             Assert.True(await JudgeAsync("a resharding"));
 
             _recipients = NewKey();
-            await _cluster.All[0].ConfigureAsync("cluster.archive.recipients", _recipients);
-            foreach (var node in _cluster.All) await RestartAsync(node, Url);
-            Assert.True(await JudgeAsync("a change of key"));
             string newKey = Path.Combine(_folder.Path, "new-key");
             await File.WriteAllTextAsync(newKey, File.ReadLines(KeyFile).Last());
+            await _cluster.All[0].RunAsync($"archive rekey --keep {Path.Combine(_folder.Path, "keep")} --identity {newKey} --old-key-lost");
+            Assert.True(await JudgeAsync("a change of key"));
             await Poll.UntilAsync("the new key alone verifies", async () =>
                 await RunAsync("verify", "--identity", newKey) is (not 0, var text) ? text : null, Poll.ByProcess);
         }

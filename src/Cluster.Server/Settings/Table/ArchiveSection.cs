@@ -32,7 +32,7 @@ internal static class ArchiveSection
     public static readonly Setting<IReadOnlyList<AgeRecipient>> Recipients = ArchiveGroup.Add(
         "recipients", "[]", Stored, Custom(ArchiveTarget.ReadRecipients), """
     age recipients to encrypt the archive to: all "age1...", or all post-quantum, "age1pq1...". A restore needs the identity of one
-    of them. Nodes need none. Empty = no encryption.
+    of them. Nodes need none. Empty = no encryption. `cluster archive rekey` replaces them; `cluster config set` only adds some.
     """);
 
     public static readonly Setting<bool> Compress = ArchiveGroup.Add("compress", "on", Stored, Switch, """

@@ -1,5 +1,10 @@
+using System.Net.Http.Json;
 using Cluster.Node.Tests.Launching;
+using Cluster.ObjectStores.Age;
 using Cluster.Scenarios.Harness;
+using Cluster.Server.Api.Archive;
+using Cluster.Server.Control.Archiving;
+using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.Archive;
@@ -31,6 +36,115 @@ public sealed class ArchiveLifeTests : IDisposable
         await first.VerbAsync("config", "set", "archive.url", In("taken"), "archive.replaces", $"[\"{other}\"]");
         Assert.Empty(Directory.GetFiles(In("taken"), "probe-*"));
     }
+
+    [Fact]
+    public async Task A_new_key_needs_proof_and_the_folder_keep_restores_the_moments_of_all_keys()
+    {
+        using var node = new StartedNode("one", "start", "--archive", In("archive"));
+        await node.StartAsync();
+        var (own, stranger) = (AgeIdentity.Generate(), AgeIdentity.Generate());
+        File.WriteAllText(In("own.key"), $"# mine\r\n{own.ToSecretText()}\r\n");
+        await node.VerbRefusesAsync("archive rekey", "config", "set", "archive.recipients", $"[\"{stranger.Recipient}\"]");
+        var guess = new ArchiveKeyRequest($"{stranger.Recipient}", Answer: "0");
+        Assert.NotNull((await PostAsync<ArchiveKeyDocument>(node, ArchiveChangeEndpoint.KeyPath, guess)).Challenge);
+        Assert.Equal("[]", await node.VerbAsync("config", "get", "archive.recipients"));
+
+        await node.VerbAsync("archive", "rekey", "--keep", In("keep"));
+        await node.CallAsync("SET", "k", "early");
+        string early = Now();
+        await node.VerbRefusesAsync("lacks the present key", "archive", "rekey", "--keep", In("other"));
+        Assert.False(Path.Exists(In("other")));
+        await node.VerbAsync("archive", "rekey", "--keep", In("keep"), "--identity", In("own.key"));
+        await node.CallAsync("SET", "k", "late");
+
+        Assert.Equal([In("keep/archive.key")], Directory.GetFiles(In("keep")));
+        await RestoresAsync(In("archive"), "--identity", In("keep/archive.key"), "--time", early);
+        await RestoresAsync(In("archive"), "--identity", In("own.key"), "--time", Now());
+        await node.VerbAsync("config", "set", "archive.recipients", $"[\"{own.Recipient}\", \"{stranger.Recipient}\"]");
+        await node.VerbRefusesAsync("archive rekey", "config", "set", "archive.recipients", $"[\"{stranger.Recipient}\"]");
+    }
+
+    [Fact]
+    public async Task A_move_that_is_interrupted_under_writes_loses_no_moment_and_is_finished_as_the_advice_says()
+    {
+        string[] small = ["cluster.segment-bytes=1MiB", "cluster.merge.min-bytes=1MiB", "cluster.wal-keep-bytes=1MiB"];
+        using var first = new StartedNode("first", ["start", "--archive", In("old"), .. StartedNode.Defining(small)]);
+        using var second = new StartedNode("second", ["start", .. StartedNode.Defining([first.Seed, .. small])]);
+        await first.StartAsync();
+        await second.StartAsync();
+        await first.CallAsync("SET", "k", "early");
+        string early = Now();
+        await RestoresAsync(In("old"), "--time", early);
+        await first.VerbRefusesAsync("parent folder does not exist", "archive", "move", "--to", In("typo/new"));
+
+        // This is what Ctrl+C leaves before the first restart. The nodes then archive whole segments to the old store.
+        var request = new ArchiveMoveRequest(In("new"));
+        await Poll.UntilAsync("the new URL is stored", async () =>
+            await PostAsync<ArchiveMoveDocument>(first, ArchiveChangeEndpoint.MovePath, request) is { Stage: not "restart" } step
+                ? step.Stage
+                : null);
+        for (int i = 0; i < 60; i++) await first.CallAsync("SET", "k", new string('x', 100_000));
+        await Poll.UntilAsync("segments are in the old store", () =>
+            Directory.GetFiles(In("old"), "wal-*.side", SearchOption.AllDirectories).Length >= 5);
+        string between = Now();
+        await first.StatusAsync(status => status.Advice?.Any(line => line.Contains($"`cluster archive move --to {In("new")}`")) == true);
+        await first.VerbRefusesAsync("an earlier move is not finished", "archive", "move", "--to", In("third"));
+        string done = await second.VerbAsync("archive", "move", "--to", In("new"));
+
+        string id = $"{Guid.Parse(Path.GetFileName(Directory.GetDirectories(In("old"), "????????????????*").Single()))}";
+        Assert.Contains($"`cluster archive remove --from {In("old")} --cluster {id}`", done);
+        Assert.Empty(Directory.GetFiles(In("new"), "*.gap", SearchOption.AllDirectories));
+        foreach (string moment in (string[])[early, between, Now()]) await RestoresAsync(In("new"), "--time", moment);
+        Assert.Equal(0, (await OfflineAsync(["archive", "verify", "--from", In("new")])).Code);
+        Assert.Contains("already", await first.VerbAsync("archive", "move", "--to", In("new")));
+        await first.StatusAsync(status => status.Advice?.Any(line => line.Contains("archive move")) != true);
+        var (code, refusal) = await OfflineAsync(["archive", "remove", "--from", In("new"), "--cluster", id]);
+        Assert.True(code == 2 && refusal.Contains("still writes"), refusal);
+    }
+
+    [Fact, Trait("Needs", "minio")]
+    public async Task A_move_gives_the_nodes_the_credentials_of_the_new_store_and_keeps_those_of_the_old_one()
+    {
+        using var server = new S3Server();
+        using S3Proxy old = new(server.Endpoint) { AccessKeys = ["old"] }, next = new(server.Endpoint) { AccessKeys = ["next"] };
+        foreach (string key in (string[])["old", "next"])
+            File.WriteAllText(In($"{key}.conf"), $"cluster.archive {{ access-key = {key}, secret-key = {S3Server.Key} }}");
+        using var node = new StartedNode("one", "start", "--listen", "127.0.0.1", "--archive", UrlOf(old), "--config", In("old.conf"));
+        await node.StartAsync();
+        await node.StatusAsync(status => status.Backup?.RestorableTo is not null);
+
+        await node.VerbRefusesAsync("stays where it is", "archive", "move", "--to", UrlOf(next));
+        await node.VerbAsync("archive", "move", "--to", UrlOf(next), "--config", In("next.conf"));
+        Assert.Contains($"archiving to bucket {S3Server.Bucket} at {next.Endpoint}", await node.VerbAsync("archive", "status"));
+
+        await node.VerbAsync("archive", "move", "--to", UrlOf(old));
+        Assert.Contains($"archiving to bucket {S3Server.Bucket} at {old.Endpoint}", await node.VerbAsync("archive", "status"));
+
+        static string UrlOf(S3Proxy store) =>
+            $"s3://{S3Server.Bucket}/{store.AccessKeys!.First()}?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";
+    }
+
+    private static string Now() => $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
+
+    private static async Task<T> PostAsync<T>(StartedNode node, string path, object request)
+    {
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var reply = await client.PostAsJsonAsync($"http://127.0.0.1:{node.HttpPort}{path}", request);
+        Assert.True(reply.IsSuccessStatusCode, await reply.Content.ReadAsStringAsync());
+        return (await reply.Content.ReadFromJsonAsync<T>())!;
+    }
+
+    private static async Task<(int Code, string Errors)> OfflineAsync(string[] words)
+    {
+        using var verb = Support.NodeProcess.Start(words, []);
+        string output = await verb.RestAsync();
+        return (await verb.ExitCodeAsync(), output + verb.Errors);
+    }
+
+    private Task RestoresAsync(string url, params string[] options) => Poll.UntilAsync($"{url} restores {options[^1]}", async () =>
+        await OfflineAsync(["archive", "restore", "--from", url, "--to", In($"{Guid.NewGuid()}"), .. options]) is (not 0, var why)
+            ? why
+            : null, Poll.ByProcess);
 
     private string In(string name) => Path.Combine(_place.Path, name);
 }

@@ -101,7 +101,8 @@ internal sealed class NodeApi(
             new(Get, RemoteCommits.Path, pageLogs.RemoteCommits.ServeAsync, Right.SignedIn),
             new(Get, "/{**unknown}", NotFoundAsync, Right.SignedIn)),
         .. Group(NotAllowedAsync, WebConsole.Routes()),
-        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes(), .. Keys.Routes(), .. ArchiveChanges.Routes()]),
+        .. Group(NotAllowedAsync, [.. Config.Routes(), .. Join.Routes(), .. Restart.Routes(), .. Keys.Routes()]),
+        .. Group(NotAllowedAsync, ArchiveChanges.Routes()),
         .. Group(
             Slots(slots => slots.RefuseAsync()),
             new(Get, "/api/slots", Slots(slots => slots.GetAsync()), Right.View),

@@ -91,7 +91,7 @@ public sealed class ArchiveLifeTests : IDisposable
         await first.VerbRefusesAsync("an earlier move is not finished", "archive", "move", "--to", In("third"));
         string done = await second.VerbAsync("archive", "move", "--to", In("new"));
 
-        string id = $"{Guid.Parse(Path.GetFileName(Directory.GetDirectories(In("old"), "????????????????*").Single()))}";
+        string id = $"{Guid.Parse(new DirectoryInfo(In("old")).GetDirectories().Single(folder => folder.Name != ".tmp").Name)}";
         Assert.Contains($"`cluster archive remove --from {In("old")} --cluster {id}`", done);
         Assert.Empty(Directory.GetFiles(In("new"), "*.gap", SearchOption.AllDirectories));
         foreach (string moment in (string[])[early, between, Now()]) await RestoresAsync(In("new"), "--time", moment);

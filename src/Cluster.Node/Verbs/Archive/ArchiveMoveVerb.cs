@@ -63,8 +63,9 @@ internal sealed class ArchiveMoveVerb(string address, InvocationConfiguration co
         }
 
         console.Output.WriteLine(step.From is { } old
-            ? $"All nodes archive to {request.To}, which restores every moment of the old store. Once you have tried a restore, "
-                + $"`cluster archive remove --from {ShellWord.Of(old)} --cluster {step.Cluster}` frees that."
+            ? $"All nodes archive to {request.To}, which restores every moment of the old store. Put that URL wherever a node's "
+                + "command line or file has the old one. Once you have tried a restore, "
+                + $"`cluster archive remove --from {ShellWord.Of(old)} --cluster {step.Cluster}` frees the old store."
             : $"The cluster's archive.url is {request.To} already. To bring along the moments of an earlier store, add --from URL.");
         return ExitCode.Ok;
     }

@@ -56,6 +56,7 @@ internal sealed class HostedControl : IAsyncDisposable
         resp.Config.ShareChangedLines = Config.StoreChangedLinesAsync;
         Trials = new SettingTrials(resp.Node, peers, _configuration);
         Trials.Add(new ArchiveTrial(_configuration, () => topology()?.ClusterId));
+        Trials.Add(new HttpsTrial(peers));
         resp.Config.Trials = Trials;
     }
 

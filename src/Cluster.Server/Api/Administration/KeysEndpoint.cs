@@ -16,7 +16,7 @@ namespace Cluster.Server.Api.Administration;
 /// <param name="keys">Null for a port that has no node behind it.</param>
 internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
 {
-    public const string Path = ControlPaths.Rotations, DismissalPath = "/api/advice/dismissal";
+    public const string Path = ControlPaths.Rotations, CancellationPath = Path + "/cancellation", DismissalPath = "/api/advice/dismissal";
 
     private NodeKeys Keys => keys ?? throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
 
@@ -24,6 +24,7 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
     [
         new(HttpRoute.Get, Path, Replying(GetAsync), Right.Admin),
         new(HttpRoute.Post, Path, Replying(RotateAsync), Right.Admin),
+        new(HttpRoute.Post, CancellationPath, Replying(CancelAsync), Right.Admin),
         new(HttpRoute.Post, ControlPaths.CredentialsTrial, Replying(TryCredentialsAsync), Right.Admin),
         new(HttpRoute.Post, DismissalPath, Replying(DismissAsync), Right.Admin),
     ];
@@ -58,6 +59,13 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
         return await DescribeAsync().ConfigureAwait(false);
     }
 
+    private async Task<KeysDocument> CancelAsync(ConsoleRequest request)
+    {
+        request.RequireAllRights();
+        await Keys.Rotations.CancelAsync(request.Aborted).ConfigureAwait(false);
+        return await DescribeAsync().ConfigureAwait(false);
+    }
+
     private async Task<CredentialsTrial> TryCredentialsAsync(ConsoleRequest request)
     {
         request.RequireAllRights();
@@ -79,8 +87,8 @@ internal sealed class KeysEndpoint(NodeHandle self, NodeKeys? keys)
     {
         if (Keys.Stored.Current is not { } view) return new([], []);
         var rows = await Task.WhenAll(view.State.Rotations.Select(async one => new KeysDocument.RotationRow(
-            one.Key, ApiJson.NameOf(one.Value.Stage), await Keys.Rotations.WaitsForAsync(view, one.Key).ConfigureAwait(false))))
-            .ConfigureAwait(false);
+            one.Key, ApiJson.NameOf(one.Value.Stage), await Keys.Rotations.WaitsForAsync(view, one.Key).ConfigureAwait(false),
+            one.Value.IsCancellation ? true : null))).ConfigureAwait(false);
         return new(rows, Advice.LinesOf([.. Keys.Advice()]) ?? []);
     }
 }

@@ -36,12 +36,14 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(connectionString);
         Settings = new(connectionString);
         _log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
-        _files = Settings.DataSource is { } source ? new(source, Settings.Timeout) : null;
+        _files = Settings.DataSource is null ? null : new(Settings);
         bool usesTls = Array.Exists(Settings.Hosts, host => host.Http.Scheme == Uri.UriSchemeHttps);
         _http = NodeHandlers.Shared(usesTls ? Settings.Trust : null, AttemptTimeout / 3);
     }
 
     internal ClientSettings Settings { get; }
+
+    internal RedisSpans RedisSpans { get; } = new();
 
     private TimeSpan RetryFor => Settings.Timeout ?? UsualTimeout;
 
@@ -54,15 +56,16 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         Settings.RequireHosts("Redis");
-        return RedisConnector.ConnectAsync(Settings, configure, _log);
+        return RedisConnector.ConnectAsync(Settings, configure, RedisSpans, _log);
     }
 
     /// <summary>A SQLite database for ADO.NET and Dapper. Its first command creates it.</summary>
     public DbDataSource GetDatabase(string name) => Part(name, () =>
     {
+        StoreName.Check(name);
         if (_files is not null) return _files.OpenDatabase(name);
         string text = Settings.ForSql(name);
-        var nodes = RemoteDatabase.Of(text).Nodes;
+        var nodes = ((RemoteDatabase)DatabaseAccess.Of(text)).Nodes;
         var moved = LogOfMoves($"The database {name}");
         nodes.Moved += moved;
         _stopLogging += () => nodes.Moved -= moved;
@@ -107,6 +110,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
             _isDisposed = true;
         }
 
+        RedisSpans.ReportEnded();
         _stopLogging?.Invoke();
         foreach (var part in _parts.Values) part.Dispose();
         _files?.Dispose();
@@ -122,7 +126,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         if (_files is null)
         {
             var call = new Call(isAsync: true, (int)RetryFor.TotalSeconds, cancellation);
-            await RemoteDatabase.Of(database.ConnectionString).ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
+            await DatabaseAccess.Of(database.ConnectionString).ExistsAsync(call, awaitsNodes: false).ConfigureAwait(false);
             return;
         }
 

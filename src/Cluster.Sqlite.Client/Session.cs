@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
@@ -13,10 +15,8 @@ namespace Cluster.Sqlite.Client;
 /// I6. While a transaction has a lane, its requests and the code between them need no thread of the runtime's pool.
 /// I7. A request that fails leaves no transaction behind: the writer is told to end it, with or without its baton.
 /// </summary>
-internal sealed class Session(RemoteDatabase database) : IDisposable
+internal sealed class Session(DatabaseAccess database) : IDisposable
 {
-    private const int QuickReplyMillis = 250;
-
     private static readonly Statement KeysOn = Pragma("foreign_keys = 1"), KeysOff = Pragma("foreign_keys = 0");
     private static readonly Statement ChecksOn = Pragma("ignore_check_constraints = 0");
     private static readonly Statement Begin = SqlText.Split("BEGIN IMMEDIATE")[0];
@@ -24,6 +24,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private readonly SessionState _state = new();
     private readonly Gate _turn = new(places: 1);
     private readonly SessionSnapshot _snapshot = new(database);
+    private readonly LockSpans _lockSpans = new(database.Settings.Database);
     private WriteLanes.Lane? _lane;
     private long _sentAt;
     private bool _isWatched;
@@ -31,10 +32,16 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private bool _isResting;
     private volatile bool _isOpen;
 
-    /// <summary>Settings that precede the next command.</summary>
+    /// <summary>Settings and savepoints that precede the next command.</summary>
     private Statement[] _unsent = [];
 
+    /// <summary>The name of a savepoint that is known to exist, so that its release cannot fail.</summary>
+    private string? _savepoint;
+
     public ConnectionSettings Settings => database.Settings;
+
+    /// <summary>Null without a stream.</summary>
+    public string? Baton => _baton;
 
     public bool IsInTransaction => _state.IsInTransaction;
 
@@ -67,15 +74,10 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     public Task<List<StatementResult>> ExecuteAsync(Statement[] statements, Call call)
     {
-        if (BeginsLater) return BeginWithAsync(statements, call);
-
-        // I6. If a task ends just while its caller begins to await it, the caller continues in the pool's queue. So one of the provider's
-        // threads waits for a quick reply itself, and its caller finds the task complete.
-        bool waits = _lane is not null && OwnThreads.IsCurrent
-            && statements is [.., { Kind: not (StatementKind.Commit or StatementKind.Rollback) }];
-        var running = RunAsync(statements, call);
-        if (waits) Task.WaitAny([running], QuickReplyMillis);
-        return running;
+        if (statements is [var only] && !call.Cancellation.IsCancellationRequested && TrySendLater(only))
+            return Task.FromResult<List<StatementResult>>([new([], [], Changes: 0)]);
+        if (Array.Exists(statements, statement => statement.Verb is "RELEASE" or "ROLLBACK" or "COMMIT" or "END")) _savepoint = null;
+        return BeginsLater ? BeginWithAsync(statements, call) : RunAsync(statements, call);
     }
 
     /// <inheritdoc cref="SessionSnapshot.BeginReader"/>
@@ -132,6 +134,17 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     private static Statement Pragma(string text) => SqlText.Split("PRAGMA " + text)[0];
 
+    /// <summary>Inside a transaction, a savepoint and the release of the newest one cannot fail. Each saves a round trip.</summary>
+    private bool TrySendLater(Statement statement)
+    {
+        if (!IsInTransaction || _state.IsTransactionLost || statement.Savepoint is not { } name) return false;
+        bool releases = statement.Kind == StatementKind.Release;
+        if (releases && name != _savepoint) return false;
+        _savepoint = releases ? null : name;
+        _ = InTurnAsync(() => _unsent = [.. _unsent, statement]);
+        return true;
+    }
+
     private void SetLater(Statement setting)
     {
         _unsent = [.. _unsent.Where(other => other.Pragma?.Name != setting.Pragma?.Name), setting];
@@ -140,7 +153,13 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
 
     private void LeaveTurn()
     {
-        if (!IsInTransaction || _state.IsTransactionLost) Interlocked.Exchange(ref _lane, null)?.Dispose();
+        if (!IsInTransaction || _state.IsTransactionLost)
+        {
+            Interlocked.Exchange(ref _lane, null)?.Dispose();
+            _savepoint = null;
+            _lockSpans.EndHold();
+        }
+
         _turn.Leave();
     }
 
@@ -191,18 +210,23 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private async Task<List<StatementResult>> RunAsync(Statement[] statements, Call call)
     {
         if (statements.Length == 0) return [];
+        var callingThread = CallingThread.Current;
+        var caller = Activity.Current?.Context ?? default;
         using var operation = SqlTelemetry.Start(Settings.Database, statements);
         await _turn.EnterAsync(call.IsAsync, call.Cancellation).ConfigureAwait(false);
         bool hasLeftPool = false;
+        Exception? failure = null;
+        _lockSpans.BeginCommand(caller);
         try
         {
             // I6. A command that has its whole transaction keeps no lock while it waits for a thread.
-            if (IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit))
+            bool staysOpen = IsInTransaction || (_state.HasTransactionDuring(statements) && statements[^1].Kind != StatementKind.Commit);
+            if (staysOpen && database.Lanes is { } lanes)
             {
                 if (!IsInTransaction && Array.Exists(statements, statement => statement.BeginsWriting))
-                    _lane = await database.Lanes.QueueAsync(call).ConfigureAwait(false);
+                    _lane = await _lockSpans.TimeAsync(() => lanes.QueueAsync(call)).ConfigureAwait(false);
                 else if (Array.Exists(statements, statement => statement.Kind == StatementKind.Write))
-                    _lane ??= database.Lanes.TryTakeExtra();
+                    _lane ??= lanes.TryTakeExtra();
             }
 
             if (_lane is { } lane)
@@ -227,18 +251,20 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         catch (Exception error) when (operation is not null)
         {
-            SqlTelemetry.Fail(operation, error);
+            failure = error;
             throw;
         }
         finally
         {
-            operation?.SetNode(database.Nodes.Current.IdnHost, database.Nodes.Current.Port);
+            if (operation is not null) SqlTelemetry.End(operation, statements, failure);
+            if (database.Node is { } node) operation?.SetNode(node.IdnHost, node.Port);
             if (NeedsStream && !Interlocked.Exchange(ref _isWatched, true)) KeepAlive.Watch(this);
 
             // The application's code stays on that thread only until its transaction has ended.
             bool returnsToPool = hasLeftPool && !IsInTransaction;
             LeaveTurn();
             if (returnsToPool) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            else if (hasLeftPool) callingThread.AwaitReturn(); // I6
         }
     }
 
@@ -304,8 +330,9 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call, SharedSnapshot? shared = null)
     {
         Statement[] settings = _baton is null ? [.. _state.Settings] : _unsent; // I3
-        var fields = _snapshot.Fields with { SwitchesKeys = SwitchesKeys };
+        var fields = _snapshot.Fields with { SwitchesKeys = SwitchesKeys, Trace = LockSpans.CurrentTrace };
         var reply = await ExchangeAsync(settings, statements, fields, call).ConfigureAwait(false);
+        _lockSpans.Note(reply.Lock);
         var results = reply.Results[Math.Min(settings.Length, reply.Results.Count)..];
         var done = statements.Take(results.Count);
         bool mayHaveCommitted = _state.MayCommit(done);
@@ -338,16 +365,15 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     {
         bool onlyReads = !IsInTransaction && Array.TrueForAll(statements, statement => statement.Kind == StatementKind.Query);
         bool hasTransaction = _state.HasTransactionDuring(statements);
-        using var interruption = hasTransaction || fields.Holds ? new Interruption(database, call.Cancellation) : null;
-        bool closes = onlyReads && _baton is null && !fields.Holds;
-        fields = fields with { Id = interruption?.Id, Client = hasTransaction ? database.UsePresence() : null };
-        var pipeline = Hrana.Write(_baton, [.. settings, .. statements], closes, call, fields);
+        var request = new StreamRequest(_baton, [.. settings, .. statements], fields)
+        {
+            Closes = onlyReads && _baton is null && !fields.Holds, MayCommit = _state.MayCommit(statements),
+            HasTransaction = hasTransaction, Begins = hasTransaction && (_baton is null || _isResting),
+        };
         _sentAt = Environment.TickCount64;
         try
         {
-            var abort = interruption?.Abort ?? call.Cancellation;
-            bool begins = hasTransaction && (_baton is null || _isResting);
-            var reply = await database.SendAsync(pipeline, _state.MayCommit(statements), call, abort, begins).ConfigureAwait(false);
+            var reply = await database.ExchangeAsync(request, call).ConfigureAwait(false);
 
             // A cancellation that comes after the commit has no effect.
             bool isUnfinished = hasTransaction && (reply.IsInTransaction || reply.Error is not null);
@@ -357,12 +383,8 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
         }
         catch (Exception failure)
         {
-            // I7. A baton has also expired if an earlier copy of this request has used it.
-            var refusal = failure as ClusterSqliteException;
-            if (interruption is not null && refusal is null or { IsUnanswered: true } or { IsStreamExpired: true })
-                StreamRelease.OfRequest(database, interruption.Id);
-
             // A resting baton still holds the state from before a request that has changed nothing.
+            var refusal = failure as ClusterSqliteException;
             if (_isResting && refusal is not { IsStreamExpired: true } && (onlyReads || refusal is { IsTransient: true })) throw;
 
             // A commit may have ended the transaction, so no later error may say that it was rolled back (I1).
@@ -376,7 +398,7 @@ internal sealed class Session(RemoteDatabase database) : IDisposable
     private void Abandon()
     {
         _state.LoseStream();
-        if (_baton is not null && !_isResting) StreamRelease.OfBaton(database, _baton, Interlocked.Exchange(ref _lane, null));
+        if (_baton is not null && !_isResting) database.Release(_baton, Interlocked.Exchange(ref _lane, null)); // I7
         (_baton, _isResting) = (null, false);
         _snapshot.Follow(held: null);
     }

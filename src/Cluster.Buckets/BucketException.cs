@@ -40,7 +40,7 @@ public enum BucketError
     /// <summary>A write over HTTP matched another number of documents than it expected.</summary>
     UnexpectedCount,
 
-    /// <summary>The cluster could not serve the request in time. Nothing was written.</summary>
+    /// <summary>The cluster could not serve the request in time, or has no room for a write. Nothing was written.</summary>
     Unavailable,
 
     /// <summary>The write may have been committed, or it was and its result does not load. Read before you write again.</summary>
@@ -69,6 +69,9 @@ internal enum BucketErrorDetail
 
     /// <summary>With <see cref="BucketError.InvalidInput"/>: this node lacks an operator or argument, which a newer one may have.</summary>
     UnknownName,
+
+    /// <summary>With <see cref="BucketError.Unavailable"/>: the shard has no room for new data, so repeating is of no use.</summary>
+    WriteRefused,
 }
 
 public sealed class BucketException(BucketError error, string message, Exception? inner = null) : Exception(message, inner)

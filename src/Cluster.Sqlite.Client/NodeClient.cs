@@ -178,6 +178,7 @@ internal sealed class NodeClient(ConnectionSettings settings)
             (_, "DATABASE_NOT_FOUND") => ClusterSqliteException.Missing(settings.Database),
             (_, "DATABASE_DAMAGED") => new(cause, SQLITE_CORRUPT),
             (404, _) when response.RequestMessage!.Method == HttpMethod.Delete => ClusterSqliteException.Missing(settings.Database),
+            (507, _) when response.RequestMessage!.Method == HttpMethod.Put => new(cause, SQLITE_FULL),
             // Even 503 proves nothing: proxies send it when a node dies under a request.
             ( >= 500, _) => ClusterSqliteException.Unanswered(cause, mayCommit),
             (401 or 403, _) => new(cause, SQLITE_AUTH),

@@ -1,5 +1,4 @@
 using Cluster.Platform.Memory;
-using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Status;
 
 namespace Cluster.Actors.Topology;
@@ -27,7 +26,8 @@ internal static class PeerMemory
                 if (holds[shard]) room -= shards.StoreOf(shard)?.KeyBytes ?? 0;
             // It may have further shards. What it said before it went down would not show later deletes.
             if (context.Members.IsHere(node.Id, now)) room = Math.Min(room, report.KeyRoom);
-            var limit = new ReplicaMemory(node.Name, ownBytes + room, MemoryGate.GraceOf(report.CommandBytesMax), report.CommandBytesMax);
+            long grace = ReplicaMemory.GraceOf(report.CommandBytesMax);
+            var limit = new ReplicaMemory(node.Name, ownBytes + room, grace, report.CommandBytesMax);
             for (int shard = 0; shard < tightest.Length; shard++)
                 if (holds[shard]) tightest[shard] = Tighter(limit, tightest[shard] ?? limit);
         }

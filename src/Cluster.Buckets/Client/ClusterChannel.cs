@@ -145,7 +145,8 @@ internal sealed class ClusterChannel : IBucketChannel
         error ??= new BucketException(
             status is 401 or 403 ? BucketError.Denied : BucketError.Unavailable,
             $"HTTP {status} from {node.Authority}: {body[..Math.Min(body.Length, 300)].TrimEnd()}");
-        return new Failure(error, IsTransient: status is >= 500 or 408 or 429, isInDoubt, IsAnswer: status is 400 or 409 && error.IsFinal);
+        bool isTransient = status is >= 500 or 408 or 429 && error.Detail != BucketErrorDetail.WriteRefused;
+        return new Failure(error, isTransient, isInDoubt, IsAnswer: status is 400 or 409 && error.IsFinal);
     }
 
     /// <summary>Null for a read of a bucket that does not exist.</summary>

@@ -27,7 +27,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
 
     private const int SmallBodyBytes = 64 << 10, SliceBytes = 256 << 10, WriteAttemptsMax = 5;
 
-    private static readonly TimeSpan ChangeSpacing = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ChangeSpacing = TimeSpan.FromMilliseconds(20), RefusalPause = TimeSpan.FromMilliseconds(100);
 
     private ClusterBuckets Buckets =>
         host.Self.Backend is null ? throw new PageLogException(PageLogProblem.Unavailable, "the node is starting") : buckets.Value;
@@ -72,7 +72,8 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
                 ObjectDisposedException => "this node has closed its copy of the bucket; repeat the request",
                 _ => e.Message,
             };
-            var error = e is BucketException known && known.Error == code ? known : new BucketException(code, message);
+            var detail = status == Status507InsufficientStorage ? BucketErrorDetail.WriteRefused : BucketErrorDetail.None;
+            var error = e is BucketException known && known.Error == code ? known : new BucketException(code, message) { Detail = detail };
             await ReplyAsync(ErrorReply.ForHttp(error)).ConfigureAwait(false);
         }
     }
@@ -93,6 +94,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
             _ => Status503ServiceUnavailable,
         }, error),
         PageLogException { Problem: PageLogProblem.Unreadable } => (Status422UnprocessableEntity, BucketError.Corrupt),
+        PageLogException { Problem: PageLogProblem.Refused } => (Status507InsufficientStorage, BucketError.Unavailable),
         UnknownOutcomeException => (Status504GatewayTimeout, BucketError.UnknownOutcome),
         IOException or StorageException or UnauthorizedAccessException or OperationCanceledException or ObjectDisposedException =>
             (Status503ServiceUnavailable, BucketError.Unavailable),
@@ -134,6 +136,7 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
     /// <summary>The lease passes to another node with the leadership, or in a move. A write that it has refused follows it.</summary>
     private async Task WriteAsync(BucketRequest request, ReadOnlyMemory<byte> body)
     {
+        long patientUntil = Environment.TickCount64 + WriteRefusal.PatienceMillis;
         for (int attempt = 1; ; attempt++)
         {
             try
@@ -145,6 +148,16 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
             catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost && attempt < WriteAttemptsMax)
             {
                 Aborted.ThrowIfCancellationRequested();
+            }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.Refused && Environment.TickCount64 < patientUntil
+                && WriteRefusal.Of(host.ShardOf(request.Bucket)) is null)
+            {
+                await Task.Delay(RefusalPause, Aborted).ConfigureAwait(false);
+            }
+            catch (StorageException) when (WriteRefusal.Of(host.ShardOf(request.Bucket)) is { } cause)
+            {
+                // The copy has met the full disk before the shard could.
+                throw new PageLogException(PageLogProblem.Refused, cause);
             }
         }
     }

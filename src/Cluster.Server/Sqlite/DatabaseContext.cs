@@ -19,5 +19,7 @@ internal sealed record DatabaseContext(
     /// <summary>The one that has the log now.</summary>
     public ShardCell Shard => FindShard();
 
+    public CommitGate Gate { get; } = new(FindShard);
+
     public static PageLog LogOf(ShardRouter router, string name) => new(router, "sqlite", name);
 }

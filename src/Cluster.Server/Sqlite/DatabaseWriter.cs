@@ -34,6 +34,9 @@ internal sealed class DatabaseWriter : IDisposable
     private long _releaseBy = long.MaxValue;
     private long _progressAt;
 
+    /// <summary>When the shard first refused the sync under way.</summary>
+    private long? _refusedAt;
+
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
     public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
     {
@@ -75,6 +78,9 @@ internal sealed class DatabaseWriter : IDisposable
     public PageLogHead Head => _lease.Head;
 
     public string? Problem => _lease.Problem ?? _sync.Problem ?? _compaction.Problem;
+
+    /// <inheritdoc cref="CommitGate.Refusal"/>
+    public string? Refusal => _database.Gate.Refusal;
 
     public bool IsReleasing => Volatile.Read(ref _releaseBy) != long.MaxValue;
 
@@ -146,7 +152,19 @@ internal sealed class DatabaseWriter : IDisposable
     {
         // A commit that still follows the last sync is never acknowledged, and ends with the file.
         _isFinishing = IsReleasing && (Sql.IsQuiet || Environment.TickCount64 >= Volatile.Read(ref _releaseBy));
-        Sync();
+        try
+        {
+            Sync();
+            _refusedAt = null;
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.Refused && Head.Position > 0)
+        {
+            _refusedAt ??= Environment.TickCount64;
+            if (Refusal is null && Environment.TickCount64 - _refusedAt < WriteRefusal.PatienceMillis) throw;
+            GiveUpFile(e.Message);
+            return;
+        }
+
         if (_isFinishing)
         {
             HasSyncedLast = true;
@@ -156,6 +174,15 @@ internal sealed class DatabaseWriter : IDisposable
 
         ReportProgress();
         _shipper.CheckpointIfDue();
+    }
+
+    /// <summary>The file is ahead of the log, so it can serve no read. The lease's end lets the notes show each call's outcome.</summary>
+    private void GiveUpFile(string cause)
+    {
+        _log.LogWarning("the writer gives up the commits that are not in the log, and starts again from there: {Cause}", cause);
+        _database.Gate.Remember(cause);
+        _isFinishing = true;
+        _lease.ReleaseAsync().Await();
     }
 
     /// <summary>A statement may have changed nothing only because the file is stale. So every answer needs a quorum.</summary>

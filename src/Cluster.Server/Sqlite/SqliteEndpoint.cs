@@ -102,6 +102,8 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         if (await databases.FindAsync(_name, confirm: true, _timeout).ConfigureAwait(false) is null)
         {
             if (databases.Unavailability is { } cause) throw new PageLogException(PageLogProblem.Unavailable, cause);
+            var shard = self.Backend!.Directory[self.Backend.Router.Map.ShardOf(0, PageLogName.SlotOf(_name))];
+            if (WriteRefusal.Of(shard) is { } refusal) throw new BadHttpRequestException(refusal, Status507InsufficientStorage);
             await databases.Creating.WaitAsync(_timeout).ConfigureAwait(false);
             try
             {

@@ -13,6 +13,7 @@ using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Reading;
 using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Execution.Staging;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
 using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.Hashing;
@@ -153,7 +154,10 @@ internal sealed class BatchAppender
 
         if (from == 0) Limiter.Begin(batch);
         for (int i = from; impossible is not null && i < batch.Count; i++)
-            if (batch[i].IsWrite && !batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, impossible);
+        {
+            if (batch[i].IsWrite && !batch.Replies.IsAnswered(i) && PageLogWrites.PurposeOf(batch, i) == WritePurpose.Data)
+                batch.Replies.SetError(i, impossible);
+        }
 
         long pauseAbove = _store.PendingBytes + batch.ArgumentBytes + BurstBytes;
         // A run that has used up the last turn would use up this one too.
@@ -260,7 +264,8 @@ internal sealed class BatchAppender
         bool isWrite = batch[index].IsWrite;
         var alone = batch[index].Kind == CommandKind.Call && !isRun ? DataCommands.Find(batch.Arguments.CallArguments(index)[0]) : null;
         var traits = alone is null ? default : from.Staged.Keyspace.MayUseReserve ? CommandTraits.Moves : alone.Traits;
-        if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error)
+        if (isWrite && _gate.RefusalOf(writes.Bytes, writes.Operations, writes.Bytes.Length, traits) is { } error
+            && PageLogWrites.PurposeOf(batch, index) != WritePurpose.Upkeep)
         {
             batch.Replies.SetError(index, error);
             return ReplyDependency.None;
@@ -268,7 +273,7 @@ internal sealed class BatchAppender
 
         // A removal from a collection rewrites pages, so it has to leave room for the merges.
         bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
-            || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom));
+            || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom) || (isSystem && KeepsReadsGoing(batch, index)));
         var session = isWrite ? _sessions.Write(batch, index, isSystem ? null : from.Staged) : default;
         from.Staged.StageNote(isSystem);
         var result = writes.Operations.IsEmpty
@@ -291,6 +296,13 @@ internal sealed class BatchAppender
         var seen = from.Staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
         return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
     }
+
+    private bool KeepsReadsGoing(CommandBatch batch, int index) => PageLogWrites.PurposeOf(batch, index) switch
+    {
+        WritePurpose.Upkeep => true,
+        WritePurpose.EndOfSync => _store.Appender.HasHeadroom,
+        _ => false,
+    };
 
     private static bool MustWaitForTurn(CommandBatch batch, int index) =>
         batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.Replies.IsAnswered(index);

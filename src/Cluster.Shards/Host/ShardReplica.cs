@@ -230,6 +230,7 @@ internal sealed class ShardReplica
             case ReplicaStatusMessage status:
                 _parts.Registry.Receive(from, status, now);
                 _parts.Membership.RemindOfLeader(from, status, now);
+                _parts.Placement.PublishRoom();
                 // No tick would show it. Silence while parked means nothing, so the view keeps its time.
                 if (Core.Parked) _parts.Registry.PublishLocally(_context.Cell, Core, _parts.Registry.PublishedAt);
                 break;

@@ -13,13 +13,16 @@ internal enum PageLogProblem
 
     /// <summary>A stored value is damaged or has an unknown version.</summary>
     Unreadable,
+
+    /// <summary>The shard takes no new data until it has room again. This attempt has had no effect.</summary>
+    Refused,
 }
 
 internal sealed class PageLogException(PageLogProblem problem, string message) : IOException(message)
 {
     public PageLogProblem Problem { get; } = problem;
 
-    /// <summary>The lease was lost, and the change under way has certainly not been committed.</summary>
+    /// <summary>The lease was lost or the shard has refused, and the change under way has certainly not been committed.</summary>
     internal bool HadNoEffect { get; init; }
 
     internal static PageLogException Damaged(int shard) => new(

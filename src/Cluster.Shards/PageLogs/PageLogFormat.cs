@@ -16,6 +16,8 @@ internal static class PageLogFormat
     /// <summary>Lists the created SQLite databases whose logs are in the shard.</summary>
     public static readonly byte[] CatalogKey = [.. SystemKeys.Prefix, .. "sqlite-catalog"u8];
 
+    private static readonly byte[] LogPrefix = Key($""), SqlitePrefix = Key($"sqlite/");
+
     public static byte[] HeadKey(string log) => Key($"{log}/head");
 
     public static byte[] RequestKey(string log) => Key($"{log}/request");
@@ -27,6 +29,15 @@ internal static class PageLogFormat
     public static byte[] NoteKey(string log, long last) => Key($"{log}/n/{last}");
 
     public static byte[] StepsKey(string log) => Key($"{log}/steps");
+
+    public static bool IsKey(ReadOnlySpan<byte> key) => key.StartsWith(LogPrefix) || key.SequenceEqual(CatalogKey);
+
+    /// <summary>Whether one of these keys is a head, a release request or the catalog.</summary>
+    public static bool IsControlKey(ReadOnlySpan<byte> key) =>
+        key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.SequenceEqual(CatalogKey);
+
+    /// <summary>Whether it is the entry of a SQLite database at level 0.</summary>
+    public static bool IsSyncKey(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.IndexOf("/e/0/"u8) >= 0;
 
     public static byte[] Write(PageLogHead head)
     {

@@ -7,7 +7,8 @@ namespace Cluster.Shards.PageLogs;
 /// Invariants:
 ///   I1 a change commits only if the stored head is the one that this lease wrote last;
 ///   I2 a change is repeated until the stored head shows its outcome, so it takes effect at most once;
-///   I3 after a change whose outcome stays unknown the lease attempts no other.
+///   I3 after a change whose outcome stays unknown the lease attempts no other;
+///   I4 a refusal ends a change at once, so that it holds up no confirmation. Its outcome is certain only if every attempt was refused.
 /// </summary>
 internal sealed class PageLogLease(PageLog log, WatchedValue stored, CancellationToken lifetime) : IDisposable
 {
@@ -43,6 +44,11 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
             _ended = true; // I3
             await RepeatAsync(next, changes).ConfigureAwait(false);
             (_head, _ended) = (next, next.Holder == Guid.Empty);
+        }
+        catch (PageLogException e) when (e is { Problem: PageLogProblem.Refused, HadNoEffect: true })
+        {
+            _ended = false;
+            throw;
         }
         finally
         {
@@ -93,6 +99,11 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
         {
             (_problem, _mayHaveCommitted) = (e.Message, true);
             return false;
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.Refused)
+        {
+            _problem = null;
+            throw new PageLogException(e.Problem, e.Message) { HadNoEffect = !_mayHaveCommitted }; // I4
         }
     }
 

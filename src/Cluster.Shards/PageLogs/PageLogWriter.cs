@@ -4,7 +4,7 @@ namespace Cluster.Shards.PageLogs;
 
 /// <summary>
 /// Changes a page log under a lease. A change returns when a quorum has committed it, and waits while the shard is unavailable.
-/// Each level takes one append and one trim at a time.
+/// It fails if the shard refuses it. Each level takes one append and one trim at a time.
 /// Invariants:
 ///   I1 level 0 has no gap, and no level goes beyond it;
 ///   I2 an entry becomes visible with the record that holds its last part;

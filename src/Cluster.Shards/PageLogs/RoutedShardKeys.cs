@@ -3,6 +3,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Threads;
 using Cluster.Shards.Wire;
+using ClusterConnections;
 
 namespace Cluster.Shards.PageLogs;
 
@@ -18,7 +19,9 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         foreach (byte[] key in keys) batch.Add(CommandKind.Get, key);
     }, isRead: true).ConfigureAwait(false)).Replies;
 
-    public Task SetAsync(byte[] key, byte[] value) => SubmitAsync((batch, _) => batch.Add(CommandKind.Set, key, value));
+    /// <summary>It is a transaction too, so that <see cref="PageLogWrites"/> knows its purpose.</summary>
+    public Task SetAsync(byte[] key, byte[] value) =>
+        SubmitAsync((batch, _) => AddTransaction(batch, guard: null, WatchToken.Unknown, [new(key, value)]));
 
     public async Task<WatchedValue> ExchangeAsync(byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes)
     {
@@ -33,13 +36,13 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
         return new WatchedValue(replies[^1], WatchToken.Read(replies[^2]), WasRefused: first == ReplyKind.Nil);
     }
 
-    private static void AddTransaction(CommandBatch batch, byte[] guard, WatchToken token, IReadOnlyList<KeyChange> changes)
+    private static void AddTransaction(CommandBatch batch, byte[]? guard, WatchToken token, IReadOnlyList<KeyChange> changes)
     {
         var commands = CommandBatch.Rent();
         foreach (var (key, value) in changes)
             commands.Add(value is null ? CommandKind.Delete : CommandKind.Set, key, value.GetValueOrDefault().Span);
-        batch.Arguments.BeginTransaction(watches: 1, writes: true);
-        batch.Arguments.AddWatch(guard, token);
+        batch.Arguments.BeginTransaction(watches: guard is null ? 0 : 1, writes: true);
+        if (guard is not null) batch.Arguments.AddWatch(guard, token);
         batch.Arguments.EndTransaction(commands);
         commands.Release();
     }
@@ -53,12 +56,18 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
             // A transaction's outcome stays in doubt, so only a plain read ends for good.
             if (kind == ReplyKind.Error && isRead && PeerErrors.CodeOf(batch.ReplyBytes(i)) == PeerError.ValueDamaged)
                 throw PageLogException.Damaged(shard);
+            if (kind == ReplyKind.Error && batch[i].IsWrite && !batch.Attempt.MayBeAppended && LacksRoom(batch.ReplyBytes(i)))
+                throw new PageLogException(PageLogProblem.Refused, WriteRefusal.TextOf(shard, batch.ReplyBytes(i)));
             if (kind == ReplyKind.Error) throw Unavailable(shard, Encoding.UTF8.GetString(batch.ReplyBytes(i)));
             if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();
         }
 
         return replies;
     }
+
+    /// <summary>A failed store passes its shard on, and memory for work returns by itself. Neither is a lack of room.</summary>
+    private static bool LacksRoom(ReadOnlySpan<byte> error) =>
+        (RedisError.CodeOf(error), PeerErrors.CodeOf(error)) is (RedisCode.Misconf, PeerError.Other) or (_, PeerError.NoMemoryForKeys);
 
     private static PageLogException Unavailable(int shard, string cause) => new(PageLogProblem.Unavailable, $"shard {shard}: {cause}");
 

@@ -189,6 +189,9 @@ internal sealed class ShardCell(int shard)
     /// <summary>The local replica's disk is nearly full or cannot be written: as a leader it would reject writes.</summary>
     public bool IsDiskFull { get => _diskFull; internal set => _diskFull = value; }
 
+    /// <summary>From this <see cref="Environment.TickCount64"/> on, a refusal for lack of disk space counts as lasting.</summary>
+    public long LacksRoomFrom { get => Volatile.Read(ref field); internal set => Volatile.Write(ref field, value); } = long.MaxValue;
+
     /// <summary>Committed keys of the local replica.</summary>
     public long Keys { get => Volatile.Read(ref _keys); internal set => Volatile.Write(ref _keys, value); }
 

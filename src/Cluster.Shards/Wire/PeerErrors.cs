@@ -22,6 +22,7 @@ internal enum PeerError
     StorageFailed,
     ValueDamaged,
     SessionOfParent,
+    NoMemoryForKeys,
 }
 
 /// <summary>
@@ -44,6 +45,10 @@ internal static class PeerErrors
     public const string SessionOfParent =
         "UNKNOWN outcome unknown, shard=? term=? lsn=? (the session began before its shard was moved: start a new session)";
 
+    private const string NoMemoryForKeysSuffix = " has no memory for more keys: delete some, or give it more memory (cluster.memory-limit)";
+
+    public static string NoMemoryForKeys(string node) => $"OOM command not allowed: {node}{NoMemoryForKeysSuffix}";
+
     public static PeerError CodeOf(ReadOnlySpan<byte> error) => CodeOf(Encoding.UTF8.GetString(error));
 
     public static PeerError CodeOf(string? error) => error switch
@@ -58,6 +63,7 @@ internal static class PeerErrors
         _ when error.StartsWith(LevelBeingRaisedPrefix, StringComparison.Ordinal) => PeerError.LevelBeingRaised,
         _ when error.StartsWith(ReportsMissingPrefix, StringComparison.Ordinal) => PeerError.ReportsMissing,
         _ when error.EndsWith(SlotWithoutElementsSuffix, StringComparison.Ordinal) => PeerError.SlotWithoutElements,
+        _ when error.EndsWith(NoMemoryForKeysSuffix, StringComparison.Ordinal) => PeerError.NoMemoryForKeys,
         _ => PeerError.Other,
     };
 }

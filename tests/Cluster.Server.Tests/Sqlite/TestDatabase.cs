@@ -41,6 +41,9 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public string Root { get; }
 
+    /// <summary>What this node knows of the shard.</summary>
+    public ShardCell Cell => _cell;
+
     public string[] WriterFolders => Directory.GetDirectories(Path.Combine(Root, "work"), "writer-*");
 
     /// <summary>On the writer's file, it stands for a call that has committed and has not yet asked for its sync.</summary>

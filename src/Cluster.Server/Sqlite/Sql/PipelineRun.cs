@@ -21,6 +21,9 @@ internal sealed class PipelineRun(
     private bool _hasReader;
     private bool _isCommitting;
 
+    /// <summary>Why the statement under way was not allowed to commit.</summary>
+    private string? _refusal;
+
     /// <summary>A commit has begun. Until then the call can be repeated.</summary>
     public bool MayHaveCommitted { get; private set; }
 
@@ -73,10 +76,11 @@ internal sealed class PipelineRun(
             ? TimeIsOver("the time of cluster.sqlite.limits.statement or .transaction")
             : null;
 
-    /// <summary>Is asked before any commit reaches the file.</summary>
+    /// <summary>Is asked before any commit reaches the file. SQLite rolls a transaction back that may not commit.</summary>
     public bool MayCommit()
     {
         if (stream.IsReadOnlyTransaction) return false;
+        if (stream.HasWritten && !_isCommitting && (_refusal = writer.Refusal) is not null) return false;
         if (!MayHaveCommitted) writer.Sql.BeginCommits(Names.Call, Baton);
         return MayHaveCommitted = _isCommitting = true;
     }
@@ -165,6 +169,7 @@ internal sealed class PipelineRun(
             writes = statement.Writes;
             if (writes) CheckRight();
             if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
+            stream.HasWritten |= writes && !statement.IsTemporary && statement.Keyword != "BEGIN";
             StatementResult? result = null;
             bool TryRun() => (result = TryRunInSnapshot(statement, request.WantRows != false)) is not null;
             await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
@@ -198,12 +203,16 @@ internal sealed class PipelineRun(
         // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
         if (session.Holds && !snapshot.IsHeld && !statement.IsSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
             throw StatementException.SnapshotLost();
-        _isCommitting = false;
+        (_isCommitting, _refusal) = (false, null);
         try
         {
             var result = stream.Connection.TryRun(statement, wantsRows, budget, this);
             _hasReader |= result is { HasSnapshot: true };
             return result;
+        }
+        catch (StatementException) when (_refusal is { } cause)
+        {
+            throw StatementException.WriteRefused(cause);
         }
         finally
         {
@@ -246,6 +255,7 @@ internal sealed class PipelineRun(
         _deadline = SqlLimits.After(limits.Transaction);
         source.CheckContent(this);
         if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
+        if (writer.Refusal is { } cause) throw StatementException.WriteRefused(cause);
         await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
         writer.Sql.RetireConnections();
     }

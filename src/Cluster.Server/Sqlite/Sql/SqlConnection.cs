@@ -230,7 +230,9 @@ internal sealed class SqlConnection : IDisposable
         int changesBefore = sqlite3_total_changes(_db);
         _authorizer.BeginRunning();
         _committer = run;
-        if (statement.Keyword == "VACUUM") run.MayCommit(); // It commits without the hook.
+
+        // It commits without the hook.
+        if (statement.Keyword == "VACUUM" && !run.MayCommit()) throw new StatementException(SQLITE_READONLY, "VACUUM may not commit");
         _counters.Follow(statement.ChangesRows && _authorizer.CountsInTrigger);
         ClientZone.TryUse(run.Session.Zone);
         Watch.Begin(run.Timeout, statement.IsUndoable);

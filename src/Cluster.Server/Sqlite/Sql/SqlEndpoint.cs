@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -154,7 +153,9 @@ internal sealed class SqlEndpoint(PageLogHost host, ClusterDatabases databases, 
         response.ContentType = route == SqlCall.Cursor ? "application/x-ndjson" : isPacked ? PackedType : JsonType;
         response.ContentLength = start.Length + reply.Length - 1;
         await response.StartAsync(Aborted).ConfigureAwait(false);
-        response.BodyWriter.Write(Encoding.ASCII.GetBytes(start));
+
+        // This names the size that it needs. Once the client has gone, a request for any size gets an empty buffer.
+        Encoding.ASCII.GetBytes(start, response.BodyWriter);
         foreach (var piece in reply.Pieces()) await response.BodyWriter.WriteAsync(piece, Aborted).ConfigureAwait(false);
     }
 }

@@ -136,8 +136,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
                 else state = null;
             }
 
+            var patience = PipelineRun.WaitOf(pipeline.Session ?? new(), Environment.TickCount64, _limits.Wait);
             stream = state is not null
-                ? await _streams.OpenAsync(call.User, state, ended).ConfigureAwait(false)
+                ? await _streams.OpenAsync(call.User, state, patience, ended).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
             await SqlThreads.Enter();
             run = start(stream, results, once);

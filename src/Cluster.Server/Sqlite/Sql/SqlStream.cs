@@ -30,6 +30,9 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
 
     public bool IsReadOnlyTransaction { get; set; }
 
+    /// <summary>Its transaction has run a statement that writes to the database. Taking the lock is no write.</summary>
+    public bool HasWritten { get; set; }
+
     public long TransactionDeadline { get; private set; } = long.MaxValue;
 
     public bool TryTakeTurn() => HasTurn = turn.TryTake();
@@ -52,7 +55,7 @@ internal sealed class SqlStream(SqlUser user, SqlConnection connection, WriteTur
             return;
         }
 
-        (TransactionDeadline, IsReadOnlyTransaction) = (long.MaxValue, false);
+        (TransactionDeadline, IsReadOnlyTransaction, HasWritten) = (long.MaxValue, false, false);
         ReleaseTurn();
     }
 

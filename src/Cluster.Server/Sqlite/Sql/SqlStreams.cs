@@ -34,15 +34,11 @@ internal sealed class SqlStreams : IDisposable
 
     public int Count => _limits.Streams - _places.CurrentCount;
 
-    public async ValueTask<SqlStream> OpenAsync(SqlUser user, StreamState state, CancellationToken cancellation)
+    public async ValueTask<SqlStream> OpenAsync(SqlUser user, StreamState state, TimeSpan patience, CancellationToken cancellation)
     {
-        TimeSpan patience;
         lock (_gate)
         {
             if (_places.CurrentCount == 0 && _parked.Count > _limits.Streams / 2) EndLongestIdle();
-
-            // Running calls free their places soon. Open transactions may not.
-            patience = _parked.Count < _limits.Streams ? _limits.Wait : TimeSpan.Zero;
         }
 
         if (!await _places.WaitAsync(patience, cancellation).ConfigureAwait(false))

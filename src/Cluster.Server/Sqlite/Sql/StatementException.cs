@@ -33,5 +33,8 @@ internal sealed class StatementException(int extendedCode, string message, strin
     public static StatementException SilentClient() =>
         new(SQLITE_BUSY, "database is locked: this process has left another transaction idle for too long", "CLIENT_SILENT");
 
+    public static StatementException WriteRefused(string cause) =>
+        new(SQLITE_FULL, $"the transaction was rolled back: {cause}", "WRITE_REFUSED");
+
     public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
 }

@@ -2,6 +2,7 @@ using Cluster.Commands.Journals;
 using Cluster.Commands.Table;
 using Cluster.Platform.Memory;
 using Cluster.Shards.Status;
+using Cluster.Shards.Wire;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Store;
@@ -17,9 +18,6 @@ internal sealed class MemoryGate(ShardStore store, ShardCell? cell = null)
     private const int AlwaysKeptReplyBytes = 4 << 20;
 
     private readonly MemoryBudget _budget = store.Memory;
-
-    /// <summary>How far longer values and what serves to delete may pass the limit: expiry times, system keys and moves.</summary>
-    public static long GraceOf(long commandBytesMax) => commandBytesMax / 2;
 
     public string? RefusalOfPut(ReadOnlySpan<byte> key, int valueBytes, long expiresAt) =>
         RefusalOf(key, [new KeyOperation(KeyOperationKind.Put, 0, key.Length, 0, valueBytes) { ExpiresAt = expiresAt }], valueBytes);
@@ -40,9 +38,11 @@ internal sealed class MemoryGate(ShardStore store, ShardCell? cell = null)
 
         long ownRoom = _budget.KeyRoom, othersRoom = others is null ? long.MaxValue : others.KeyBytesMax - _budget.KeyBytes;
         if (ownRoom > 0 && othersRoom > 0) return null;
-        bool hasGrace = ownRoom > -GraceOf(_budget.Plan.CommandBytesMax) && (others is null || othersRoom > -others.GraceBytes);
-        return (hasGrace && (traits & CommandTraits.Moves) != 0) || !Grows(source, operations, hasGrace) ? null : Error(
-            $"{(ownRoom <= 0 ? "the shard's leader" : others!.Node)} has no memory for more keys: delete some, or give it more memory");
+        bool hasGrace = ownRoom > -ReplicaMemory.GraceOf(_budget.Plan.CommandBytesMax)
+            && (others is null || othersRoom > -others.GraceBytes);
+        return (hasGrace && (traits & CommandTraits.Moves) != 0) || !Grows(source, operations, hasGrace)
+            ? null
+            : PeerErrors.NoMemoryForKeys(ownRoom <= 0 ? "the shard's leader" : others!.Node);
     }
 
     /// <summary>Whether a write's reply may go into its record (C20). It is copied three times on the way.</summary>

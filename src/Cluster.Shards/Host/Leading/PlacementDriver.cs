@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Topology;
@@ -83,6 +84,7 @@ internal sealed class PlacementDriver(
 
     public override void Tick(long now)
     {
+        PublishRoom();
         if (WatchDisk(now)) status.BroadcastHealth(now);
         if (now < _dueAt) return;
         _dueAt = long.MaxValue;
@@ -99,9 +101,32 @@ internal sealed class PlacementDriver(
         EndTransfer();
     }
 
-    public override void BeginLeading(Term term, long now) => Review(now);
+    public override void BeginLeading(Term term, long now)
+    {
+        Review(now);
+        PublishRoom();
+    }
 
-    public override void EndLeadership() => EndTransfer();
+    public override void EndLeadership()
+    {
+        EndTransfer();
+        context.Cell.LacksRoomFrom = long.MaxValue;
+    }
+
+    /// <summary>Tells the writers of page logs whether to refuse commits. Call it when a disk's state may have changed.</summary>
+    public void PublishRoom()
+    {
+        bool isMajorityFull = registry.IsMajorityFull(_core.Configuration);
+        if (!_leadership.IsLeading || !(isMajorityFull || context.Store.Appender.IsShortOfSpace))
+        {
+            context.Cell.LacksRoomFrom = long.MaxValue;
+            return;
+        }
+
+        bool mayBeRelieved = !isMajorityFull && _core.Configuration.Voters.Any(voter => CanRelieve(voter.Node));
+        long from = Environment.TickCount64 + (mayBeRelieved ? WriteRefusal.PatienceMillis : 0);
+        context.Cell.LacksRoomFrom = Math.Min(context.Cell.LacksRoomFrom, from);
+    }
 
     /// <summary>Returns true if the disk has become full or has room again.</summary>
     private bool WatchDisk(long now)

@@ -17,6 +17,8 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     private ImmutableList<NodeMachine> _members = [];
     private int _turn;
 
+    public bool HasSmallFiles => founding.HasSmallFiles;
+
     /// <summary>What the nodes and the operator's laptop run.</summary>
     public string Program => program;
 

@@ -99,6 +99,7 @@ internal static class StepKinds
         Fault("hang-disk", DiskFaults.HangAsync, Targets) with { Weight = 2, Uses = "disk" },
         Fault("fill-disk", DiskFaults.FillAsync, Targets) with { Uses = "disk" },
         Fault("tight-disks", DiskFaults.TightenAsync) with { Choices = [["12s"]], Weight = 2, ComesFirst = true, Uses = "disk" },
+        Fault("low-disks", LowDisksStep.RunAsync) with { Choices = [["22s"]], IsAlone = true, Uses = "disk" },
         Fault("unmount-archive", DiskFaults.UnmountArchiveAsync) with { Uses = "archive" },
         Fault("leap", ClockFaults.LeapAsync, Targets, Leaps) with { Seconds = 10, Uses = "clocks" },
         Fault("boot-with-wrong-clock", ClockFaults.BootAsync, Targets, Leaps) with { Seconds = 12, Uses = "clocks" },

@@ -211,15 +211,19 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_result_or_a_stream_beyond_its_limit_is_refused_and_commits_nothing()
+    public async Task A_result_beyond_its_limit_is_refused_and_commits_nothing_and_a_stream_waits_for_a_place()
     {
         const string write = "INSERT INTO t VALUES(1), (2), (3) RETURNING zeroblob(30000)";
         await StartAsync(Patient with { ReplyBytes = 64 << 10, Streams = 1 });
         Assert.Equal(
             "RESPONSE_TOO_LARGE SQLITE_TOOBIG RESPONSE_TOO_LARGE RESPONSE_TOO_LARGE STREAM_CLOSED",
             await RunAsync(Endless + "SELECT i FROM n", "SELECT randomblob(1e9)", write, "BEGIN", write, "COMMIT"));
-        Assert.Equal("0", (await CallAsync(Body(null, "BEGIN", Count))).Summary());
-        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(RunAsync(Count)));
+        string? baton = (await CallAsync(Body(null, "BEGIN", Count))).Baton();
+        var waiting = RunAsync(Count);
+        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(CallAsync("""{"session":{"wait_ms":1},"requests":[]}""")));
+        Assert.False(waiting.IsCompleted);
+        await CallAsync(Body(baton, "ROLLBACK"));
+        Assert.Equal("0", await waiting);
     }
 
     [Fact]

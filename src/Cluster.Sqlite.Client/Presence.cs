@@ -56,7 +56,7 @@ internal sealed class Presence(Func<SocketsHttpHandler> createHandler)
         }
     }
 
-    /// <summary>Call before a transaction begins. If the process died before its presence had left, it would count as only silent.</summary>
+    /// <summary>Call before a transaction begins. A process that dies before its presence has left counts only as silent.</summary>
     public async Task AwaitStartAsync(Call call)
     {
         if (_start?.Task is not { IsCompleted: false } start) return;

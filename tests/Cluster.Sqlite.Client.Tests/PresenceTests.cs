@@ -25,7 +25,7 @@ public sealed class PresenceTests : IDisposable
     [Fact]
     public async Task A_killed_process_frees_the_lock_before_the_idle_limit_and_commits_nothing()
     {
-        using var child = await StartHolderAsync();
+        using var child = await StartHolderAsync(_relay, _relayed);
         child.Kill();
         Assert.Equal(1, await _survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
     }
@@ -34,7 +34,7 @@ public sealed class PresenceTests : IDisposable
     [Trait("Tier", "2")] // It waits for the writer's idle limit.
     public async Task A_silent_process_with_many_transactions_costs_one_idle_limit_and_commits_nothing()
     {
-        using var child = await StartHolderAsync();
+        using var child = await StartHolderAsync(_relay, _relayed);
         try
         {
             _relay.Freeze();
@@ -75,7 +75,7 @@ public sealed class PresenceTests : IDisposable
     [Trait("Tier", "2")]
     public async Task One_presence_shows_the_death_of_a_process_to_all_its_databases()
     {
-        using var child = Start(nameof(ServeTenants));
+        using var child = Start(nameof(ServeTenants), _relayed);
         try
         {
             Assert.Equal("served", await child.StandardOutput.ReadLineAsync());
@@ -91,6 +91,33 @@ public sealed class PresenceTests : IDisposable
             await using var db = TestNode.Open($"{_survivor.ConnectionString};Database=presence{tenant}");
             Assert.Equal(1, await db.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
         }));
+    }
+
+    [Fact]
+    [Trait("Tier", "2")]
+    public async Task The_writer_learns_from_another_node_that_a_process_lives_or_has_died()
+    {
+        await using var first = await ClusterNode.StartAsync();
+        await using var second = await ClusterNode.StartAsync(options => options.SeedNodes.Add(first.SeedAddress));
+        string direct = $"Nodes={first.HttpAddress};Database=app;Local Reads=false;Default Timeout=90";
+        await using var survivor = TestNode.Open(direct);
+        await survivor.ExecuteAsync("CREATE TABLE t(v)");
+        using var http = new HttpClient { BaseAddress = first.HttpAddress };
+        var status = System.Text.Json.JsonElement.Parse(await http.GetStringAsync("api/sqlite/app"));
+        var other = status.GetProperty("role").GetString() == "writer" ? second : first;
+
+        using var cut = new Relay(other.HttpAddress);
+        using var db = TestNode.Open(direct + cut.Setting);
+        db.Execute($"BEGIN IMMEDIATE; {Insert}");
+        await TestNode.UntilAsync(() => cut.HasPresence);
+        cut.DropPresence();
+        await Assert.ThrowsAsync<ClusterSqliteException>(() => survivor.ExecuteAsync(Insert, commandTimeout: 3));
+        db.Execute("COMMIT");
+
+        using var relay = new Relay(other.HttpAddress);
+        using var child = await StartHolderAsync(relay, direct + relay.Setting);
+        child.Kill();
+        Assert.Equal(2, await survivor.ExecuteScalarAsync<int>(InsertAndCount, commandTimeout: 7));
     }
 
     public void Dispose()
@@ -125,17 +152,17 @@ public sealed class PresenceTests : IDisposable
         GC.KeepAlive(tenants);
     }
 
-    private Process Start(string method) =>
-        Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, method, _relayed])
+    private static Process Start(string method, string database) =>
+        Process.Start(new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, method, database])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true,
         })!;
 
-    private async Task<Process> StartHolderAsync()
+    private static async Task<Process> StartHolderAsync(Relay relay, string database)
     {
-        var child = Start(nameof(Hold));
+        var child = Start(nameof(Hold), database);
         Assert.Equal("locked", await child.StandardOutput.ReadLineAsync());
-        await TestNode.UntilAsync(() => _relay.HasPresence && _relay.Pipelines >= Transactions);
+        await TestNode.UntilAsync(() => relay.HasPresence && relay.Pipelines >= Transactions);
         return child;
     }
 }

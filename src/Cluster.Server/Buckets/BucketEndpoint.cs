@@ -10,6 +10,7 @@ using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.Users;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Storage;
 using Cluster.Storage.Levels;
 using ClusterConnections;

@@ -1,4 +1,3 @@
-using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
 
 namespace Cluster.Server.Sqlite;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
 using Microsoft.Extensions.Logging;

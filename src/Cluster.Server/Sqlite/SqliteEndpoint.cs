@@ -7,6 +7,7 @@ using Cluster.Server.PageLogs;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Server.Users;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Status;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
 

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Cluster.Shards.PageLogs;
 
 internal enum PageLogProblem
@@ -24,6 +26,9 @@ internal sealed class PageLogException(PageLogProblem problem, string message) :
 
     /// <summary>The lease was lost or the shard has refused, and the change under way has certainly not been committed.</summary>
     internal bool HadNoEffect { get; init; }
+
+    internal static PageLogException Refused(int shard, ReadOnlySpan<byte> error) =>
+        new(PageLogProblem.Refused, $"shard {shard} refuses writes: {Encoding.UTF8.GetString(error)}");
 
     internal static PageLogException Damaged(int shard) => new(
         PageLogProblem.Unreadable,

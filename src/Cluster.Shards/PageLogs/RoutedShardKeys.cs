@@ -57,7 +57,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
             if (kind == ReplyKind.Error && isRead && PeerErrors.CodeOf(batch.ReplyBytes(i)) == PeerError.ValueDamaged)
                 throw PageLogException.Damaged(shard);
             if (kind == ReplyKind.Error && batch[i].IsWrite && !batch.Attempt.MayBeAppended && LacksRoom(batch.ReplyBytes(i)))
-                throw new PageLogException(PageLogProblem.Refused, WriteRefusal.TextOf(shard, batch.ReplyBytes(i)));
+                throw PageLogException.Refused(shard, batch.ReplyBytes(i));
             if (kind == ReplyKind.Error) throw Unavailable(shard, Encoding.UTF8.GetString(batch.ReplyBytes(i)));
             if (kind == ReplyKind.Bulk) replies[i] = batch.ReplyBytes(i).ToArray();
         }

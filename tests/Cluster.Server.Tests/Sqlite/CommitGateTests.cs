@@ -116,7 +116,7 @@ public sealed class CommitGateTests : IAsyncLifetime, IAsyncDisposable
     {
         Assert.Equal(SqlCallException.Unknown, (await Assert.ThrowsAsync<SqlCallException>(() => call)).Status);
         using var follower = TestHost.Watch().Follow(_node.Database.Log, () => _shards.Backend.Directory[0], TimeSpan.Zero);
-        return await LostReply.FindAsync(follower, before, id, end => Task.Delay(Timeout.Infinite, end), Patience, default);
+        return await LostReply.FindAsync(follower, before, id, new TaskCompletionSource().Task.WaitAsync, Patience, default);
     }
 
     private async Task<string> RunAsync(params string[] requests) => (await CallAsync(Body(null, [.. requests, Close]))).Summary();

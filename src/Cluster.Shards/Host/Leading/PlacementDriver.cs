@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Cluster.Shards.PageLogs;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
+using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Cluster.Shards.Topology.Placement;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
-using Cluster.Shards.Status;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Wire;
 
-namespace Cluster.Shards.PageLogs;
+namespace Cluster.Shards.Status;
 
 /// <summary>
 /// Whether a shard that this node leads refuses new data, and no other leader would take it (docs/design/page-log.md#refused-writes).
@@ -23,7 +23,7 @@ internal static class WriteRefusal
         : NodeWithoutMemory(shard.OtherReplicas) is { } node ? TextOf(shard.Shard, Encoding.UTF8.GetBytes(PeerErrors.NoMemoryForKeys(node)))
         : null;
 
-    public static string TextOf(int shard, ReadOnlySpan<byte> error) => $"shard {shard} refuses writes: {Encoding.UTF8.GetString(error)}";
+    private static string TextOf(int shard, ReadOnlySpan<byte> error) => PageLogException.Refused(shard, error).Message;
 
     /// <summary>System keys may pass the limit by a grace. Its second half is left to the commits under way, and to compaction.</summary>
     private static string? NodeWithoutMemory(ReplicaMemory? others)

@@ -32,12 +32,18 @@ internal static class PageLogFormat
 
     public static bool IsKey(ReadOnlySpan<byte> key) => key.StartsWith(LogPrefix) || key.SequenceEqual(CatalogKey);
 
-    /// <summary>Whether one of these keys is a head, a release request or the catalog.</summary>
+    /// <summary>Whether such a key is a head, a release request, a list of batons or the catalog. None grows with the data.</summary>
     public static bool IsControlKey(ReadOnlySpan<byte> key) =>
-        key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.SequenceEqual(CatalogKey);
+        key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.EndsWith("/batons"u8) || key.SequenceEqual(CatalogKey);
 
     /// <summary>Whether it is the entry of a SQLite database at level 0.</summary>
     public static bool IsSyncKey(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.IndexOf("/e/0/"u8) >= 0;
+
+    public static byte[] BatonsKey(string log) => Key($"{log}/batons");
+
+    public static byte[] WriteBatons(long[] ids) => Pack(ids);
+
+    public static long[] ReadBatons(byte[]? value) => value is null ? [] : Unpack(value);
 
     public static byte[] Write(PageLogHead head)
     {

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
 using Cluster.Shards.Batches;
+using Cluster.Shards.PageLogs;
 
 namespace Cluster.Server.Sqlite.Sql;
 
@@ -15,7 +16,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     private const int BatonDigits = 48;
 
     private readonly SqlLimits _limits = database.Settings.Limits;
-    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits);
+    private readonly SqlStreams _streams = new(writer.Path, database.Folder.Work, database.Settings.Limits, database.LockUsage);
     private readonly UsedBatons _used = new(database.Log, writer.Head, lifetime);
     private readonly SemaphoreSlim _seats = new(Math.Max(1, database.Settings.Limits.Streams / 2));
     private int _committing;
@@ -49,7 +50,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         catch (NoSeatException)
         {
             var wait = PipelineRun.WaitOf(session, arrivedAt, _limits.Wait);
-            await seat.WaitAsync(wait, ended.Token, running.Interruption.Token).ConfigureAwait(false);
+            await seat.WaitAsync(database.LockUsage.Of(call.User.Name), wait, ended.Token, running.Interruption.Token)
+                .ConfigureAwait(false);
             return await AttemptAsync(call, pipeline, Start, memory, ended.Token, unheard.Token).ConfigureAwait(false);
         }
         finally
@@ -140,6 +142,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             stream = state is not null
                 ? await _streams.OpenAsync(call.User, state, patience, ended).ConfigureAwait(false)
                 : _streams.Resume(pipeline.Baton!, call.User);
+            if (stream.BegunWith is { } heard) _used.RemoveBegun(heard);
+            stream.BegunWith = null;
+            long? restingId = once is null ? null : state!.Id;
             await SqlThreads.Enter();
             run = start(stream, results, once);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
@@ -147,11 +152,12 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
-                pipeline.Requests, outcomes, call.IsCursor, results);
+                run.Lock, pipeline.Requests, outcomes, call.IsCursor, results);
             var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             bool needsSync = run.NeedsSync || run.MayHaveCommitted;
             long? txid = needsSync ? await SyncAsync(run.MayHaveCommitted, aborted).ConfigureAwait(false) : null;
+            if (restingId is { } id && stream.IsInTransaction) await NoteBeginAsync(stream, id, ended).ConfigureAwait(false);
             if (reply is null || run.Session.Holds) reply = Reply(txid);
 
             // A client that has gone would never learn the baton, and its transaction would keep the write lock.
@@ -186,6 +192,22 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         {
             if (once is { } baton) writer.Receipts.Finish(baton, reply: default);
             writer.Receipts.Finish(call.Id, reply);
+        }
+    }
+
+    /// <summary>A client that misses the reply shows that baton again. No writer may then run its statements one by one.</summary>
+    private async Task NoteBeginAsync(SqlStream stream, long baton, CancellationToken ended)
+    {
+        if (!stream.User.MayWrite || !database.KeepsBatons()) return;
+        stream.BegunWith = baton;
+        _used.AddBegun(baton);
+        try
+        {
+            await writer.StoreBatonsAsync(_used.ListBegun).WaitAsync(_limits.Wait, ended).ConfigureAwait(false);
+        }
+        catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
+        {
+            throw new OperationCanceledException();
         }
     }
 

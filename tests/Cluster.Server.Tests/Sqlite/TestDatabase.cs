@@ -44,6 +44,9 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public string Root { get; }
 
+    /// <summary>What this node knows of the shard.</summary>
+    public ShardCell Cell => _cell;
+
     public bool OthersAreImpaired { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public string[] WriterFolders => Directory.GetDirectories(Path.Combine(Root, "work"), "writer-*");

@@ -7,7 +7,9 @@ namespace Cluster.Sqlite.Client;
 /// <summary>An error of SQLite, with its usual codes, or a failure of the cluster.</summary>
 public sealed class ClusterSqliteException : SqliteException
 {
-    internal const string TimeoutAdvice = "Raise the command's CommandTimeout, or Default Timeout in the connection string.";
+    internal const string TimeoutAdvice = "Raise the command's CommandTimeout, or Default Timeout in the connection string";
+
+    internal const string SnapshotLostKind = "SNAPSHOT_LOST";
 
     /// <summary>A key in the Data of EF Core's exception: the failed save was rolled back as a whole.</summary>
     internal const string UndoneSave = "Cluster.UndoneSave";
@@ -60,9 +62,8 @@ public sealed class ClusterSqliteException : SqliteException
     internal static ClusterSqliteException OfStatement(int extendedCode, string? message, string? kind = null, bool isUndone = false)
     {
         int code = extendedCode & 0xff;
-        bool isLost = kind == StatementErrors.SnapshotLostKind;
-        string advice = message == StatementErrors.TimeIsOver ? $" {TimeoutAdvice}" : "";
-        return new($"SQLite Error {code}: '{message}'.{advice}", extendedCode, isTransient: code == SQLITE_BUSY && !isLost)
+        bool isLost = kind == SnapshotLostKind;
+        return new($"SQLite Error {code}: '{message}'.", extendedCode, isTransient: code == SQLITE_BUSY && !isLost)
         {
             IsSnapshotLost = isLost, IsOfSilence = kind == "CLIENT_SILENT", MayKeepRows = code == SQLITE_CONSTRAINT && !isUndone,
         };

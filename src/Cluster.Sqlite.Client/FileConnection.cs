@@ -116,7 +116,7 @@ internal sealed class FileConnection : IDisposable
     }
 
     private static ClusterSqliteException SnapshotLost() =>
-        ClusterSqliteException.OfStatement(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, StatementErrors.SnapshotLostKind);
+        ClusterSqliteException.OfStatement(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, ClusterSqliteException.SnapshotLostKind);
 
     private static Column[] ColumnsOf(sqlite3_stmt handle) =>
     [

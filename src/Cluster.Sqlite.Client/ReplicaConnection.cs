@@ -36,7 +36,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
             call.Cancellation.ThrowIfCancellationRequested();
             return error is SqliteException { SqliteErrorCode: SQLITE_INTERRUPT }
                 ? throw new ClusterSqliteException(
-                    $"The query did not end within the command's timeout. {ClusterSqliteException.TimeoutAdvice}", SQLITE_INTERRUPT)
+                    $"The query did not end within the command's timeout. {ClusterSqliteException.TimeoutAdvice}.", SQLITE_INTERRUPT)
                 : null;
         }
         finally

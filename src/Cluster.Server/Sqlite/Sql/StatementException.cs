@@ -25,7 +25,7 @@ internal sealed class StatementException(int extendedCode, string message, strin
     public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
 
     public static StatementException SnapshotLost() =>
-        new(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, StatementErrors.SnapshotLostKind);
+        new(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, ClusterSqliteException.SnapshotLostKind);
 
     /// <summary>A process that lives sends the statement again.</summary>
     public static StatementException SilentClient() =>

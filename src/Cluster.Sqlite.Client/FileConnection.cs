@@ -34,6 +34,7 @@ internal sealed class FileConnection : IDisposable
         EntityFunctions.Register(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
         sqlite3_progress_handler(_db, StepsPerCheck, _rules.Progress, null);
+        sqlite3_commit_hook(_db, _rules.Commit, null);
     }
 
     public string Baton { get; } = Guid.NewGuid().ToString();

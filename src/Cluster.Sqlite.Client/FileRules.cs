@@ -11,6 +11,7 @@ internal sealed class FileRules
 {
     private readonly Dictionary<string, long> _tuning = [];
     private volatile bool _isClosing;
+    private bool _isCommitting;
     private Call? _call;
     private long _startedAt;
     private string _verb = "";
@@ -51,10 +52,17 @@ internal sealed class FileRules
     {
         _verb = verb;
         (Refusal, Pragma, Answer) = (null, null, null);
-        IsRunning = ReadsTable = false;
+        IsRunning = ReadsTable = _isCommitting = false;
     }
 
-    public int Progress(object state) => IsOwnSql || Interruption is null ? 0 : 1;
+    /// <summary>SQLite may call this once more after a commit. An interruption would then report a committed write as failed.</summary>
+    public int Progress(object state) => IsOwnSql || _isCommitting || Interruption is null ? 0 : 1;
+
+    public int Commit(object state)
+    {
+        _isCommitting = true;
+        return SQLITE_OK;
+    }
 
     public int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
     {

@@ -25,6 +25,13 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     /// <summary>How often the context has taken changes for saved while their transaction was still open.</summary>
     public int AcceptedSaves { get; private set; }
 
+    /// <summary>With Enlist=false EF Core must see no scope, because a save in one gets no transaction of its own.</summary>
+    public override System.Transactions.Transaction? CurrentAmbientTransaction =>
+        base.CurrentAmbientTransaction is { } scope && Client.Access.Settings.Enlist ? scope : null;
+
+    /// <summary>EF Core then enlists the connection, which refuses. Otherwise it would only warn, and a warning can be turned off.</summary>
+    protected override bool SupportsAmbientTransactions => true;
+
     private ClientDatabase? OfClient => Dependencies.ContextOptions.FindExtension<ClientDatabase>();
 
     /// <summary>An interceptor may rely on the write lock once it has seen the transaction start.</summary>

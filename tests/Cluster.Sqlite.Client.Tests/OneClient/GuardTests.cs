@@ -23,9 +23,7 @@ public sealed class GuardTests(TestNode node)
         using var client = NewClient(isLocal);
         var source = client.GetDatabase(_name);
         await using var db = source.CreateConnection();
-        var options = new DbContextOptionsBuilder<Notebook>().UseClusterSqlite(client, _name)
-            .ConfigureWarnings(warnings => warnings.Ignore(RelationalEventId.AmbientTransactionWarning));
-        await using var context = new Notebook(options.Options);
+        await using var context = NewContext(client);
         using (new TransactionScope(TransactionScopeAsyncFlowOption.Enabled))
         {
             await using var command = source.CreateCommand(Delete);
@@ -39,7 +37,6 @@ public sealed class GuardTests(TestNode node)
             foreach (var call in calls)
                 Assert.Contains("TransactionScope", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message);
             using (new TransactionScope(TransactionScopeOption.Suppress)) Assert.Equal(1, db.ExecuteScalar<int>(Count));
-            using var apart = NewClient(isLocal, ";Enlist=false");
         }
 
         await db.OpenAsync();
@@ -47,6 +44,23 @@ public sealed class GuardTests(TestNode node)
         Assert.Throws<NotSupportedException>(() => db.EnlistTransaction(transaction));
         db.EnlistTransaction(null);
         Assert.Equal(1, db.ExecuteScalar<int>(Count));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_save_in_a_scope_is_refused_on_an_open_connection_and_is_atomic_if_it_does_not_enlist(bool enlists)
+    {
+        using var client = NewClient(isLocal: false, $";Enlist={enlists}");
+        using var context = NewContext(client);
+        context.Database.ExecuteSqlRaw("CREATE TABLE Notes(Id INTEGER PRIMARY KEY, Text TEXT UNIQUE)");
+        context.Database.OpenConnection();
+        context.AddRange(new Note { Text = "twice" }, new Note { Text = "twice" });
+
+        using (new TransactionScope())
+            Assert.Throws(enlists ? typeof(NotSupportedException) : typeof(DbUpdateException), () => context.SaveChanges());
+
+        Assert.Equal(0, context.Notes.Count());
     }
 
     [Theory]
@@ -109,6 +123,9 @@ public sealed class GuardTests(TestNode node)
             () => _ = new ClusterClient($"Data Source=:memory:;{key}"),
         ],
         create => Assert.Contains("unknown key", Assert.Throws<ArgumentException>(create).Message));
+
+    private Notebook NewContext(ClusterClient client) => new(new DbContextOptionsBuilder<Notebook>().UseClusterSqlite(client, _name)
+        .ConfigureWarnings(warnings => warnings.Ignore(RelationalEventId.AmbientTransactionWarning)).Options);
 
     private ClusterClient NewClient(bool isLocal, string keys = "")
     {

@@ -14,7 +14,7 @@ internal sealed class Deployment(Build build) : IDisposable
     private static readonly string[] Cache = ["-D", "cluster.cache-size=1MiB"];
 
     private readonly TemporaryFolder _folder = new();
-    private readonly List<Child> _children = [];
+    private readonly List<IDisposable> _children = [];
     private readonly List<NodeAddress> _nodes = [];
 
     private string Keep => Path.Join(_folder.Path, "0", "data", "keep");
@@ -84,6 +84,12 @@ internal sealed class Deployment(Build build) : IDisposable
     private async Task<int> StartPeerAsync(string command)
     {
         int port = Ports.Take();
+        if (command == "postgres")
+        {
+            _children.Add(PostgresServer.Start(port));
+            return port;
+        }
+
         string[] arguments =
         [
             "--bind", Servers.Host, "--port", $"{port}", "--save", "", "--dir", _folder.Path,
@@ -103,7 +109,8 @@ internal sealed class Deployment(Build build) : IDisposable
 
     private Child Start(ProcessStartInfo start)
     {
-        _children.Add(new Child(start));
-        return _children[^1];
+        var child = new Child(start);
+        _children.Add(child);
+        return child;
     }
 }

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Twins.Tests;
 
 /// <summary>Seeded programs beside their references and beside the last release: docs/twins.md.</summary>
-[Trait("Needs", "cultures redis releases valkey")]
+[Trait("Needs", "cultures postgresql redis releases valkey")]
 public class TwinTests(ITestOutputHelper output)
 {
     /// <summary>So many random calls must include a query of the replica file.</summary>
@@ -42,7 +42,7 @@ public class TwinTests(ITestOutputHelper output)
         output.WriteLine($"{plan.Subject.Name} beside {plan.Release.Name}, with {plan.Nodes} nodes each");
         foreach (var rounds in plan.Rounds.GroupBy(round => (round.Program, round.Seed / Plan.SeedsPerZone)))
             output.WriteLine($"{rounds.First()} to {rounds.Last().Seed}");
-        var compared = plan with { Rounds = [.. plan.Rounds.Where(round => !round.MeasuresCosts && plan.Release != plan.Subject)] };
+        var compared = plan with { Rounds = [.. plan.Rounds.Where(round => round.HasRelease && plan.Release != plan.Subject)] };
         var sides = await Task.WhenAll(StepsOfAsync(plan.Subject, plan), StepsOfAsync(plan.Release, compared));
         var (steps, released) = (sides[0], sides[1]);
         if (plan.Rounds is [_]) steps.ForEach(step => output.WriteLine($"{step.Text}: {step.Actual}"));

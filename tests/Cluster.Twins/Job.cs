@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Cluster.Twins;
 
@@ -37,6 +38,9 @@ internal sealed record Round(string Program, int Seed)
 {
     /// <summary>Such a program compares two sizes of data, and runs only on the subject.</summary>
     public bool MeasuresCosts => Program.EndsWith(".costs", StringComparison.Ordinal);
+
+    [JsonIgnore]
+    public bool HasRelease => !MeasuresCosts && Programs.All.Single(program => program.Name == Program).IsInRelease;
 
     public override string ToString() => $"{Program} seed {Seed}";
 }

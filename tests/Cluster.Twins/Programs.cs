@@ -1,6 +1,7 @@
 using Cluster.Twins.Documents;
 using Cluster.Twins.Documents.Pairs;
 using Cluster.Twins.EntityFramework;
+using Cluster.Twins.EntityFramework.Rules;
 using Cluster.Twins.Journal;
 using Cluster.Twins.Redis;
 using Cluster.Twins.Sql;
@@ -9,7 +10,11 @@ namespace Cluster.Twins;
 
 /// <param name="Seeds">How many seeds the short run takes.</param>
 /// <param name="Peer">The command of its reference, if that is a server.</param>
-internal sealed record SeededProgram(string Name, int Seeds, Func<Run, Task> RunAsync, string? Peer = null);
+internal sealed record SeededProgram(string Name, int Seeds, Func<Run, Task> RunAsync, string? Peer = null)
+{
+    /// <summary>False if the last release lacks what the program is about.</summary>
+    public bool IsInRelease { get; init; } = true;
+}
 
 internal static class Programs
 {
@@ -24,6 +29,7 @@ internal static class Programs
         new("sql.costs", 1, SqlCosts.RunAsync),
         new("ef.requests", 3, RequestsProgram.RunAsync),
         new("ef.costs", 1, EntityFrameworkCosts.RunAsync),
+        new("ef.rules", 2, RulesProgram.RunAsync, "postgres") { IsInRelease = false },
         new("journal.events", 1, EventsProgram.RunAsync),
         new("journal.costs", 1, JournalCosts.RunAsync),
         new("documents.costs", 2, DocumentCosts.RunAsync),

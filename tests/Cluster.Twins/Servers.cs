@@ -5,7 +5,7 @@ namespace Cluster.Twins;
 
 /// <summary>A cluster on loopback as an application knows it.</summary>
 /// <param name="Authority">The PEM file of its certificate authority.</param>
-/// <param name="Peers">The port of each program's reference, if that is a server. It has the same user, and no TLS.</param>
+/// <param name="Peers">The port of each program's reference, if that is a server. It has no TLS.</param>
 internal sealed record Servers(NodeAddress[] Nodes, string Authority, Dictionary<string, int> Peers)
 {
     public const string Host = "127.0.0.1";

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using Akka.Persistence.Query;
 using Akka.Persistence.Replicated.Client;
 using Akka.Persistence.Replicated.Queries;
+using Cluster.TestSupport;
 using Xunit.Abstractions;
 
 namespace Cluster.Journal.Tests.Copy;
@@ -10,24 +10,13 @@ namespace Cluster.Journal.Tests.Copy;
 using static Cluster.Journal.Tests.Copy.SqlApplication;
 
 [Collection(nameof(SharedNode)), Trait("Tier", "3"), Trait("Needs", "postgresql")]
-public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper output) : IAsyncLifetime
+public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper output) : IDisposable
 {
-    private readonly string _folder = Path.Combine(Path.GetTempPath(), $"cluster-postgres-{Guid.NewGuid():N}");
-    private readonly int _port = Ports.TakeRange(1);
+    private readonly PostgresServer _server = PostgresServer.Start(Ports.TakeRange(1));
 
-    private string Connection => $"Host=127.0.0.1;Port={_port};Username=app;Database=postgres;Maximum Pool Size=20;Timeout=90";
+    private string Connection => $"Host=127.0.0.1;Port={_server.Port};Username=app;Database=postgres;Maximum Pool Size=20;Timeout=90";
 
-    public async Task InitializeAsync()
-    {
-        await ControlAsync("init", "-o", "-U app -A trust --no-locale -E UTF8 --no-sync");
-        await ControlAsync("start", "-l", $"{_folder}/log", "-o", $"-p {_port} -h 127.0.0.1 -c unix_socket_directories= -F");
-    }
-
-    public async Task DisposeAsync()
-    {
-        await ControlAsync("stop", "-m", "immediate");
-        Directory.Delete(_folder, recursive: true);
-    }
+    public void Dispose() => _server.Dispose();
 
     [Fact]
     public async Task Every_entity_recovers_the_same_state_although_the_application_writes_and_the_verb_is_killed()
@@ -120,16 +109,5 @@ public sealed class PostgresMigrationTests(SharedNode shared, ITestOutputHelper 
             verb.Kill();
             output.WriteLine($"{await verb.StandardOutput.ReadToEndAsync()}{await verb.StandardError.ReadToEndAsync()}(killed)");
         }
-    }
-
-    /// <summary>PostgreSQL refuses to run as root.</summary>
-    private async Task ControlAsync(params string[] words)
-    {
-        string programs = Environment.GetEnvironmentVariable("CLUSTER_POSTGRESQL") ?? throw new IOException("run . .ci/tools first");
-        string[] user = Environment.IsPrivilegedProcess ? ["--reuid", "nobody", "--regid", "nogroup", "--clear-groups"] : [];
-        using var control = Process.Start(
-            new ProcessStartInfo("setpriv", [.. user, $"{programs}/pg_ctl", "-s", "-D", _folder, .. words]) { WorkingDirectory = "/" })!;
-        await control.WaitForExitAsync();
-        Assert.Equal(0, control.ExitCode);
     }
 }

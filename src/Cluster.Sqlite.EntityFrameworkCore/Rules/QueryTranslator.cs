@@ -56,11 +56,19 @@ internal sealed class QueryTranslator(
                 OfNumber(name, number.Type),
             _ => null,
         };
-        if (translate is null) return base.VisitMethodCall(methodCallExpression);
+        if (translate is null) return WithTypeOfElements(base.VisitMethodCall(methodCallExpression));
         var operands = methodCallExpression.Arguments.Prepend(methodCallExpression.Object).OfType<Expression>()
             .Where(operand => operand.Type != typeof(DbFunctions)).Select(Operand).ToArray();
         return operands.Contains(null) ? Untranslated : translate(operands!) ?? Untranslated;
     }
+
+    /// <summary>EF Core refuses to look for a value in a list whose elements have a type of another name, as with another length.</summary>
+    private Expression WithTypeOfElements(Expression translated) =>
+        translated is InExpression { Item: { TypeMapping: { } own } item, Subquery: { Projection: [var only] } list } search
+        && only.Expression is ColumnExpression { Name: "value", TypeMapping: { } element }
+        && element.StoreType != own.StoreType && element.Converter?.ProviderClrType == own.Converter?.ProviderClrType
+            ? search.Update(Sql.Convert(item, item.Type, element), list)
+            : translated;
 
     private SqlExpression? Operand(Expression operand) => Sql.ApplyDefaultTypeMapping(Visit(operand) as SqlExpression);
 

@@ -48,8 +48,9 @@ internal sealed class ServerMappings(
         return converter is null ? mapping : (RelationalTypeMapping)mapping.WithComposedConverter(converter);
     }
 
+    /// <summary>EF Core gives a concatenation the mapping of a part only if that is Unicode and has no size.</summary>
     private static RelationalTypeMapping Renamed(RelationalTypeMapping mapping, StoredType type) =>
-        mapping.WithStoreTypeAndSize(type.Name, size: null);
+        mapping.WithTypeMappingInfo(new RelationalTypeMappingInfo(unicode: true)).WithStoreTypeAndSize(type.Name, size: null);
 
     private static ValueKind KindOfCollation(string collation) => collation.ToUpperInvariant() switch
     {

@@ -50,7 +50,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
         db.With(new() { Payer = "Émile", Due = east }, new() { Payer = "emile", Due = Noon.AddHours(1) }, new() { Due = Noon.AddDays(1) });
         IQueryable<Payment>[] queries =
         [
-            db.Payments.Where(p => p.Payer == "éMILE "), db.Payments.Where(p => p.Payer + "x" == "émileX"),
+            db.Payments.Where(p => p.Payer == "éMILE "), db.Payments.Where(p => (p.Payer + "x").Substring(0, 6) == "émileX"),
             db.Payments.Where(p => p.Payer!.StartsWith("éM")), db.Payments.Where(p => p.Payer!.Contains("ÉMI")),
             db.Payments.Where(p => EF.Functions.Like(p.Payer, "[èé]M_%")), db.Payments.Where(p => p.Due == Noon && p.Due.Hour == 21),
         ];

@@ -62,6 +62,7 @@ internal static class SqliteQueryVerb
         using var connection = database;
         Check(code);
         raw.sqlite3_busy_timeout(database, 5000);
+        Cluster.Sqlite.Client.EntityFunctions.Register(database);
         bool hasRun = false;
         while (!string.IsNullOrEmpty(sql))
         {

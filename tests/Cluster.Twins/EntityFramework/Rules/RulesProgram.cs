@@ -44,13 +44,18 @@ internal sealed partial class RulesProgram(Run run)
     [GeneratedRegex(@"Translation of (method|member) '[^']+'|requires the SQL APPLY|could not be translated", RegexOptions.RightToLeft)]
     private static partial Regex Untranslated();
 
+    /// <summary>EF Core names only methods and members.</summary>
+    private static string KindOf(string refusal, string query) =>
+        refusal.StartsWith("could", StringComparison.Ordinal) ? $"{refusal} in {query}" : refusal;
+
     private static (string Result, Exception? Error) Outcome(Store store, Func<Store, object?> work)
     {
         try
         {
             return (TextOf(work(store)), null);
         }
-        catch (Exception error) when (error is DbException or DbUpdateException or InvalidOperationException or ArgumentException)
+        catch (Exception error) when (error is DbException or DbUpdateException or InvalidOperationException or ArgumentException
+            or NotSupportedException)
         {
             return (error is DbUpdateConcurrencyException ? "conflict" : Failed, error);
         }
@@ -87,11 +92,11 @@ internal sealed partial class RulesProgram(Run run)
         {
             var (actual, error) = Outcome(subject, work.Run);
             if (error is InvalidOperationException && Untranslated().Match(error.Message) is { Success: true } kind)
-                return run.Compare(work.Text, expected: null, Step.Refused, kind.Value, tally);
+                return run.Compare(work.Text, expected: null, Step.Refused, KindOf(kind.Value, work.Text), tally);
 
             // What Npgsql does not translate may work here.
             var (expected, cause) = Outcome(reference, work.Run);
-            bool isOpen = cause is InvalidOperationException && tally == "queries";
+            bool isOpen = cause is InvalidOperationException or NotSupportedException && tally == "queries";
             return run.Compare(work.Text, isOpen ? null : expected, actual, (error ?? cause)?.GetBaseException().Message, tally);
         }
     }

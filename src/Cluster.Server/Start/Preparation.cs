@@ -6,6 +6,7 @@ using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Cluster.Shards.Topology;
+using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.State;
 
 namespace Cluster.Server.Start;
@@ -107,16 +108,26 @@ internal sealed class Preparation
 
     /// <summary>
     /// For a single node. If its cluster cannot take the archive of a command line, that line is refused. A file may be shared with other
-    /// nodes, or date from before a restore, so the node then runs with an alarm.
+    /// nodes, or date from before a restore, so the node then runs with an alarm. So it does if the store fails.
     /// </summary>
     private async Task<bool> BringsArchiveAsync(TopologyContent topology)
     {
         bool hasNone = SharedDocument.SettingsOf(topology).Values.GetValueOrDefault(Protection.ArchiveKey) == "";
         if (!hasNone || _given.Text(Protection.ArchiveKey).Length == 0) return false;
-        string? obstacle = topology.RestoredFrom is null
-            ? "the cluster has no archive, and a start does not change its settings. "
-                + "Start it without one, run `cluster config set archive.url URL`, and restart it"
-            : await EarlierCluster.WhyNotBesideAsync(ArchiveTarget.Read(_given)!, topology.ClusterId).ConfigureAwait(false);
+        string? obstacle;
+        try
+        {
+            obstacle = topology.RestoredFrom is null
+                ? "the cluster has no archive, and a start does not change its settings. "
+                    + "Start it without one, run `cluster config set archive.url URL`, and restart it"
+                : await EarlierCluster.WhyNotBesideAsync(ArchiveTarget.Read(_given)!, topology.ClusterId).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException e)
+        {
+            _notes.Add($"the node runs without a backup, because it cannot archive there: {e.Message}");
+            return false;
+        }
+
         if (obstacle is null) return true;
         if (!_layers.First(layer => layer.Config.HasPath(Protection.ArchiveKey)).IsFile) throw new NodeRefusedException(obstacle);
         _notes.Add($"the node runs without a backup: {obstacle}");
@@ -149,12 +160,28 @@ internal sealed class Preparation
             return LoadToJoin();
         }
 
+        // A node with peers may be joining a cluster that has this authority already.
+        if (!hasPeers && !_folder.IsMember && settings.Authority is { IssuesOwn: true } files) TryAuthority(files, settings);
+
         // A first node that makes its secrets has looked before it made them.
         bool hasLooked = _folder.IsMember && SecretsFolder.NamedBy(_given) is null;
         if (!hasPeers && !hasLooked) await EarlierCluster.RefuseIfArchivedAsync(settings.Archive, _folder.IsMember).ConfigureAwait(false);
         if (!OpenPort.RequiresPassword(settings.Resp.Host, settings.AllowInsecure) || !WouldNeedNoPassword()) return loaded;
         if (!hasPeers && !_folder.IsMember && TryGeneratePassword()) return SettingsLoader.Load(_layers);
         throw new NodeRefusedException(OpenPort.RefusalOf(settings.Resp.Host, topology: null));
+    }
+
+    private static void TryAuthority(AuthorityFiles files, ClusterSettings settings)
+    {
+        try
+        {
+            var authority = CertificateIssuer.Read(files);
+            OwnAuthority.Try(authority, CertificateIssuer.HostsOf(settings), AuthorityFiles.CertificatesKey, isNew: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new NodeRefusedException($"{AuthorityFiles.CertificatesKey}: {e.Message}");
+        }
     }
 
     private bool WouldNeedNoPassword() => OpenPort.NeedsNoPassword(SettingsLoader.Peek(_layers), topology: null);

@@ -9,7 +9,7 @@ internal static class KeyAdvice
     /// <param name="isInFolder">Whether data folders have keys of that kind.</param>
     public static IEnumerable<Advice> Of(KeyState state, Func<string, bool> isInFolder)
     {
-        foreach (var (kind, rotation) in state.Unfinished) yield return OnUnfinished(kind, rotation.Stage);
+        foreach (var (kind, rotation) in state.Unfinished) yield return OnUnfinished(kind, rotation);
 
         // The advice above has the next step of a rotation that is under way.
         var resting = KeyState.Kinds.Except(state.Unfinished.Select(rotation => rotation.Key));
@@ -32,14 +32,20 @@ internal static class KeyAdvice
     /// <summary>The detail of the reminder <see cref="KeyState.ArchiveKey"/>.</summary>
     public static string PlaceOfArchiveKey(string node, string folder) => $"{node} still has the archive's private key. Move {folder}";
 
-    private static Advice OnUnfinished(string kind, RotationStage stage) => stage == RotationStage.Pause
-        ? new("the nodes still use the old authority", "",
-            "Give all clients the file that `cluster rotate authority` writes, and then run `cluster rotate authority --finish`.")
-        : new($"the rotation of the {kind} is not finished", "", $"`cluster rotate {kind}` says what it waits for.");
+    private static Advice OnUnfinished(string kind, Rotation rotation) => rotation switch
+    {
+        { IsCancellation: true } =>
+            new("the cancelled authority has not ended on all nodes", "", "`cluster rotate authority --cancel` says what it waits for."),
+        { Stage: RotationStage.Pause } => new("the nodes still use the old authority", "",
+            "Run `cluster rotate authority` where your folder keep is, give all clients the file that it writes, and then run "
+            + "`cluster rotate authority --finish`. With --cancel in its place, the old authority stays."),
+        _ => new($"the rotation of the {kind} is not finished", "", $"`cluster rotate {kind}` says what it waits for."),
+    };
 
     private static Advice OnExposed(string[] kinds) => new(
         $"the folder of a forgotten node may still have {string.Join(" and ", kinds.Select(NameOf))}", "",
-        $"Run {string.Join(" and ", kinds.Select(kind => $"`cluster rotate {kind}`"))}, where your folder keep is. "
+        $"Run {string.Join(" and ", kinds.Select(CommandOf))}, where your folder keep is. "
+        + (kinds.Contains(KeyState.Credentials) ? "FILE must have new credentials, which you create at the store. " : "")
         + $"If that disk is wiped or destroyed, `cluster dismiss {string.Join(' ', kinds)}` ends this advice.");
 
     private static Advice OnArchiveKeyAt(string place) => new(
@@ -50,6 +56,8 @@ internal static class KeyAdvice
     private static Advice OnLeftArchiveKey() => new(
         "check that you have the archive's private key, because a node that has left may have had the only copy", "",
         $"If you do not, set archive.recipients to a new key. `cluster dismiss {KeyState.ArchiveKey}` ends this advice.");
+
+    private static string CommandOf(string kind) => $"`cluster rotate {kind}{(kind == KeyState.Credentials ? " --config FILE" : "")}`";
 
     private static string NameOf(string kind) => kind switch
     {

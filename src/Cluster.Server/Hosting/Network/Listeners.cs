@@ -55,10 +55,11 @@ internal sealed class Listeners : IAsyncDisposable
 
     public int HttpPort { get; }
 
+    /// <param name="hasSocket">The node also listens on a <see cref="NodeSocket"/>.</param>
     /// <exception cref="SettingsException">An address cannot be listened on.</exception>
     public static async Task<Listeners> StartAsync(
         ClusterSettings settings, RespServices resp, NodeApi api, PeerClient peers, ILoggerFactory logs,
-        NodeCertificate? certificate = null, NodeMemory? memory = null)
+        NodeCertificate? certificate = null, NodeMemory? memory = null, bool hasSocket = false)
     {
         var httpAddress = Resolve("cluster.http.host", settings.Http);
         ListenOptions? httpOptions = null;
@@ -76,18 +77,23 @@ internal sealed class Listeners : IAsyncDisposable
             httpOptions = listen;
             listen.Use(httpGate.Wrap).Use(keepAlive);
             if (settings.EnableSsl) OfferTlsForHttp(listen, peers);
+            listen.Use(ConnectionGate.SayFarewell);
         });
         kestrel.Listen(new LinkListener(peers.Links));
+        var socket = hasSocket ? TryBindSocket(settings.DataDir, logs) : null;
+        if (socket is not null) kestrel.Listen(socket, listen => listen.Use(NodeSocket.Serving(resp)));
 
         HttpServer server;
         try
         {
             if (sentinel is not null) clients.Add(OpenClientPort("cluster.sentinel", sentinelPort, sentinel));
-            server = await HttpServer.StartAsync(kestrel, transports, SendingAway(api.Build(settings), resp), logs).ConfigureAwait(false);
+            var handle = httpGate.Admit(SendingAway(api.Build(settings), resp));
+            server = await HttpServer.StartAsync(kestrel, transports, handle, logs).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or SettingsException)
         {
             tlsServices?.Dispose();
+            socket?.Dispose();
             foreach (var port in clients) await port.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
             if (e is SettingsException) throw;
             throw Occupied(e, "cluster.http", settings.Http);
@@ -95,7 +101,7 @@ internal sealed class Listeners : IAsyncDisposable
 
         var ticks = ThreadTimers.OfSystem.CreateTimer(
             _ => Tick(resp, sentinel, memory), null, ClientGuard.TickInterval, ClientGuard.TickInterval);
-        IDisposable?[] owned = [ticks, tlsServices];
+        IDisposable?[] owned = [ticks, tlsServices, socket];
         return new Listeners(server, resp, clients, owned, httpOptions!.IPEndPoint!.Port);
 
         ClientPort OpenClientPort(string key, int port, RespServices services)
@@ -143,6 +149,21 @@ internal sealed class Listeners : IAsyncDisposable
         return handle(context);
     };
 
+    /// <summary>The node serves without it.</summary>
+    private static NodeSocket? TryBindSocket(string dataFolder, ILoggerFactory logs)
+    {
+        try
+        {
+            return NodeSocket.Bind(dataFolder);
+        }
+        catch (IOException e)
+        {
+            logs.CreateLogger("node").LogWarning(
+                "commands on this machine need TLS, because no socket can be made in {Folder}: {Cause}", dataFolder, e.Message);
+            return null;
+        }
+    }
+
     private static void Tick(RespServices resp, RespServices? sentinel, NodeMemory? memory)
     {
         memory?.Tick(resp.Config.DataLimit.Policy.Evicts);
@@ -160,14 +181,14 @@ internal sealed class Listeners : IAsyncDisposable
         // The Sentinel port takes as many clients as the port for data.
         int ports = settings.Get(RespSection.SentinelPort) > 0 ? 2 : 1;
         long descriptors = CurrentPlatform.DescriptorsMax / ports;
-        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, settings.Shards, descriptors);
+        int http = settings.Get(HttpSection.MaxConnections) ?? ConnectionCapacity.HttpFor(MemoryBudget.OfProcess.Plan.Bytes);
+        var capacity = ConnectionCapacity.Of(settings.ClientLimits.ConnectionsMax, http, settings.Shards, descriptors);
         int clients = (int)Math.Min(capacity.Clients, MemoryBudget.OfProcess.Plan.Bytes / MemoryPerClient / ports);
         resp.Guard = new ClientGuard(settings.ClientLimits with { ConnectionsMax = clients })
         {
-            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, settings.Shards, descriptors).Clients,
+            ConnectionCapacity = ConnectionCapacity.Of(int.MaxValue, http, settings.Shards, descriptors).Clients,
         };
-        byte[] toHttp = [.. "HTTP/1.1 503 Too Many Connections\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8];
-        return new ConnectionGate(() => capacity.Http, toHttp, resp.Metrics);
+        return new ConnectionGate(capacity.Http, resp.Metrics);
     }
 
     // These are methods of their own so that a node without TLS does not load its libraries.

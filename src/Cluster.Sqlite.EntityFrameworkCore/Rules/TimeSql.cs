@@ -95,7 +95,11 @@ internal sealed class TimeSql(ISqlExpressionFactory sql, DatabaseServer server)
         if (IsDate(first) && IsDate(second)) return sql.Convert(sql.Subtract(TicksOf(first), TicksOf(second)), typeof(TimeSpan));
         if (KindOf(second) != ValueKind.Duration) return null;
         if (KindOf(first) == ValueKind.Duration) return sql.MakeBinary(operation, first, second, typeMapping: null);
-        return IsDate(first) ? Moved(first, RuleFunctions.AddTicks, operation == ExpressionType.Add ? second : sql.Negate(second)) : null;
+        if (!IsDate(first)) return null;
+
+        // A minus sign directly before a negative constant would begin a comment.
+        var ticks = operation == ExpressionType.Add ? second : sql.Subtract(sql.Constant(TimeSpan.Zero), second);
+        return Moved(first, RuleFunctions.AddTicks, ticks);
     }
 
     private static ValueKind? KindOf(SqlExpression value) => StoredType.Of(value.TypeMapping)?.Kind;

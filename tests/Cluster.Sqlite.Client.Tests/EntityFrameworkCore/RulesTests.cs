@@ -28,7 +28,8 @@ public sealed class RulesTests(TestNode node) : IDisposable
         IQueryable<Payment>[] queries =
         [
             db.Payments.Where(p => p.Due > Noon), db.Payments.Where(p => p.Term > 3 * day), db.Payments.Where(p => p.Amount * 2 == 200),
-            db.Payments.Where(p => p.Due + p.Term > Noon.AddDays(3)), db.Payments.Where(p => p.Term.TotalDays > 2.5),
+            db.Payments.Where(p => p.Due + p.Term - TimeSpan.FromHours(-1) > Noon.AddDays(3)),
+            db.Payments.Where(p => p.Term.TotalDays > 2.5),
             db.Payments.Where(p => p.Parts.Any(part => part > 9.5m)), db.Payments.Where(p => p.Receipt!.Fee > 9.5m),
             db.Payments.Where(p => p.Receipt!.Took > 3 * day && p.Receipt.At > Noon),
             db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount > 50"),

@@ -5,7 +5,10 @@ using Microsoft.EntityFrameworkCore.Query;
 
 namespace Cluster.Twins.EntityFramework.Rules;
 
-/// <summary>Random expressions on a sale. Each goes so many levels deep.</summary>
+/// <summary>
+/// Random expressions on a sale. Each goes so many levels deep. They avoid two places where Npgsql departs from .NET: its PadLeft cuts
+/// longer text, and its Second rounds 59.9 to 60.
+/// </summary>
 internal sealed class Terms(Random random)
 {
     private readonly Values _values = new(random);
@@ -35,7 +38,7 @@ internal sealed class Terms(Random random)
         ? Column(s => s.Title, s => s.Seller.Name, s => s.Note ?? "none")
         : random.Next(6) switch
         {
-            0 => Column(s => s.Token.ToString(), s => s.Count.ToString(), s => s.Stage.ToString(), s => s.Title.PadLeft(4, '.')),
+            0 => Column(s => s.Token.ToString(), s => s.Count.ToString(), s => s.Stage.ToString(), s => s.Title.PadLeft(12, '.')),
             1 => Of(Condition(depth - 1), Text(depth - 1), (a, b) => a ? b : "Else"),
             _ => Of(
                 Text(depth - 1), Text(0), (a, _) => a.ToLower(), (a, _) => a.ToUpper(), (a, _) => a.Trim(), (a, b) => a + b,
@@ -59,7 +62,7 @@ internal sealed class Terms(Random random)
     public Expression<Func<Sale, int>> Number(int depth) => depth == 0 ? s => s.Count : random.Next(7) switch
     {
         0 => Of(Text(depth - 1), Given(_values.Part()), (a, _) => a.Length, (a, b) => a.IndexOf(b)),
-        1 => Of(Time(depth - 1), Instant(0), (a, _) => a.Year, (a, _) => a.Day, (a, _) => a.Second, (a, _) => (int)a.DayOfWeek),
+        1 => Of(Time(depth - 1), Instant(0), (a, _) => a.Year, (a, _) => a.Day, (a, _) => a.Minute, (a, _) => (int)a.DayOfWeek),
         2 => Of(Instant(depth - 1), Day(0), (a, _) => a.Month, (a, _) => a.Hour, (a, _) => a.DayOfYear, (_, b) => b.DayNumber),
         3 => Column(s => (int)s.Price, s => (int)s.Weight, s => (int)Math.Round(s.Weight), s => s.Tags.Count),
         4 => Of(Duration(depth - 1), Number(0), (a, _) => (int)a.TotalHours, (a, b) => a.TotalMinutes > b ? 1 : 0),

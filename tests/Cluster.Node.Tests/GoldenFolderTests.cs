@@ -76,6 +76,23 @@ public sealed class GoldenFolderTests : IDisposable
         Assert.Equal("NEW", await client.CallAsync("GET order"));
     }
 
+    [Fact, Trait("Tier", "2"), Trait("Platform", "Linux")]
+    public async Task A_restored_cluster_that_stores_no_settings_does_not_archive_beside_its_origin_by_the_URL_of_its_files()
+    {
+        string archive = Extract("folder-clock-leap", "archive"), file = Path.Combine(_folder.Path, "node.conf");
+        string[] before = Directory.GetDirectories(archive);
+        File.WriteAllText(file, $"cluster.archive.url = \"{archive}\"");
+        using var trial = new Launching.StartedNode("trial", "start", "--config", file);
+        using var restore = NodeProcess.Start("archive", "restore", "--from", archive, "--to", trial.Data);
+        Assert.True(await restore.ExitCodeAsync() == 0, restore.Errors);
+
+        await trial.StartAsync();
+
+        await trial.LogsAsync("Give this restored cluster another cluster.archive.url");
+        await trial.StopAsync();
+        Assert.All(Directory.GetDirectories(archive).Except(before), folder => Assert.EndsWith(".tmp", folder));
+    }
+
     [Theory, InlineData("collection-v1"), InlineData("collection-v2"), InlineData("collection-v3"), InlineData("collection-fields-v1")]
     [Trait("Tier", "2")]
     public async Task Collections_scripts_and_functions_read_as_they_were_written(string fixture)

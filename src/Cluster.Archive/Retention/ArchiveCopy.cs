@@ -41,6 +41,14 @@ internal sealed class ArchiveCopy(
         return left;
     }
 
+    /// <summary>One of the clusters to copy that the target has objects of, or null.</summary>
+    public async Task<Guid?> FindClusterInBothAsync(CancellationToken cancellation)
+    {
+        var there = await ArchiveRoots.FindAsync(target.Store, target.Prefix, cancellation).ConfigureAwait(false);
+        var roots = await RootsAsync(cancellation).ConfigureAwait(false);
+        return roots.FirstOrDefault(root => there.Any(other => other.Cluster == root.Cluster))?.Cluster;
+    }
+
     /// <summary>Names moments that the source can restore and the target cannot. Null if there are none.</summary>
     public async Task<string?> FindLostMomentsAsync(CancellationToken cancellation)
     {

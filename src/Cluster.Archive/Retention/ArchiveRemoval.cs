@@ -5,8 +5,11 @@ namespace Cluster.Archive.Retention;
 /// <summary>Deletes all generations of one cluster's archive (docs/design/archive.md#removing-a-cluster). It keeps no state.</summary>
 internal sealed class ArchiveRemoval(IObjectStore store, string prefix, Guid cluster, TimeProvider time)
 {
-    /// <summary>A running node renews its lease, or else uploads a time record, three times as often.</summary>
+    /// <summary>A running node renews its lease three times as often.</summary>
     public static readonly TimeSpan Silence = ArchiveLease.Duration;
+
+    /// <summary>A node without a lease only uploads, twice per rpo-target. This is the highest value of that setting.</summary>
+    public static readonly TimeSpan SilenceWithoutLeases = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
 
@@ -32,6 +35,19 @@ internal sealed class ArchiveRemoval(IObjectStore store, string prefix, Guid clu
             if (isLast)
                 return false;
         }
+    }
+
+    /// <summary>
+    /// Whether the cluster may run although the watch has seen nothing. Only a lease that was written last shows that its nodes have
+    /// leases, because a copy may have brought the others from another store.
+    /// </summary>
+    public async Task<bool> MayBeBetweenUploadsAsync(CancellationToken cancellation)
+    {
+        var objects = await ListAsync(cancellation).ConfigureAwait(false);
+        if (objects.Max(static item => item.Modified) is not { } newest)
+            return objects.Count > 0;
+        var hasLeases = objects.Exists(item => item.Modified == newest && ArchiveNames.KindOf(item.Name) == ArchiveNameKind.Lease);
+        return !hasLeases && time.GetUtcNow() - newest < SilenceWithoutLeases;
     }
 
     /// <summary>The newest generation goes last, so that no restore takes an older one for the latest state.</summary>

@@ -32,11 +32,16 @@ internal static class OldGenerations
         return expired;
     }
 
-    /// <summary>Deletes content first. After an interruption, the remaining metadata lets a restore report what is missing.</summary>
+    /// <summary>
+    /// Deletes content first, and leases last. After an interruption, the remaining metadata lets a restore report what is missing, and
+    /// the leases still show <see cref="ArchiveRemoval"/> that the cluster had them.
+    /// </summary>
     public static async Task DeleteAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
     {
         var objects = await ListAsync(store, root, cancellation).ConfigureAwait(false);
-        foreach (var item in objects.OrderBy(static item => ArchiveNames.KindOf(item.Name) != ArchiveNameKind.Data))
+        var ordered = objects.OrderBy(static item => ArchiveNames.KindOf(item.Name) != ArchiveNameKind.Data)
+            .ThenBy(static item => ArchiveNames.KindOf(item.Name) == ArchiveNameKind.Lease).ThenBy(static item => item.Modified);
+        foreach (var item in ordered)
             await store.DeleteAsync(item.Name, cancellation).ConfigureAwait(false);
     }
 

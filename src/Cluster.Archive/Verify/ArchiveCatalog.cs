@@ -33,6 +33,14 @@ internal sealed class ArchiveCatalog
     /// <summary>The newest; null if there is none.</summary>
     public ArchiveInfo? Info { get; private set; }
 
+    /// <summary>The times that its small objects record of their own writing, µs since 1970. A copy does not change them.</summary>
+    internal IEnumerable<long> WritingTimes =>
+    [
+        .. _small.Values.OfType<ArchiveInfo>().Select(static info => info.CreatedAt),
+        .. Objects.Select(static value => value.CreatedAt),
+        .. Leases.Select(static lease => lease.RenewedAt),
+    ];
+
     public IReadOnlyList<ArchiveHead> Heads { get; private set; } = [];
 
     internal IReadOnlyList<ArchiveRest> Rests { get; private set; } = [];

@@ -1,9 +1,8 @@
-using Cluster.ObjectStores.Stores;
 using Cluster.Storage.Archive.Stores;
 
 namespace Cluster.Archive.Verify;
 
-/// <summary>One of several clusters in a place, and when it wrote there, by the store's clock. A restore starts a new one.</summary>
+/// <summary>One of several clusters in a place, and when it wrote there, by its own clock. A restore starts a new one.</summary>
 /// <param name="Info">Its newest description that can be read.</param>
 internal sealed record ArchivedCluster(Guid Id, ArchiveInfo? Info, DateTimeOffset? First, DateTimeOffset? Last)
 {
@@ -19,17 +18,11 @@ internal sealed record ArchivedCluster(Guid Id, ArchiveInfo? Info, DateTimeOffse
             var cluster = new ArchivedCluster(generations.Key, null, null, null);
             foreach (var root in generations)
             {
-                await foreach (var item in store.ListSharedAsync(root.Path, ArchiveNames.IsOwnFolder, cancellation).ConfigureAwait(false))
-                {
-                    var kind = ArchiveNames.KindOf(item.Name);
-                    if (kind == ArchiveNameKind.Unknown)
-                        continue;
-                    var info = cluster.Info;
-                    if (kind == ArchiveNameKind.Info)
-                        info = await NewerAsync(info, store, root, item.Name, retries, cancellation).ConfigureAwait(false);
-                    DateTimeOffset?[] times = [cluster.First, cluster.Last, item.Modified];
-                    cluster = new(cluster.Id, info, times.Min(), times.Max());
-                }
+                var catalog = await ArchiveCatalog.ReadAsync(store, root, retries, known: null, newestOnly: true, cancellation)
+                    .ConfigureAwait(false);
+                var written = catalog.WritingTimes.Select(static micros => DateTimeOffset.UnixEpoch.AddMicroseconds(micros));
+                DateTimeOffset?[] times = [cluster.First, cluster.Last, .. written];
+                cluster = new(cluster.Id, catalog.Info ?? cluster.Info, times.Min(), times.Max());
             }
 
             clusters.Add(cluster);
@@ -53,20 +46,4 @@ internal sealed record ArchivedCluster(Guid Id, ArchiveInfo? Info, DateTimeOffse
 
     public override string ToString() =>
         $"{Id} (written from {First?.UtcDateTime:s}Z to {Last?.UtcDateTime:s}Z{(RestoredFrom is { } id ? $", restored from {id}" : "")})";
-
-    /// <summary>A damaged description is skipped. `archive verify` reports it.</summary>
-    private static async Task<ArchiveInfo?> NewerAsync(
-        ArchiveInfo? known, IObjectStore store, ArchiveRoot root, string name, RetryPolicy retries, CancellationToken cancellation)
-    {
-        var bytes = await ObjectTransfer.ReadAsync(store, name, SealedJson.BytesMax, retries, cancellation).ConfigureAwait(false);
-        try
-        {
-            var read = ArchiveInfo.Decode(bytes, name[root.Path.Length..]);
-            return known?.Generation == read.Generation && known.Sequence > read.Sequence ? known : read;
-        }
-        catch (ArchiveException)
-        {
-            return known;
-        }
-    }
 }

@@ -35,7 +35,7 @@ internal static class ApiWiring
         SharedConfigService? sharedConfig = null, PageLogHost? pageLogs = null, NodeKeys? keys = null)
     {
         var self = resp.Node;
-        var alarms = new NodeAlarms(self, health, resp.Failures, resp.Statistics.CrossShard.Recent);
+        var alarms = new NodeAlarms(self, health, resp.Failures, resp.Statistics.CrossShard.Recent, () => keys?.Stored.Recorded?.Move);
         var metrics = new NodeMetrics(self, resp.Options.Version, health, alarms, new ClientMetrics(resp));
         var recorder = new NodeRecorder(self, resp.Metrics, resp.Clients)
         {
@@ -70,7 +70,7 @@ internal static class ApiWiring
     private static ArchiveChangeEndpoint ArchiveChangesOf(RespServices resp, SettingsWatch? watch, NodeKeys? keys)
     {
         var mover = keys is null || watch is null ? null : new ArchiveMover(
-            keys, watch, resp.Config.Trials!, CommitAsync,
+            resp.Node, keys, watch, resp.Config.Trials!, CommitAsync,
             Path.Combine(watch.Settings.InForce.Settings.DataDir, ArchiveHosting.SpoolFolder));
         return new(resp.Node, new ArchiveKeyChange(CommitAsync), mover);
 

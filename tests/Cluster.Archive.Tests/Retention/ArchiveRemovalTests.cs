@@ -52,14 +52,54 @@ public sealed class ArchiveRemovalTests
         Assert.Equal(kept, _store.Objects.Keys.Order());
     }
 
+    [Theory]
+    [InlineData("a.side", 59, true)]
+    [InlineData("a.side", 60, false)]
+    [InlineData("copied.lease a.side", 30, true)]
+    [InlineData("a.side own.lease", 0, false)]
+    public async Task A_cluster_whose_last_object_is_no_lease_may_run_for_an_hour_after_it(string names, int minutes, bool mayRun)
+    {
+        var store = new MemoryObjectStore { Clock = _time };
+        await PutAsync(store, names);
+        _time.Elapsed += TimeSpan.FromMinutes(minutes);
+
+        Assert.Equal(mayRun, await new ArchiveRemoval(store, "shop", Alive, _time).MayBeBetweenUploadsAsync(default));
+    }
+
+    [Fact]
+    public async Task An_interrupted_removal_leaves_the_lease_that_lets_the_next_one_go_on_at_once()
+    {
+        var store = new MemoryObjectStore { Clock = _time };
+        await PutAsync(store, "z.lease tails/b.side a.lease");
+        var removal = new ArchiveRemoval(store, "shop", Alive, _time);
+        while (store.Objects.Count > 1)
+        {
+            var deletes = 0;
+            store.Fault = (operation, _) => operation == "delete" && ++deletes > 1 ? StoreFault.Denied : StoreFault.None;
+            await Assert.ThrowsAsync<ObjectStoreException>(() => removal.DeleteAsync(default));
+            Assert.False(await removal.MayBeBetweenUploadsAsync(default));
+        }
+    }
+
+    private async Task PutAsync(MemoryObjectStore store, string names)
+    {
+        foreach (var name in names.Split(' '))
+        {
+            _time.Elapsed += TimeSpan.FromSeconds(1);
+            await store.PutAsync(ArchiveNames.Root("shop", Alive, 0) + name, ObjectContent.FromBytes(new byte[1]), PutCondition.None);
+        }
+    }
+
     /// <summary>Each timer is due at once, and its time has then passed.</summary>
     private sealed class HastyTime : TimeProvider
     {
-        public TimeSpan Elapsed { get; private set; }
+        public TimeSpan Elapsed { get; set; }
 
         public Action? OnTimer { get; set; }
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + Elapsed;
 
         public override long GetTimestamp() => Elapsed.Ticks;
 

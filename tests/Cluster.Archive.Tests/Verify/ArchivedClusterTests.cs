@@ -1,3 +1,6 @@
+using Cluster.Archive.Tests.Support;
+using Cluster.Storage.Archive.Stores;
+using Cluster.TestSupport.Storage;
 using Xunit;
 
 namespace Cluster.Archive.Tests.Verify;
@@ -24,5 +27,36 @@ public sealed class ArchivedClusterTests
         Assert.Equal(expected, chosen is null ? null : chosen == old ? "old" : "restored");
 
         static DateTimeOffset? At(int? minute) => DateTimeOffset.UnixEpoch + minute * TimeSpan.FromMinutes(1);
+    }
+
+    [Fact]
+    public async Task A_copy_to_another_store_does_not_change_which_cluster_a_moment_belongs_to()
+    {
+        const long Minute = 60_000_000;
+        var (old, restored) = (Guid.NewGuid(), Guid.NewGuid());
+        var store = new MemoryObjectStore { Clock = TimeProvider.System };
+        await CopyAsync(old, 0, 90, []);
+        await CopyAsync(restored, 100, 1000, new() { [ArchiveInfo.RestoredFromKey] = $"{old}", [ArchiveInfo.ReplacesKey] = $"{old}" });
+
+        var all = await ArchivedCluster.ReadAsync(store, await ArchiveRoots.FindAsync(store, ""), ArchiveBench.Retries, default);
+
+        Assert.Equal(old, ArchivedCluster.Choose(all, DateTimeOffset.UnixEpoch.AddMinutes(50))!.Id);
+        Assert.Equal(restored, ArchivedCluster.Choose(all, DateTimeOffset.UnixEpoch.AddMinutes(500))!.Id);
+
+        async Task CopyAsync(Guid cluster, int first, int last, Dictionary<string, string> settings)
+        {
+            var info = new ArchiveInfo
+            {
+                Sequence = 1, ClusterId = cluster, Generation = 0, ShardCount = 1, CreatedAt = first * Minute, HashSlots = [],
+                Settings = settings,
+            };
+            var lease = new ArchiveLeaseDocument
+            {
+                Node = cluster, Process = Guid.Empty, Renewal = 1, DurationMs = 1, RenewedAt = last * Minute, Heads = [],
+            };
+            var root = ArchiveNames.Root("", cluster, 0);
+            await store.PutAsync(root + info.Name, ObjectContent.FromBytes(info.Encode()), PutCondition.None);
+            await store.PutAsync(root + lease.Name, ObjectContent.FromBytes(lease.Encode()), PutCondition.None);
+        }
     }
 }

@@ -74,12 +74,19 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     /// <summary>With --listen the verb finds the node by itself.</summary>
     public async Task<(int Code, string Output)> TryVerbAsync(params string[] words)
     {
-        string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
-        using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
+        using var verb = LaunchVerb(words);
         string output = await verb.RestAsync();
         int code = await verb.ExitCodeAsync();
         VerbErrors = verb.Errors;
         return (code, code == 2 ? verb.Errors : output);
+    }
+
+    /// <summary>Kills the verb once it has printed that line.</summary>
+    public async Task InterruptVerbAsync(string line, params string[] words)
+    {
+        using var verb = LaunchVerb(words);
+        Assert.Equal(line, await verb.LineAsync());
+        verb.Kill();
     }
 
     /// <summary>They override the others in the environment of each verb.</summary>
@@ -131,4 +138,10 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     }
 
     private (string, string) Home => ("XDG_DATA_HOME", _folder.Path);
+
+    private NodeProcess LaunchVerb(string[] words)
+    {
+        string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
+        return NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
+    }
 }

@@ -87,8 +87,8 @@ internal static class ConfigVerb
                 output.WriteLine($"These take it at their next start: {string.Join(", ", pending)}. {Restart}");
             foreach (string warning in WarningsOf(config, values)) output.WriteLine($"Warning: {warning}");
             if (left.Length > 0 && ArchiveUrlIn(config) is [_, ..] url && url != left)
-                output.WriteLine("Warning: the earlier moments stay in the old store. "
-                    + $"`cluster archive move --from {ShellWord.Of(left)} --to {ShellWord.Of(url)}` brings them along.");
+                output.WriteLine($"Warning: the earlier moments stay in the old store. Keep {left} for as long as you may need them. "
+                    + "Only `cluster archive move` takes them along, to a store that this cluster has not used yet.");
             if (roll is null) return ExitCode.Ok;
 
             // A node that has not answered may still run with the old value.

@@ -10,12 +10,7 @@ internal sealed class ArchiveKeyFile(KeepFolder keep)
 {
     public string FileName => keep.ArchiveKeyFile;
 
-    /// <summary>A copy of the key of a change that is not finished, so that the repeated command makes no further one.</summary>
-    private string PendingPath => FileName + ".new";
-
-    public List<AgeIdentity> Read() => In(FileName);
-
-    public AgeIdentity? ReadPending() => In(PendingPath).FirstOrDefault();
+    public List<AgeIdentity> Read() => File.Exists(FileName) ? ArchiveArguments.Identities([FileName], "--keep:") : [];
 
     /// <summary>Makes the key durable as the first of the file.</summary>
     /// <exception cref="NodeRefusedException">A file cannot be written.</exception>
@@ -26,7 +21,6 @@ internal sealed class ArchiveKeyFile(KeepFolder keep)
             string line = key.ToSecretText();
             string[] earlier = File.Exists(FileName) ? TextFile.Read(FileName).Split('\n', StringSplitOptions.TrimEntries) : [];
             string[] lines = [line, .. earlier.Where(other => other.Length > 0 && other != line)];
-            StartFolder.Write(Path.GetFullPath(PendingPath), line + "\n");
             StartFolder.Write(Path.GetFullPath(FileName), string.Join('\n', lines) + "\n");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or StorageException)
@@ -34,8 +28,4 @@ internal sealed class ArchiveKeyFile(KeepFolder keep)
             throw new NodeRefusedException($"{FileName} cannot be written: {e.Message}");
         }
     }
-
-    public void EndPending() => File.Delete(PendingPath);
-
-    private static List<AgeIdentity> In(string file) => File.Exists(file) ? ArchiveArguments.Identities([file], "--keep:") : [];
 }

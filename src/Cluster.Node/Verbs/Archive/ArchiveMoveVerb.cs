@@ -20,11 +20,11 @@ internal sealed class ArchiveMoveVerb(string address, InvocationConfiguration co
         var http = SharedOptions.Http();
         var timeout = new DurationOption(
             "--timeout", "How long to wait for each restart or absent node. Copying has no limit.", RollingRestart.UsualPatience);
-        var to = new Option<string>("--to") { Description = "The new store, as the nodes reach it.", HelpName = "URL", Required = true };
-        var from = new Option<string?>("--from")
+        var to = new Option<string>("--to")
         {
-            Description = "The old store, if archive.url has been set to the new one already.",
+            Description = "The new store, as the nodes reach it. It must have no objects of this cluster.",
             HelpName = "URL",
+            Required = true,
         };
         var config = new Option<string?>("--config")
         {
@@ -32,11 +32,11 @@ internal sealed class ArchiveMoveVerb(string address, InvocationConfiguration co
             HelpName = "FILE",
         };
         var command = new Command("move", "Copies the archive to another store, and restarts the nodes one at a time to continue it "
-            + "there. It deletes nothing. Repeat it if it is interrupted.") { to, from, config, timeout, http };
+            + "there. It deletes nothing. Repeat it if it is interrupted.") { to, config, timeout, http };
         command.SetAction((parsed, cancellation) =>
         {
             var keys = parsed.GetValue(config) is { } file ? RotateVerb.CredentialsIn(file) : null;
-            var request = new ArchiveMoveRequest(parsed.GetValue(to)!, parsed.GetValue(from), keys?.AccessKey, keys?.SecretKey);
+            var request = new ArchiveMoveRequest(parsed.GetValue(to)!, keys?.AccessKey, keys?.SecretKey);
             var verb = new ArchiveMoveVerb(parsed.GetValue(http)!, parsed.InvocationConfiguration, timeout.Read(parsed), cancellation);
             return verb.RunAsync(request);
         });
@@ -66,7 +66,7 @@ internal sealed class ArchiveMoveVerb(string address, InvocationConfiguration co
             ? $"All nodes archive to {request.To}, which restores every moment of the old store. Put that URL wherever a node's "
                 + "command line or file has the old one. Once you have tried a restore, "
                 + $"`cluster archive remove --from {ShellWord.Of(old)} --cluster {step.Cluster}` frees the old store."
-            : $"The cluster's archive.url is {request.To} already. To bring along the moments of an earlier store, add --from URL.");
+            : $"The cluster's archive.url is {request.To} already, so nothing was copied.");
         return ExitCode.Ok;
     }
 

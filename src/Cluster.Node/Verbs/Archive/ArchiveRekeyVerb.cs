@@ -33,15 +33,21 @@ internal sealed class ArchiveRekeyVerb(
         };
         var own = new Option<string?>("--identity") { Description = "Your own new age key, in place of a made one.", HelpName = "FILE" };
         var isLost = new Option<bool>("--old-key-lost") { Description = "Goes on although the folder lacks the present key." };
+        var drop = new Option<string[]>("--drop")
+        {
+            Description = "Ends a recipient whose key is not in the folder. Such recipients stay otherwise. May be repeated.",
+            HelpName = "RECIPIENT",
+            DefaultValueFactory = _ => [],
+        };
         var command = new Command("rekey", "Encrypts the archive with a new key from now on. It restarts the nodes one at a time, and "
-            + "waits for a snapshot of each shard. Repeat it if it is interrupted.") { folder, own, isLost, timeout, http };
+            + "waits for a snapshot of each shard. Repeat it if it is interrupted.") { folder, own, isLost, drop, timeout, http };
         command.SetAction((parsed, cancellation) =>
         {
             var file = new ArchiveKeyFile(new KeepFolder(parsed.GetValue(folder)!));
             var console = parsed.InvocationConfiguration;
             var verb = new ArchiveRekeyVerb(parsed.GetValue(http)!, file, console, timeout.Read(parsed), cancellation);
             var given = parsed.GetValue(own) is { } path ? ArchiveArguments.Identities([path])[0] : null;
-            return verb.RunAsync(given, parsed.GetValue(isLost));
+            return verb.RunAsync(given, parsed.GetValue(isLost), parsed.GetValue(drop)!);
         });
         return command;
     }
@@ -53,45 +59,70 @@ internal sealed class ArchiveRekeyVerb(
         || status.Nodes.SelectMany(node => node.Shards ?? []).Where(shard => shard is { State: "archiving", NeedsEarlierKey: not true })
             .DistinctBy(shard => shard.Shard).Count() > status.ShardCount;
 
-    private async Task<int> RunAsync(AgeIdentity? given, bool isOldKeyLost)
+    private async Task<int> RunAsync(AgeIdentity? given, bool isOldKeyLost, string[] dropped)
     {
         var config = await ConfigVerb.ReadAsync(address, cancellation).ConfigureAwait(false);
         if (config.Silent is [var silent, ..])
             throw new NodeRefusedException($"nothing was changed, because {silent} does not answer. Start it, or drain and forget it");
-        var present = ArchiveKeyChange.RecipientsIn(RecipientsIn(config).Value);
-        AgeRecipient[] strangers = [.. present.Except(file.Read().Select(held => held.Recipient))];
-        if (present is not [] && strangers.Length == present.Distinct().Count() && !isOldKeyLost)
-            throw new NodeRefusedException($"nothing was changed, because {file.FileName} is missing, outdated or of another cluster: it "
-                + "lacks the present key, which the earlier moments need. Put that key there, name your folder with --keep, "
-                + "or add --old-key-lost");
+        var row = RecipientsIn(config);
+        var present = ArchiveKeyChange.RecipientsIn(row.Value);
+        var key = given ?? AgeIdentity.Generate(isHybrid: present is [{ IsHybrid: true }, ..]);
+        string[] names = [.. present.Select(recipient => $"{recipient}").Distinct()];
+        string[] others = [.. StayingOf(names, isOldKeyLost, dropped).Except([$"{key.Recipient}"])];
+        bool isStored = names.ToHashSet().SetEquals([$"{key.Recipient}", .. others]);
+        if (isStored && row.Differing is [] && await HasSnapshotsAsync().ConfigureAwait(false))
+            throw new NodeRefusedException("nothing was changed, because all nodes and snapshots use that key already. "
+                + "For a new one, leave --identity out, or name another file");
 
-        var key = given ?? file.ReadPending() ?? AgeIdentity.Generate(isHybrid: present is [{ IsHybrid: true }, ..]);
-        await StoreAsync(key).ConfigureAwait(false);
-        foreach (var dropped in strangers.Where(other => !other.Equals(key.Recipient)))
-            console.Output.WriteLine($"Warning: {dropped} is no longer a recipient. `cluster config set archive.recipients` can add it.");
+        await StoreAsync(key, others).ConfigureAwait(false);
         if (await FinishAsync().ConfigureAwait(false) is { } cause)
         {
-            console.Error.WriteLine($"cluster: the new key is stored, and is in {file.FileName}, but {cause}. Repeat this command then");
+            console.Error.WriteLine($"cluster: the new key is stored, and is in {file.FileName}, but {cause}. Repeat this command then. "
+                + $"With --identity {ShellWord.Of(file.FileName)} it goes on with this key, and makes no further one");
             return ExitCode.Failed;
         }
 
-        file.EndPending();
         console.Output.WriteLine($"All nodes encrypt to {key.Recipient}. {file.FileName} has its key, and the earlier ones for earlier "
             + "moments. Replace every copy of that file now: an older one restores nothing from here on.");
+        foreach (string other in others) console.Output.WriteLine($"{other} is still a recipient too. `--drop {other}` would end that.");
         return ExitCode.Ok;
     }
 
-    /// <summary>The answer comes from the file as it was read back, so the cluster never has a recipient whose key is not there.</summary>
-    private async Task StoreAsync(AgeIdentity key)
+    /// <summary>The recipients whose keys are elsewhere, such as with a trustee. A lost key never stays, because it may be found.</summary>
+    /// <exception cref="NodeRefusedException">The file has no present key, or it is unclear which recipients end.</exception>
+    private IEnumerable<string> StayingOf(string[] present, bool isOldKeyLost, string[] dropped)
     {
-        string? challenge = await AskAsync(new($"{key.Recipient}")).ConfigureAwait(false);
+        if (dropped.Except(present).Any())
+            throw new NodeRefusedException("nothing was changed, because --drop names what is not, or no longer, a recipient. "
+                + "Correct it or leave it out: `cluster config get archive.recipients` lists them");
+        string[] elsewhere = [.. present.Except(file.Read().Select(held => $"{held.Recipient}"))];
+        if (present is [] || elsewhere.Length < present.Length) return elsewhere.Except(dropped);
+        if (!isOldKeyLost)
+            throw new NodeRefusedException($"nothing was changed, because {file.FileName} is missing, outdated or of another cluster: it "
+                + "lacks the present key, which the earlier moments need. Put that key there, name your folder with --keep, "
+                + "or add --old-key-lost");
+        if (present is [_]) return [];
+        if (dropped is [])
+            throw new NodeRefusedException("nothing was changed, because the archive has several recipients. "
+                + $"Name the one whose key is lost with --drop: {string.Join(" or ", present)}");
+        return elsewhere.Except(dropped);
+    }
+
+    /// <summary>The answer comes from the file as it was read back, so the cluster never has a recipient whose key is not there.</summary>
+    private async Task StoreAsync(AgeIdentity key, string[] others)
+    {
+        var request = new ArchiveKeyRequest($"{key.Recipient}", Others: others);
+        string? challenge = await AskAsync(request).ConfigureAwait(false);
         file.Add(key);
         for (int answers = 0; challenge is not null; answers++)
         {
             if (answers == AnswersMax) throw new NodeRefusedException("no node takes the proof of the key: name one node with --at");
-            challenge = await AskAsync(new($"{key.Recipient}", ArchiveKeyChange.AnswerTo(challenge, file.Read()))).ConfigureAwait(false);
+            challenge = await AskAsync(request with { Answer = ArchiveKeyChange.AnswerTo(challenge, file.Read()) }).ConfigureAwait(false);
         }
     }
+
+    private async Task<bool> HasSnapshotsAsync() =>
+        OpensWithNewKey(await ArchiveStatusVerb.AskAsync(AdminClient.RootOf(address), order: false, cancellation).ConfigureAwait(false));
 
     private async Task<string?> AskAsync(ArchiveKeyRequest request)
     {
@@ -112,8 +143,7 @@ internal sealed class ArchiveRekeyVerb(
             if (await roll.RunAsync(pending, cancellation).ConfigureAwait(false) != ExitCode.Ok)
                 return "some nodes use the old one until they restart";
             long begun = TimeProvider.System.GetTimestamp();
-            while (!OpensWithNewKey(
-                await ArchiveStatusVerb.AskAsync(AdminClient.RootOf(address), order: false, cancellation).ConfigureAwait(false)))
+            while (!await HasSnapshotsAsync().ConfigureAwait(false))
             {
                 if (TimeProvider.System.GetElapsedTime(begun) > patience)
                     return "not every shard has a snapshot with it yet. Wait, or fix what `cluster archive status` names";

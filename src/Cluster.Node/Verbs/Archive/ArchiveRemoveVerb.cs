@@ -50,6 +50,9 @@ internal static class ArchiveRemoveVerb
         output.WriteLine($"watching for {ArchiveRemoval.Silence.TotalSeconds} s whether it still writes. Until then, Ctrl+C keeps all");
         if (await watch.IsWrittenAsync(cancellation).ConfigureAwait(false))
             throw new NodeRefusedException($"nothing was deleted, because cluster {cluster} still writes to {address.Text}");
+        if (await watch.MayBeBetweenUploadsAsync(cancellation).ConfigureAwait(false))
+            throw new NodeRefusedException($"nothing was deleted, because cluster {cluster} may still run: its last object is no lease, "
+                + "and a cluster without leases can be silent for long. Repeat this command an hour after that object was written");
         if (!isDryRun) await DeleteAsync(address, cluster, cancellation).ConfigureAwait(false);
         output.WriteLine($"{(isDryRun ? "would delete" : "deleted")} {amount}");
         return ExitCode.Ok;

@@ -67,12 +67,18 @@ internal static class ArchiveRestoreVerb
             Description = "With --into: another name for the bucket, database or journal, or a prefix for the names of keys.",
             HelpName = "NAME",
         };
+        var otherStore = new Option<string?>("--with")
+        {
+            Description = "The other store of an `archive move` that was not finished. Both are read as one archive.",
+            HelpName = "URL",
+        };
         var json = SharedOptions.Json();
         var command = new Command("restore", "Restores an archive into a data folder for a new cluster, or some data into a running one.")
             { to, latest, time, lsn, onlyShard, keepExpired, acceptGap, ifUncertain, dryRun, into, missing, replace, newName, json };
         var data = new DataOptions();
         data.AddTo(command);
         source.AddTo(command);
+        command.Add(otherStore);
         command.SetAction((parsed, cancellation) =>
         {
             var request =
@@ -82,6 +88,10 @@ internal static class ArchiveRestoreVerb
             var output = parsed.InvocationConfiguration.Output;
             var errors = parsed.InvocationConfiguration.Error;
             var named = data.Read(parsed);
+            var moved = new MovedArchive(request, parsed.GetValue(otherStore), parsed.GetValue(acceptGap), errors);
+            Task<int> RestoreAsync(string interrupted, Func<OpenArchive, CancellationToken, Task<int>> restore) => source.RestoreAsync(
+                parsed, request, interrupted, cancellation, (archive, token) => moved.RestoreAsync(archive, restore, token));
+
             if (parsed.GetValue(keepExpired) && named is not (null or NamedData.Keys))
                 throw new NodeRefusedException("--keep-expired is only for Redis keys");
             if (parsed.GetValue(into) is { } address)
@@ -89,7 +99,7 @@ internal static class ArchiveRestoreVerb
                 if (named is null) throw new NodeRefusedException($"--into requires {DataOptions.Kinds}");
                 var choice = ChoiceOf(parsed.GetValue(missing), parsed.GetValue(replace));
                 var review = new RestoreReview(choice, parsed.GetValue(dryRun), new(output, parsed.GetValue(json)));
-                return source.RestoreAsync(parsed, request, "the same command goes on from here", cancellation, async (archive, token) =>
+                return RestoreAsync("the same command goes on from here", async (archive, token) =>
                 {
                     // Reading the archive may take hours, so the target is checked first.
                     await ArchiveUndoVerb.TimeAtAsync(address, token).ConfigureAwait(false);
@@ -105,7 +115,7 @@ internal static class ArchiveRestoreVerb
                 throw new NodeRefusedException("--keys, --collection, --sqlite and --journal require --into HOST:PORT");
             if (parsed.GetValue(dryRun))
             {
-                return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, async (archive, token) =>
+                return RestoreAsync("nothing was changed", async (archive, token) =>
                 {
                     var planning = await archive.PlanningAsync(token).ConfigureAwait(false);
                     var plan = await planning.PlanAsync(request, token).ConfigureAwait(false);
@@ -119,7 +129,7 @@ internal static class ArchiveRestoreVerb
             if (named is NamedData.Documents { Bucket: var bucket })
             {
                 if (folder is null) throw new NodeRefusedException("--bucket requires --into HOST:PORT, or --to FILE");
-                return source.RestoreAsync(parsed, request, "nothing was changed", cancellation, (archive, token) =>
+                return RestoreAsync("nothing was changed", (archive, token) =>
                 {
                     var moment = new ArchivedMoment(archive, request, errors) { AcceptGap = parsed.GetValue(acceptGap) };
                     return BucketRestore.ToFileAsync(moment, bucket, folder, output, token);
@@ -127,7 +137,7 @@ internal static class ArchiveRestoreVerb
             }
 
             if (folder is null) throw new NodeRefusedException("--to is missing: name a new folder, or add --dry-run");
-            return source.RestoreAsync(parsed, request, "run the same command again to resume", cancellation, async (archive, token) =>
+            return RestoreAsync("run the same command again to resume", async (archive, token) =>
             {
                 using var writers = new WriterPool();
                 using var progress = new ProgressLine(parsed.InvocationConfiguration.Error);

@@ -5,6 +5,7 @@ using Cluster.Server.Control.StoredConfig;
 using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
@@ -17,7 +18,8 @@ internal sealed class RestoredPast
     /// <summary>Null if the newest state cannot be read.</summary>
     public SharedDocument? Newest { get; private init; }
 
-    private string? Failure { get; init; }
+    /// <summary>Why it cannot be read.</summary>
+    public string? Failure { get; private init; }
 
     /// <summary>The restore of an earlier moment needs no later object, so a failure here is only a line of its report.</summary>
     public static async Task<RestoredPast> ReadAsync(OpenArchive archive, CancellationToken cancellation)
@@ -26,7 +28,7 @@ internal sealed class RestoredPast
         {
             return new() { Newest = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false) };
         }
-        catch (Exception e) when (e is StorageException or AgeException)
+        catch (Exception e) when (e is StorageException or AgeException or IOException or UnauthorizedAccessException)
         {
             return new() { Failure = e.Message.ReplaceLineEndings(" ") };
         }
@@ -82,6 +84,9 @@ internal sealed class RestoredPast
         using var writers = new WriterPool();
         using var progress = new ProgressLine(TextWriter.Null);
         var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
+
+        // The crash points of a restore are about the folder that it leaves.
+        options = options with { Environment = options.Environment with { CrashPoints = ICrashPoints.None } };
         var request = RestoreRequest.AtRecord(ShardId.Meta, last, onlyShard: true);
         await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
         return SharedDocument.Read(StoredTopology.In(scratch.Content)?.SharedConfig);

@@ -6,14 +6,14 @@ internal delegate Task SettingCommit(string key, string value);
 
 /// <param name="Recipient">The public half of the new key.</param>
 /// <param name="Answer">The decrypted challenge of the last reply.</param>
-internal sealed record ArchiveKeyRequest(string Recipient, string? Answer = null);
+/// <param name="Others">The recipients that stay beside it.</param>
+internal sealed record ArchiveKeyRequest(string Recipient, string? Answer = null, string[]? Others = null);
 
 /// <param name="Challenge">An age file for that recipient, in Base64. Absent once the recipient is stored.</param>
 internal sealed record ArchiveKeyDocument(string? Challenge = null);
 
-/// <param name="From">The default is the cluster's archive.</param>
 /// <param name="SecretKey">With the access key: credentials for the new store. The default is the present ones.</param>
-internal sealed record ArchiveMoveRequest(string To, string? From = null, string? AccessKey = null, string? SecretKey = null)
+internal sealed record ArchiveMoveRequest(string To, string? AccessKey = null, string? SecretKey = null)
 {
     public override string ToString() => To;
 }

@@ -39,10 +39,12 @@ internal sealed class ArchiveKeyChange(SettingCommit commit)
     /// <exception cref="RequestRefusedException">The message says why.</exception>
     public async Task<ArchiveKeyDocument> OrderAsync(ArchiveKeyRequest request)
     {
-        AgeRecipient recipient;
+        AgeRecipient[] recipients;
         try
         {
-            recipient = AgeRecipient.Parse(request.Recipient);
+            var recipient = AgeRecipient.Parse(request.Recipient);
+            recipients = [recipient, .. (request.Others ?? []).Select(AgeRecipient.Parse)];
+            AgeRecipient.CheckTogether(recipients);
             string expected = Convert.ToHexString(HMACSHA256.HashData(_secret, Encoding.ASCII.GetBytes($"{recipient}")));
             if (request.Answer != expected) return new(Encrypt(expected, recipient));
         }
@@ -51,7 +53,7 @@ internal sealed class ArchiveKeyChange(SettingCommit commit)
             throw RequestRefusedException.Invalid(e.Message);
         }
 
-        await commit(Protection.RecipientsKey, Definition.ListOf([$"{recipient}"])).ConfigureAwait(false);
+        await commit(Protection.RecipientsKey, Definition.ListOf(recipients.Select(one => $"{one}"))).ConfigureAwait(false);
         return new();
     }
 

@@ -1,11 +1,13 @@
 using Cluster.Archive.Retention;
 using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Stores;
+using Cluster.Server.Backend;
 using Cluster.Server.Control.Keys;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
+using Cluster.Shards.Contracts;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Stores;
 using static Cluster.Server.Control.Archiving.ArchiveMoveDocument;
@@ -18,9 +20,10 @@ namespace Cluster.Server.Control.Archiving;
 /// from the stored state and the two stores, so any node can take the next. A node copies, because it has the mounts and credentials.
 /// </summary>
 /// <param name="spool">A folder for the objects that are on their way.</param>
-internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTrials trials, SettingCommit commit, string spool)
+internal sealed class ArchiveMover(
+    NodeHandle self, NodeKeys keys, SettingsWatch watch, SettingTrials trials, SettingCommit commit, string spool)
 {
-    private static readonly TimeSpan StepBudget = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StepBudget = TimeSpan.FromSeconds(15), Poll = TimeSpan.FromMilliseconds(250);
     private static readonly RetryPolicy Retries = new();
 
     private NodeSettings Settings => watch.Settings;
@@ -33,16 +36,14 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
             var view = keys.Stored.Require();
             var (url, to) = (Settings.StoredArchiveUrl, Spelled(request.To));
             if (url.Length == 0) throw Invalid("the cluster has no archive. `cluster config set archive.url URL --restart` gives it one");
-            var move = view.State.Move;
-            if (move is not null && move.To == to && (url == move.From || url == to))
+            if (view.State.Move is { } move)
+            {
+                RequireSame(move, request);
                 return await GoOnAsync(view, move, cancellation).ConfigureAwait(false);
-            if (move is not null && url != move.From)
-                throw Invalid($"an earlier move is not finished. Run `cluster archive move --to {ShellWord.Of(move.To)}` first, or "
-                    + $"`cluster dismiss {ArchiveMove.Topic}` to leave the earlier moments where they are");
-            var next = new ArchiveMove(request.From is null ? url : Spelled(request.From), to, HoldsLog: false);
-            if (url != next.From && url != to) throw Invalid("--from goes only with the cluster's present archive.url as --to");
-            if (next.From == to) return new(Done, view.Topology.ClusterId);
-            return await BeginAsync(view, next, request, cancellation).ConfigureAwait(false);
+            }
+
+            if (url == to) return new(Done, view.Topology.ClusterId);
+            return await BeginAsync(view, new(url, to, HoldsLog: false), request, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is StorageException or SettingsException or IOException or UnauthorizedAccessException)
         {
@@ -55,6 +56,24 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
 
     /// <summary>As the cluster stores it.</summary>
     private static string Spelled(string url) => StoreAddress.Parse(url.Trim()).Folder ?? url.Trim();
+
+    private static StoreKeys KeysIn(ArchiveMoveRequest request) =>
+        new(request.AccessKey is "" ? null : request.AccessKey, request.SecretKey);
+
+    private bool HasOtherKeys(ArchiveMoveRequest request, ArchiveMove move) =>
+        request.SecretKey is not null && !Settings.KeysFor(move.To).AreSameAs(KeysIn(request));
+
+    /// <summary>A move stores the new URL only while it holds the log. Nodes that get it earlier begin an archive of their own.</summary>
+    private void RequireSame(ArchiveMove move, ArchiveMoveRequest request)
+    {
+        string url = Settings.StoredArchiveUrl;
+        string giveUp = $"`cluster dismiss {ArchiveMove.Topic}` gives it up, and leaves the earlier moments in {move.From}";
+        if (url != move.From && !(url == move.To && move.HoldsLog))
+            throw Invalid($"archive.url was changed during a move, which therefore cannot go on. {giveUp}");
+        if (Spelled(request.To) != move.To)
+            throw Invalid($"an earlier move is not finished. Run `cluster archive move --to {ShellWord.Of(move.To)}` first. {giveUp}");
+        if (HasOtherKeys(request, move)) throw Invalid($"a move keeps the credentials that it began with, so leave --config out. {giveUp}");
+    }
 
     private async Task<ArchiveMoveDocument> BeginAsync(
         KeysView view, ArchiveMove move, ArchiveMoveRequest request, CancellationToken cancellation)
@@ -69,16 +88,17 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
         }
 
         await RequireOwnArchiveAsync(move.From, view.Topology.ClusterId, cancellation).ConfigureAwait(false);
-        var given = new StoreKeys(request.AccessKey is "" ? null : request.AccessKey, request.SecretKey);
-        if (given.SecretKey is not null && !Settings.KeysFor(move.To).AreSameAs(given))
+        if (HasOtherKeys(request, move))
         {
-            await RefuseStrangersAsync(Settings.ArchiveAt(move.To)! with { Keys = given }, view, cancellation).ConfigureAwait(false);
+            var given = KeysIn(request);
+            await RequireRoomAsync(view, move, Settings.ArchiveAt(move.To)! with { Keys = given }, cancellation).ConfigureAwait(false);
             await keys.Credentials.OrderForMoveAsync(move, given, cancellation).ConfigureAwait(false);
             return Report(view, move, Waiting, "the rotation of the credentials");
         }
 
         if (await trials.RefusalAsync(new() { [Protection.ArchiveKey] = move.To }).ConfigureAwait(false) is { } refusal)
             throw Invalid($"the archive stays where it is: {refusal}");
+        await RequireRoomAsync(view, move, Settings.ArchiveAt(move.To)!, cancellation).ConfigureAwait(false);
         await RecordAsync(move).ConfigureAwait(false);
         return Report(view, move, Copying);
     }
@@ -92,9 +112,8 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
         await using var closingSource = source.ConfigureAwait(false);
         var target = await to.OpenAsync(Retries, cancellation).ConfigureAwait(false);
         await using var closingTarget = target.ConfigureAwait(false);
-        await RequireOwnArchiveAsync(move.From, view.Topology.ClusterId, cancellation).ConfigureAwait(false);
-        Guid[] clusters = [view.Topology.ClusterId, .. from.Replaces];
-        var copy = new ArchiveCopy(new(source, from.Address.Prefix), new(target, to.Address.Prefix), clusters, spool, Retries);
+        var root = await RequireOwnArchiveAsync(move.From, view.Topology.ClusterId, cancellation).ConfigureAwait(false);
+        var copy = CopyOf(view, new(source, from.Address.Prefix), new(target, to.Address.Prefix), from.Replaces);
         if (await copy.RunAsync(StepBudget, cancellation).ConfigureAwait(false) is > 0 and var left)
             return Report(view, move, Copying, $"{left} objects are left");
         if (silent is [var away, ..]) return Report(view, move, Waiting, $"{away}, which does not answer");
@@ -103,9 +122,30 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
 
         // From here on the logs keep all that this copy does not bring, so the first leader at the new store leaves no gap.
         if (!move.HoldsLog) await RecordAsync(move with { HoldsLog = true }).ConfigureAwait(false);
+        if (Settings.StoredArchiveUrl != move.To) await AwaitMetaShardAsync(source, root, cancellation).ConfigureAwait(false);
         await copy.RunAsync(budget: null, cancellation).ConfigureAwait(false);
         if (Settings.StoredArchiveUrl != move.To) await commit(Protection.ArchiveKey, move.To).ConfigureAwait(false);
         return Report(view, move, Restart) with { Nodes = pending };
+    }
+
+    private ArchiveCopy CopyOf(KeysView view, ArchivePlace source, ArchivePlace target, Guid[] replaced) =>
+        new(source, target, [view.Topology.ClusterId, .. replaced], spool, Retries);
+
+    /// <summary>
+    /// A restore learns of the move from the archived meta shard, so the copy should have that record. The wait is limited, because the
+    /// reason for the move may be that the old store takes no more uploads.
+    /// </summary>
+    private async Task AwaitMetaShardAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
+    {
+        long committed = self.Backend!.Directory[ShardId.Meta].CommitLsn;
+        long begun = Retries.Time.GetTimestamp();
+        ArchiveCatalog? catalog = null;
+        while (Retries.Time.GetElapsedTime(begun) < StepBudget)
+        {
+            catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, catalog, newestOnly: true, cancellation).ConfigureAwait(false);
+            if (catalog.KnownEnds().GetValueOrDefault(ShardId.Meta).Value >= committed) return;
+            await Task.Delay(Poll, cancellation).ConfigureAwait(false);
+        }
     }
 
     private async Task<ArchiveMoveDocument> FinishAsync(KeysView view, ArchiveMove move, ArchiveCopy copy, CancellationToken cancellation)
@@ -127,23 +167,34 @@ internal sealed class ArchiveMover(NodeKeys keys, SettingsWatch watch, SettingTr
     }
 
     /// <summary>An unmounted folder looks empty, and must not pass for an archive that has been copied whole.</summary>
-    private async Task RequireOwnArchiveAsync(string url, Guid cluster, CancellationToken cancellation)
+    /// <returns>Its newest generation.</returns>
+    private async Task<ArchiveRoot> RequireOwnArchiveAsync(string url, Guid cluster, CancellationToken cancellation)
     {
         var archive = Settings.ArchiveAt(url)!;
         var store = archive.OpenForReading(Retries);
         await using var closing = store.ConfigureAwait(false);
         var roots = await ArchiveRoots.FindAsync(store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
-        if (roots.All(root => root.Cluster != cluster))
-            throw Invalid($"{archive.Address.Text} has nothing of this cluster. Is it mounted? "
+        return roots.LastOrDefault(root => root.Cluster == cluster)
+            ?? throw Invalid($"{archive.Address.Text} has nothing of this cluster. Is it mounted? "
                 + "`cluster config set archive.url URL --restart` begins an archive without the earlier moments");
     }
 
-    /// <summary>Before the nodes get credentials for that store. The full trial needs them there.</summary>
-    private static async Task RefuseStrangersAsync(ArchiveTarget archive, KeysView view, CancellationToken cancellation)
+    /// <summary>
+    /// Archives that were begun apart number their descriptions and branches independently, so they must never be merged. The same rule
+    /// recognizes the present store under another name.
+    /// </summary>
+    private async Task RequireRoomAsync(KeysView view, ArchiveMove move, ArchiveTarget to, CancellationToken cancellation)
     {
-        var store = await archive.OpenAsync(Retries, cancellation).ConfigureAwait(false);
-        await using var closing = store.ConfigureAwait(false);
-        if (await ArchiveTrial.WhyNotBesideAsync(store, archive, view.Topology.ClusterId, cancellation).ConfigureAwait(false) is { } cause)
+        var from = Settings.ArchiveAt(move.From)!;
+        var source = from.OpenForReading(Retries);
+        await using var closingSource = source.ConfigureAwait(false);
+        var target = await to.OpenAsync(Retries, cancellation).ConfigureAwait(false);
+        await using var closingTarget = target.ConfigureAwait(false);
+        var copy = CopyOf(view, new(source, from.Address.Prefix), new(target, to.Address.Prefix), from.Replaces);
+        if (await copy.FindClusterInBothAsync(cancellation).ConfigureAwait(false) is { } cluster)
+            throw Invalid($"nothing was changed, because {to.Address.Text} has objects of cluster {cluster} already. It is an earlier "
+                + "archive or copy, or the present store under another name. Name an empty folder or prefix");
+        if (await ArchiveTrial.WhyNotBesideAsync(target, to, view.Topology.ClusterId, cancellation).ConfigureAwait(false) is { } cause)
             throw Invalid($"nothing was changed: {cause}");
     }
 

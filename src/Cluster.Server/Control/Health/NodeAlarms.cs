@@ -3,6 +3,7 @@ using Cluster.Commands.Placement;
 using Cluster.Server.Backend;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Resources;
+using Cluster.Server.Settings;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Status;
@@ -12,8 +13,10 @@ namespace Cluster.Server.Control.Health;
 
 /// <summary>The alarms that only this node can know of.</summary>
 /// <param name="crossShard">Gives the commands that were refused under that map of shards, or null.</param>
+/// <param name="archiveMove">Gives the one that is not finished, or null.</param>
 internal sealed class NodeAlarms(
-    NodeHandle self, NodeHealth health, LastingFailures failures, Func<ShardMap?, CrossShardRefusals[]?> crossShard)
+    NodeHandle self, NodeHealth health, LastingFailures failures, Func<ShardMap?, CrossShardRefusals[]?> crossShard,
+    Func<ArchiveMove?> archiveMove)
 {
     private const int ObstaclesMax = 8;
 
@@ -30,7 +33,7 @@ internal sealed class NodeAlarms(
             alarms =
             [
                 .. alarms, .. OfReplicas(backend.Directory, name), .. OfArchiveSlot(backend, name), .. OfArchive(backend, name),
-                .. OfSlots(backend.Directory), .. OfSlotRoom(slots, health.SpareDiskBytes(), name),
+                .. OfSlots(backend.Directory), .. OfSlotRoom(slots, health.SpareDiskBytes(), name, archiveMove()),
             ];
         }
 
@@ -63,19 +66,23 @@ internal sealed class NodeAlarms(
 
     /// <summary>
     /// The disk is half way to full when a slot keeps as much as is left, unless its limit comes first. On a full disk, a slot is the cause
-    /// only if it keeps as much as is missing. The archive has alarms of its own, and their remedies keep the backup.
+    /// only if it keeps as much as is missing. The archive has alarms of its own, and their remedies keep the backup. Those do not count
+    /// the archived log that a move holds.
     /// </summary>
     /// <param name="slots">Of all replicas on this node.</param>
     /// <param name="spareBytes">Negative if the disk is full.</param>
-    public static IEnumerable<Alarm> OfSlotRoom(IEnumerable<SlotStatus> slots, long spareBytes, string name) =>
+    public static IEnumerable<Alarm> OfSlotRoom(IEnumerable<SlotStatus> slots, long spareBytes, string name, ArchiveMove? move) =>
         from standing in slots
-        where standing.Slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName }
+        where standing.Slot is { IsValid: true, Kind: not ReplicationSlotKind.Replica }
+        where standing.Slot.Name != ArchiveSource.SlotName || move is { HoldsLog: true }
         group standing by standing.Slot.Name into slot
         let kept = slot.Sum(one => one.RetainedBytes)
         where kept > Math.Max(Math.Abs(spareBytes), SlotBytesMin)
         where slot.Any(one => one.BytesBeforeLoss < 0) || slot.Sum(one => one.BytesBeforeLoss) > spareBytes
         select Alarm.Of(AlarmKind.SlotAtRisk, $"replication slot {slot.Key} keeps more log than the disk has left",
-            $"Start what consumes it, or give {name} more disk. If nothing needs it, run `cluster slot drop {ShellWord.Of(slot.Key)}`.");
+            slot.Key == ArchiveSource.SlotName
+            ? $"An unfinished move of the archive holds that log. Finish it with `cluster archive move --to {ShellWord.Of(move!.To)}`."
+            : $"Start what consumes it, or give {name} more disk. If nothing needs it, run `cluster slot drop {ShellWord.Of(slot.Key)}`.");
 
     private static Alarm OfFailure(string text, string name) =>
         Alarm.Of(AlarmKind.Failure, text, $"Fix the named cause on {name}. The node tries again by itself.");

@@ -3,6 +3,7 @@ using Cluster.Server.Backend;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using static Cluster.Server.Http.Serving.RequestRefusedException;
 
@@ -48,7 +49,13 @@ internal sealed class CredentialsRotation(NodeHandle self, PeerClient peers, Sto
         if (changesNothing && !isRepeated)
             throw Invalid("nothing was changed, because the nodes use these credentials already. Do not revoke them"
                 + (keys.SecretKey is null ? $". {OfVariables}" : ""));
-        if (!changesNothing) await rotations.OrderAsync(request, cancellation).ConfigureAwait(false);
+        if (changesNothing) return new(unchanged, lost);
+
+        // A rotation would replace the credentials of both stores with ones that were tried on only one.
+        if (stored.Require().State.Move is { } move)
+            throw Invalid("nothing was changed, because a move of the archive is not finished. First run "
+                + $"`cluster archive move --to {ShellWord.Of(move.To)}`, or give it up with `cluster dismiss {ArchiveMove.Topic}`");
+        await rotations.OrderAsync(request, cancellation).ConfigureAwait(false);
         return new(unchanged, lost);
     }
 

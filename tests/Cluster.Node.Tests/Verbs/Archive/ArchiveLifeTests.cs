@@ -1,9 +1,11 @@
 using System.Net.Http.Json;
 using Cluster.Node.Tests.Launching;
+using Cluster.Node.Verbs.Archive;
 using Cluster.ObjectStores.Age;
 using Cluster.Scenarios.Harness;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Control.Archiving;
+using Cluster.Server.Start;
 using Cluster.TestSupport.ObjectStores;
 using Xunit;
 
@@ -62,6 +64,79 @@ public sealed class ArchiveLifeTests : IDisposable
         await RestoresAsync(In("archive"), "--identity", In("own.key"), "--time", Now());
         await node.VerbAsync("config", "set", "archive.recipients", $"[\"{own.Recipient}\", \"{stranger.Recipient}\"]");
         await node.VerbRefusesAsync("archive rekey", "config", "set", "archive.recipients", $"[\"{stranger.Recipient}\"]");
+
+        await node.VerbRefusesAsync("is lost with --drop", "archive", "rekey", "--keep", In("other"), "--old-key-lost");
+        await node.VerbRefusesAsync("no longer, a recipient", "archive", "rekey", "--keep", In("keep"), "--drop", "age1typo");
+        await node.VerbAsync("archive", "rekey", "--keep", In("keep"));
+        Assert.Equal([KeptKeys()[0].Recipient, stranger.Recipient], await RecipientsAsync(node));
+        await node.VerbAsync("archive", "rekey", "--keep", In("keep"), "--drop", $"{stranger.Recipient}");
+        Assert.Equal([KeptKeys()[0].Recipient], await RecipientsAsync(node));
+    }
+
+    [Fact]
+    public async Task An_interrupted_change_of_the_key_can_be_finished_and_is_never_taken_for_a_later_one()
+    {
+        using var node = new StartedNode("one", "start", "--archive", In("archive"));
+        await node.StartAsync();
+        string[] rekey = ["archive", "rekey", "--keep", In("keep")], goOn = [.. rekey, "--identity", In("keep/archive.key")];
+
+        await InterruptAsync();
+        await node.VerbAsync(goOn);
+        Assert.Equal([Assert.Single(KeptKeys()).Recipient], await RecipientsAsync(node));
+        await node.VerbRefusesAsync("use that key already", goOn);
+
+        await InterruptAsync();
+        var interrupted = KeptKeys()[0].Recipient;
+        await node.VerbAsync("restart");
+        await node.VerbAsync(rekey);
+        Assert.NotEqual(interrupted, Assert.Single(await RecipientsAsync(node)));
+        await RestoresAsync(In("archive"), "--identity", In("keep/archive.key"), "--time", Now());
+
+        // The key is stored, and no node has been restarted.
+        async Task InterruptAsync()
+        {
+            var key = AgeIdentity.Generate();
+            new ArchiveKeyFile(new KeepFolder(In("keep"))).Add(key);
+            var request = new ArchiveKeyRequest($"{key.Recipient}");
+            string challenge = (await PostAsync<ArchiveKeyDocument>(node, ArchiveChangeEndpoint.KeyPath, request)).Challenge!;
+            request = request with { Answer = ArchiveKeyChange.AnswerTo(challenge, [key]) };
+            Assert.Null((await PostAsync<ArchiveKeyDocument>(node, ArchiveChangeEndpoint.KeyPath, request)).Challenge);
+        }
+    }
+
+    [Fact]
+    public async Task A_move_never_merges_two_archives_and_a_loss_of_all_nodes_during_it_is_restored_from_both_stores()
+    {
+        using var node = new StartedNode("one", "start", "--archive", In("first"));
+        await node.StartAsync();
+        await RestoresAsync(In("first"), "--time", Now());
+        await node.VerbAsync("config", "set", "archive.url", In("old"), "--restart");
+        await RestoresAsync(In("old"), "--time", Now());
+        Directory.CreateSymbolicLink(In("link"), In("old"));
+        foreach (string used in (string[])["first", "old/", "link"])
+            await node.VerbRefusesAsync("has objects of cluster", "archive", "move", "--to", In(used));
+
+        await StoreNewUrlAsync(node);
+        await node.CallAsync("SET", "in-old", "1");
+        await RestoresAsync(In("old"), "--time", Now());
+        await node.VerbAsync("restart");
+        await node.CallAsync("SET", "in-new", "2");
+        await node.StopAsync();
+
+        foreach (string store in (string[])["old", "new"])
+        {
+            var (code, refusal) = await OfflineAsync(["archive", "restore", "--from", In(store), "--to", In("refused")]);
+            Assert.True(code == 1 && refusal.Contains("add --with") && !Path.Exists(In("refused")), refusal);
+        }
+
+        Assert.Equal(0, (await OfflineAsync(["archive", "restore", "--from", In("old"), "--dry-run", "--accept-gap"])).Code);
+        var apart = await OfflineAsync(["archive", "restore", "--from", In("old"), "--with", In("first"), "--dry-run"]);
+        Assert.Contains("no move connects", apart.Errors);
+        using var restored = new StartedNode("restored", "start");
+        var both = await OfflineAsync(["archive", "restore", "--from", In("old"), "--with", In("new"), "--to", restored.Data]);
+        Assert.True(both.Code == 0, both.Errors);
+        await restored.StartAsync();
+        Assert.Contains("2", await restored.CallAsync("DBSIZE"));
     }
 
     [Fact]
@@ -78,11 +153,7 @@ public sealed class ArchiveLifeTests : IDisposable
         await first.VerbRefusesAsync("parent folder does not exist", "archive", "move", "--to", In("typo/new"));
 
         // This is what Ctrl+C leaves before the first restart. The nodes then archive whole segments to the old store.
-        var request = new ArchiveMoveRequest(In("new"));
-        await Poll.UntilAsync("the new URL is stored", async () =>
-            await PostAsync<ArchiveMoveDocument>(first, ArchiveChangeEndpoint.MovePath, request) is { Stage: not "restart" } step
-                ? step.Stage
-                : null);
+        await StoreNewUrlAsync(first);
         for (int i = 0; i < 60; i++) await first.CallAsync("SET", "k", new string('x', 100_000));
         await Poll.UntilAsync("segments are in the old store", () =>
             Directory.GetFiles(In("old"), "wal-*.side", SearchOption.AllDirectories).Length >= 5);
@@ -95,6 +166,7 @@ public sealed class ArchiveLifeTests : IDisposable
         Assert.Contains($"`cluster archive remove --from {In("old")} --cluster {id}`", done);
         Assert.Empty(Directory.GetFiles(In("new"), "*.gap", SearchOption.AllDirectories));
         foreach (string moment in (string[])[early, between, Now()]) await RestoresAsync(In("new"), "--time", moment);
+        await RestoresAsync(In("new"), "--latest");
         Assert.Equal(0, (await OfflineAsync(["archive", "verify", "--from", In("new")])).Code);
         Assert.Contains("already", await first.VerbAsync("archive", "move", "--to", In("new")));
         await first.StatusAsync(status => status.Advice?.Any(line => line.Contains("archive move")) != true);
@@ -107,17 +179,25 @@ public sealed class ArchiveLifeTests : IDisposable
     {
         using var server = new S3Server();
         using S3Proxy old = new(server.Endpoint) { AccessKeys = ["old"] }, next = new(server.Endpoint) { AccessKeys = ["next"] };
-        foreach (string key in (string[])["old", "next"])
+        foreach (string key in (string[])["old", "next", "later"])
             File.WriteAllText(In($"{key}.conf"), $"cluster.archive {{ access-key = {key}, secret-key = {S3Server.Key} }}");
         using var node = new StartedNode("one", "start", "--listen", "127.0.0.1", "--archive", UrlOf(old), "--config", In("old.conf"));
         await node.StartAsync();
         await node.StatusAsync(status => status.Backup?.RestorableTo is not null);
 
         await node.VerbRefusesAsync("stays where it is", "archive", "move", "--to", UrlOf(next));
-        await node.VerbAsync("archive", "move", "--to", UrlOf(next), "--config", In("next.conf"));
+
+        string[] move = ["archive", "move", "--to", UrlOf(next), "--config", In("next.conf")];
+        await node.InterruptVerbAsync("copying", move);
+        old.AccessKeys = ["old", "later"];
+        next.AccessKeys = ["next", "later"];
+        await node.VerbRefusesAsync("a move of the archive is not finished", "rotate", "credentials", "--config", In("later.conf"));
+        await node.VerbRefusesAsync("leave --config out", "archive", "move", "--to", UrlOf(next), "--config", In("later.conf"));
+        await node.VerbAsync(move);
         Assert.Contains($"archiving to bucket {S3Server.Bucket} at {next.Endpoint}", await node.VerbAsync("archive", "status"));
 
-        await node.VerbAsync("archive", "move", "--to", UrlOf(old));
+        await node.VerbRefusesAsync("has objects of cluster", "archive", "move", "--to", UrlOf(old));
+        await node.VerbAsync("archive", "move", "--to", UrlOf(old).Replace("?", "-again?"), "--config", In("old.conf"));
         Assert.Contains($"archiving to bucket {S3Server.Bucket} at {old.Endpoint}", await node.VerbAsync("archive", "status"));
 
         static string UrlOf(S3Proxy store) =>
@@ -140,6 +220,17 @@ public sealed class ArchiveLifeTests : IDisposable
         string output = await verb.RestAsync();
         return (await verb.ExitCodeAsync(), output + verb.Errors);
     }
+
+    private static async Task<AgeRecipient[]> RecipientsAsync(StartedNode node) =>
+        ArchiveKeyChange.RecipientsIn(await node.VerbAsync("config", "get", "archive.recipients"));
+
+    private List<AgeIdentity> KeptKeys() => new ArchiveKeyFile(new KeepFolder(In("keep"))).Read();
+
+    private Task StoreNewUrlAsync(StartedNode node) => Poll.UntilAsync("the new URL is stored", async () =>
+    {
+        var step = await PostAsync<ArchiveMoveDocument>(node, ArchiveChangeEndpoint.MovePath, new ArchiveMoveRequest(In("new")));
+        return step.Stage == ArchiveMoveDocument.Restart ? null : step.Stage;
+    });
 
     private Task RestoresAsync(string url, params string[] options) => Poll.UntilAsync($"{url} restores {options[^1]}", async () =>
         await OfflineAsync(["archive", "restore", "--from", url, "--to", In($"{Guid.NewGuid()}"), .. options]) is (not 0, var why)

@@ -32,7 +32,7 @@ public sealed class FindingsTests
     [InlineData("feed", 40, -300, false)]
     [InlineData("feed", 2, 0, false)]
     [InlineData("archive", 5000, -300, false)]
-    public void A_slot_is_blamed_for_the_disk_only_if_it_fills_it_and_never_that_of_the_archive(
+    public void A_slot_is_blamed_for_the_disk_only_if_it_fills_it_and_that_of_the_archive_only_while_a_move_holds_it(
         string name, long keptMiB, long spareMiB, bool isBlamed)
     {
         var slot = new ReplicationSlot
@@ -40,7 +40,10 @@ public sealed class FindingsTests
             Name = name, Kind = ReplicationSlotKind.Archiver, Created = default, Restart = default, Confirmed = default, LastSeen = 0,
         };
         var standing = new SlotStatus(slot, SlotState.Reserved, keptMiB << 20, -1, -1, -1);
-        Assert.Equal(isBlamed, NodeAlarms.OfSlotRoom([standing], spareMiB << 20, "n0").Any());
+        Assert.Equal(isBlamed, NodeAlarms.OfSlotRoom([standing], spareMiB << 20, "n0", move: null).Any());
+        Assert.Equal(isBlamed, NodeAlarms.OfSlotRoom([standing], spareMiB << 20, "n0", new("/a", "/b", HoldsLog: false)).Any());
+        var held = NodeAlarms.OfSlotRoom([standing], spareMiB << 20, "n0", new("/a", "/b", HoldsLog: true));
+        Assert.Equal(name == "archive", held.Any(alarm => alarm.Remedy.Contains("`cluster archive move --to /b`")));
     }
 
     [Fact]

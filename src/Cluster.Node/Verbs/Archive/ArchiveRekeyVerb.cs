@@ -6,6 +6,7 @@ using Cluster.Server.Control.Archiving;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Start;
+using Cluster.Storage.Archive.Age;
 
 namespace Cluster.Node.Verbs.Archive;
 
@@ -47,9 +48,22 @@ internal sealed class ArchiveRekeyVerb(
             var console = parsed.InvocationConfiguration;
             var verb = new ArchiveRekeyVerb(parsed.GetValue(http)!, file, console, timeout.Read(parsed), cancellation);
             var given = parsed.GetValue(own) is { } path ? ArchiveArguments.Identities([path])[0] : null;
-            return verb.RunAsync(given, parsed.GetValue(isLost), parsed.GetValue(drop)!);
+            return verb.RunAsync(given, parsed.GetValue(isLost), [.. parsed.GetValue(drop)!.Select(Dropped)]);
         });
         return command;
+    }
+
+    /// <summary>It need not be a present recipient, because a repeated command has ended it already.</summary>
+    private static string Dropped(string recipient)
+    {
+        try
+        {
+            return $"{AgeRecipient.Parse(recipient.Trim())}";
+        }
+        catch (AgeException e)
+        {
+            throw new NodeRefusedException($"--drop needs a recipient, as `cluster config get archive.recipients` lists them: {e.Message}");
+        }
     }
 
     private static ConfigDocument.SettingRow RecipientsIn(ConfigDocument config) =>
@@ -92,9 +106,6 @@ internal sealed class ArchiveRekeyVerb(
     /// <exception cref="NodeRefusedException">The file has no present key, or it is unclear which recipients end.</exception>
     private IEnumerable<string> StayingOf(string[] present, bool isOldKeyLost, string[] dropped)
     {
-        if (dropped.Except(present).Any())
-            throw new NodeRefusedException("nothing was changed, because --drop names what is not, or no longer, a recipient. "
-                + "Correct it or leave it out: `cluster config get archive.recipients` lists them");
         string[] elsewhere = [.. present.Except(file.Read().Select(held => $"{held.Recipient}"))];
         if (present is [] || elsewhere.Length < present.Length) return elsewhere.Except(dropped);
         if (!isOldKeyLost)
@@ -102,7 +113,7 @@ internal sealed class ArchiveRekeyVerb(
                 + "lacks the present key, which the earlier moments need. Put that key there, name your folder with --keep, "
                 + "or add --old-key-lost");
         if (present is [_]) return [];
-        if (dropped is [])
+        if (!dropped.Intersect(present).Any())
             throw new NodeRefusedException("nothing was changed, because the archive has several recipients. "
                 + $"Name the one whose key is lost with --drop: {string.Join(" or ", present)}");
         return elsewhere.Except(dropped);

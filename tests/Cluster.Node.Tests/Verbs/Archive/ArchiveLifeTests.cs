@@ -66,7 +66,7 @@ public sealed class ArchiveLifeTests : IDisposable
         await node.VerbRefusesAsync("archive rekey", "config", "set", "archive.recipients", $"[\"{stranger.Recipient}\"]");
 
         await node.VerbRefusesAsync("is lost with --drop", "archive", "rekey", "--keep", In("other"), "--old-key-lost");
-        await node.VerbRefusesAsync("no longer, a recipient", "archive", "rekey", "--keep", In("keep"), "--drop", "age1typo");
+        await node.VerbRefusesAsync("--drop needs a recipient", "archive", "rekey", "--keep", In("keep"), "--drop", "age1typo");
         await node.VerbAsync("archive", "rekey", "--keep", In("keep"));
         Assert.Equal([KeptKeys()[0].Recipient, stranger.Recipient], await RecipientsAsync(node));
         await node.VerbAsync("archive", "rekey", "--keep", In("keep"), "--drop", $"{stranger.Recipient}");

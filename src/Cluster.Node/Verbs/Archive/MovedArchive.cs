@@ -28,7 +28,7 @@ internal sealed class MovedArchive(RestoreRequest request, string? otherUrl, boo
         // A named moment needs no check, because it is refused unless every shard reaches it.
         if (!request.IsLatest) return await restore(archive, cancellation).ConfigureAwait(false);
         var past = await RestoredPast.ReadAsync(archive, cancellation).ConfigureAwait(false);
-        if (past.Newest?.Keys?.Move is { } move && (move.HoldsLog || UrlOf(archive.Address) != move.From.TrimEnd('/'))) ReportMove(move);
+        if (past.Move is { } move && (move.HoldsLog || UrlOf(archive.Address) != move.From.TrimEnd('/'))) ReportMove(move);
         int code = await restore(archive, cancellation).ConfigureAwait(false);
         if (code == ExitCode.Ok && past.Failure is { } cause)
             errors.WriteLine($"cluster: it is unknown whether this archive was being moved to another store: {cause}");

@@ -3,6 +3,8 @@ using Cluster.Archive.Verify;
 using Cluster.Commands.Access;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Diagnostics;
@@ -18,6 +20,9 @@ internal sealed class RestoredPast
     /// <summary>Null if the newest state cannot be read.</summary>
     public SharedDocument? Newest { get; private init; }
 
+    /// <summary>The move of the archive that was under way in that state, if any.</summary>
+    public ArchiveMove? Move { get; private init; }
+
     /// <summary>Why it cannot be read.</summary>
     public string? Failure { get; private init; }
 
@@ -26,7 +31,8 @@ internal sealed class RestoredPast
     {
         try
         {
-            return new() { Newest = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false) };
+            var archived = await ReadArchivedAsync(archive, cancellation).ConfigureAwait(false);
+            return new() { Newest = AsRestored(archived), Move = SharedDocument.Read(archived).Keys?.Move };
         }
         catch (Exception e) when (e is StorageException or AgeException or IOException or UnauthorizedAccessException)
         {
@@ -69,8 +75,15 @@ internal sealed class RestoredPast
             string.Join(' ', line.Split(' ').Where(word => (word is ['#', ..] or "nopass") == arePasswords));
     }
 
+    /// <summary>What a restore of the newest state would carry over.</summary>
+    public static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation) =>
+        AsRestored(await ReadArchivedAsync(archive, cancellation).ConfigureAwait(false));
+
+    private static SharedDocument AsRestored(SharedConfig? archived) =>
+        SharedDocument.Read(archived is null ? null : SharedDocument.ForRestoredCluster(archived));
+
     /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
-    public static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
+    private static async Task<SharedConfig?> ReadArchivedAsync(OpenArchive archive, CancellationToken cancellation)
     {
         var roots = await ArchiveRoots.FindAsync(archive.Store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
         var newest = archive with { Root = ArchiveRoots.Choose(roots, archive.Address.Text, archive.Root.Cluster, generation: null) };
@@ -84,11 +97,15 @@ internal sealed class RestoredPast
         using var writers = new WriterPool();
         using var progress = new ProgressLine(TextWriter.Null);
         var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
+        options = options with
+        {
+            Identity = new RestoredIdentity(FeatureRange.OfThisProcess()) { CarryOver = static archived => archived },
 
-        // The crash points of a restore are about the folder that it leaves.
-        options = options with { Environment = options.Environment with { CrashPoints = ICrashPoints.None } };
+            // The crash points of a restore are about the folder that it leaves.
+            Environment = options.Environment with { CrashPoints = ICrashPoints.None },
+        };
         var request = RestoreRequest.AtRecord(ShardId.Meta, last, onlyShard: true);
         await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
-        return SharedDocument.Read(StoredTopology.In(scratch.Content)?.SharedConfig);
+        return StoredTopology.In(scratch.Content)?.SharedConfig;
     }
 }

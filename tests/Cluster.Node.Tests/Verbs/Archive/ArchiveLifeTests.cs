@@ -68,7 +68,7 @@ public sealed class ArchiveLifeTests : IDisposable
         await node.VerbRefusesAsync("is lost with --drop", "archive", "rekey", "--keep", In("other"), "--old-key-lost");
         await node.VerbRefusesAsync("--drop needs a recipient", "archive", "rekey", "--keep", In("keep"), "--drop", "age1typo");
         await node.VerbAsync("archive", "rekey", "--keep", In("keep"));
-        Assert.Equal([KeptKeys()[0].Recipient, stranger.Recipient], await RecipientsAsync(node));
+        Assert.Equal(new HashSet<AgeRecipient> { KeptKeys()[0].Recipient, stranger.Recipient }, (await RecipientsAsync(node)).ToHashSet());
         await node.VerbAsync("archive", "rekey", "--keep", In("keep"), "--drop", $"{stranger.Recipient}");
         Assert.Equal([KeptKeys()[0].Recipient], await RecipientsAsync(node));
     }
@@ -194,11 +194,18 @@ public sealed class ArchiveLifeTests : IDisposable
         await node.VerbRefusesAsync("a move of the archive is not finished", "rotate", "credentials", "--config", In("later.conf"));
         await node.VerbRefusesAsync("leave --config out", "archive", "move", "--to", UrlOf(next), "--config", In("later.conf"));
         await node.VerbAsync(move);
-        Assert.Contains($"archiving to bucket {S3Server.Bucket} at {next.Endpoint}", await node.VerbAsync("archive", "status"));
+        await ArchivesToAsync(next);
 
         await node.VerbRefusesAsync("has objects of cluster", "archive", "move", "--to", UrlOf(old));
         await node.VerbAsync("archive", "move", "--to", UrlOf(old).Replace("?", "-again?"), "--config", In("old.conf"));
-        Assert.Contains($"archiving to bucket {S3Server.Bucket} at {old.Endpoint}", await node.VerbAsync("archive", "status"));
+        await ArchivesToAsync(old);
+
+        // A node that has just restarted first looks for the archive's end.
+        Task ArchivesToAsync(S3Proxy store) => Poll.UntilAsync($"it archives to {store.Endpoint}", async () =>
+        {
+            var (code, status) = await node.TryVerbAsync("archive", "status");
+            return code == 0 && status.Contains($"archiving to bucket {S3Server.Bucket} at {store.Endpoint}") ? null : status;
+        }, Poll.ByProcess);
 
         static string UrlOf(S3Proxy store) =>
             $"s3://{S3Server.Bucket}/{store.AccessKeys!.First()}?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";

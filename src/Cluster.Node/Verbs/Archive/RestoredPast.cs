@@ -31,8 +31,9 @@ internal sealed class RestoredPast
     {
         try
         {
-            var archived = await ReadArchivedAsync(archive, cancellation).ConfigureAwait(false);
-            return new() { Newest = AsRestored(archived), Move = SharedDocument.Read(archived).Keys?.Move };
+            var archived = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false);
+            var carriedOver = archived is null ? null : SharedDocument.ForRestoredCluster(archived);
+            return new() { Newest = SharedDocument.Read(carriedOver), Move = SharedDocument.Read(archived).Keys?.Move };
         }
         catch (Exception e) when (e is StorageException or AgeException or IOException or UnauthorizedAccessException)
         {
@@ -75,15 +76,9 @@ internal sealed class RestoredPast
             string.Join(' ', line.Split(' ').Where(word => (word is ['#', ..] or "nopass") == arePasswords));
     }
 
-    /// <summary>What a restore of the newest state would carry over.</summary>
-    public static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation) =>
-        AsRestored(await ReadArchivedAsync(archive, cancellation).ConfigureAwait(false));
-
-    private static SharedDocument AsRestored(SharedConfig? archived) =>
-        SharedDocument.Read(archived is null ? null : SharedDocument.ForRestoredCluster(archived));
-
     /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
-    private static async Task<SharedConfig?> ReadArchivedAsync(OpenArchive archive, CancellationToken cancellation)
+    /// <returns>Its users, settings and reminders, including those that a restored cluster does not take over.</returns>
+    public static async Task<SharedConfig?> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
     {
         var roots = await ArchiveRoots.FindAsync(archive.Store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
         var newest = archive with { Root = ArchiveRoots.Choose(roots, archive.Address.Text, archive.Root.Cluster, generation: null) };
@@ -99,7 +94,7 @@ internal sealed class RestoredPast
         var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
         options = options with
         {
-            Identity = new RestoredIdentity(FeatureRange.OfThisProcess()) { CarryOver = static archived => archived },
+            Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
 
             // The crash points of a restore are about the folder that it leaves.
             Environment = options.Environment with { CrashPoints = ICrashPoints.None },

@@ -3,8 +3,11 @@ using Cluster.Archive.Verify;
 using Cluster.Commands.Access;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Shards.Contracts;
+using Cluster.Shards.Topology;
+using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
+using Cluster.Storage.Diagnostics;
 using Cluster.Storage.Threading;
 
 namespace Cluster.Node.Verbs.Archive;
@@ -17,16 +20,22 @@ internal sealed class RestoredPast
     /// <summary>Null if the newest state cannot be read.</summary>
     public SharedDocument? Newest { get; private init; }
 
-    private string? Failure { get; init; }
+    /// <summary>The move of the archive that was under way in that state, if any.</summary>
+    public ArchiveMove? Move { get; private init; }
+
+    /// <summary>Why it cannot be read.</summary>
+    public string? Failure { get; private init; }
 
     /// <summary>The restore of an earlier moment needs no later object, so a failure here is only a line of its report.</summary>
     public static async Task<RestoredPast> ReadAsync(OpenArchive archive, CancellationToken cancellation)
     {
         try
         {
-            return new() { Newest = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false) };
+            var archived = await ReadNewestAsync(archive, cancellation).ConfigureAwait(false);
+            var carriedOver = archived is null ? null : SharedDocument.ForRestoredCluster(archived);
+            return new() { Newest = SharedDocument.Read(carriedOver), Move = SharedDocument.Read(archived).Keys?.Move };
         }
-        catch (Exception e) when (e is StorageException or AgeException)
+        catch (Exception e) when (e is StorageException or AgeException or IOException or UnauthorizedAccessException)
         {
             return new() { Failure = e.Message.ReplaceLineEndings(" ") };
         }
@@ -68,7 +77,8 @@ internal sealed class RestoredPast
     }
 
     /// <summary>Restores only the meta shard of the newest generation, into a temporary folder.</summary>
-    public static async Task<SharedDocument> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
+    /// <returns>Its users, settings and reminders, including those that a restored cluster does not take over.</returns>
+    public static async Task<SharedConfig?> ReadNewestAsync(OpenArchive archive, CancellationToken cancellation)
     {
         var roots = await ArchiveRoots.FindAsync(archive.Store, archive.Address.Prefix, cancellation).ConfigureAwait(false);
         var newest = archive with { Root = ArchiveRoots.Choose(roots, archive.Address.Text, archive.Root.Cluster, generation: null) };
@@ -82,8 +92,15 @@ internal sealed class RestoredPast
         using var writers = new WriterPool();
         using var progress = new ProgressLine(TextWriter.Null);
         var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
+        options = options with
+        {
+            Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+
+            // The crash points of a restore are about the folder that it leaves.
+            Environment = options.Environment with { CrashPoints = ICrashPoints.None },
+        };
         var request = RestoreRequest.AtRecord(ShardId.Meta, last, onlyShard: true);
         await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
-        return SharedDocument.Read(StoredTopology.In(scratch.Content)?.SharedConfig);
+        return StoredTopology.In(scratch.Content)?.SharedConfig;
     }
 }

@@ -51,7 +51,9 @@ internal static class UsageError
     {
         string word = typed.ToLowerInvariant();
         int letters = word.TrimStart('-').Length;
-        return names.OrderBy(name => EditDistance.Between(word, name)).FirstOrDefault(
+
+        // A name that has the whole word comes first: "recover" means unsafe-recover, although remove is nearer.
+        return names.OrderBy(name => !name.Split('-').Contains(word)).ThenBy(name => EditDistance.Between(word, name)).FirstOrDefault(
             name => EditDistance.Between(word, name) <= (letters + 1) / 3
                 || (letters >= 3 && (name.Contains(word, StringComparison.Ordinal) || word.StartsWith(name, StringComparison.Ordinal))));
     }

@@ -19,6 +19,9 @@ jobs:
     with:
       systems: '["ubuntu-24.04", "ubuntu-24.04-arm"]'
 
+  full:
+    uses: ./.github/workflows/full.yaml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -101,7 +104,7 @@ jobs:
         run: sudo env "PATH=$PATH" .ci/publish-trial artifacts/release
 
   draft:
-    needs: [test, check]
+    needs: [test, full, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -32,7 +32,7 @@ public class TestPlanTests
         Assert.Empty(tests.Except(batches.SelectMany(batch => batch.Tests)));
         Assert.Distinct(batches.Select(batch => batch.Name));
         Assert.All(batches, batch => Assert.All(batch.Tests, test => Assert.Equal(batch.Needs, string.Join(' ', test.Needs))));
-        Assert.Equal(["Cluster.Scenarios"], batches.Where(batch => batch.Piece > 0).Select(batch => batch.Project).Distinct());
+        Assert.Equal(["Cluster.Scenarios"], batches.Where(batch => batch.Subject != batch.Project).Select(batch => batch.Project).Distinct());
     }
 
     [Fact]

@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 /// Counts the frames that a read costs on all three nodes together, with one client at each node in turn. A slow machine only adds
 /// heartbeats and renewals, so the cheapest round counts.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "4")]
 public sealed class ReadCostScenarios(ITestOutputHelper output)
 {
     private const int RoundsMax = 10, ReadsPerRound = 500;

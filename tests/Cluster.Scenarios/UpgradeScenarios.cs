@@ -26,12 +26,13 @@ public class UpgradeScenarios(ITestOutputHelper output)
 
     [Fact]
     [Trait("Needs", "releases")]
-    public Task Node_by_node_from_the_last_release_and_back_loses_no_acknowledged_write_of_any_kind() => RunAsync();
+    public Task Node_by_node_from_the_last_release_and_back_loses_no_acknowledged_write_of_any_kind() => RunAsync(goesBack: true);
 
     /// <summary>It has three shards, so both builds lead at once.</summary>
     [Fact]
     [Trait("Needs", "releases")]
-    public Task A_cluster_with_the_older_defaults_loses_no_acknowledged_write_either() => RunAsync(Member.OlderDefaults);
+    public Task A_cluster_with_the_older_defaults_loses_no_acknowledged_write_either() =>
+        RunAsync(goesBack: Scale.Long, Member.OlderDefaults);
 
     /// <summary>A node of this build reads a feed over its links, and learns of commits from whichever build leads.</summary>
     [Fact]
@@ -132,7 +133,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         Assert.Equal(0, await node.Process.ExitCodeAsync());
     }
 
-    private async Task RunAsync(params string[] definitions)
+    private async Task RunAsync(bool goesBack, params string[] definitions)
     {
         using var cluster = new ThreeNodes([.. definitions, SqliteApi.Setting]);
         foreach (var node in cluster.All) node.Program = PastRelease.Program;
@@ -140,7 +141,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         {
             await cluster.StartAsync();
             await cluster.IsWholeAsync();
-            await UpgradeAsync(cluster);
+            await UpgradeAsync(cluster, goesBack);
         }
         catch
         {
@@ -149,7 +150,7 @@ public class UpgradeScenarios(ITestOutputHelper output)
         }
     }
 
-    private async Task UpgradeAsync(ThreeNodes cluster)
+    private async Task UpgradeAsync(ThreeNodes cluster, bool goesBack)
     {
         await SqliteApi.WriteAsync(cluster.All, LedgerLoad.Schema + TransactionLoad.Schema);
         await BucketApi.LinesAsync(cluster.All[0], DocumentLoad.Index);
@@ -165,7 +166,8 @@ public class UpgradeScenarios(ITestOutputHelper output)
         {
             for (int step = 0; step < 20; step++) await ServesAsync("the previous build");
             // The way back shows that the previous build can read all that this one writes before the raise.
-            foreach (bool previous in new[] { false, true, false })
+            bool[] builds = goesBack ? [false, true, false] : [false];
+            foreach (bool previous in builds)
             {
                 foreach (var node in cluster.All)
                 {

@@ -8,7 +8,7 @@ namespace Cluster.Scenarios;
 /// Counts what a replicated SET of 100 bytes costs on all three nodes together. One client waits for each pipeline, so a slow machine forms
 /// no larger batches than a fast one. It only adds heartbeats, and therefore the cheapest round counts.
 /// </summary>
-[Trait("Tier", "2")]
+[Trait("Tier", "4")]
 public sealed class WriteCostScenarios(ITestOutputHelper output)
 {
     private const int Rounds = 5, PipelinesPerRound = 200;

@@ -27,7 +27,8 @@ internal static class Program
         }
     }
 
-    private static List<TestMethod> Tests() => TestCatalog.Read(".");
+    /// <summary>Only .ci/long runs the fourth tier.</summary>
+    private static List<TestMethod> Tests() => TestCatalog.Read(".").FindAll(test => test.Tier < 4);
 
     /// <summary>Leaves out the tests whose outside data is missing. .ci/outside-data names them, and stops CI.</summary>
     private static int Plan(IEnumerable<TestMethod> selected)

@@ -17,15 +17,16 @@ public class TwinTests(ITestOutputHelper output)
     public Task Fixed_seeds_agree_with_their_twins() => RunAsync(Plan.Of([1], nodes: 1));
 
     [Fact, Trait("Tier", "3")]
-    public Task Further_seeds_on_three_nodes_agree_with_their_twins() => RunAsync(Plan.Of(FurtherSeeds(3), nodes: 3));
+    public Task Further_seeds_on_three_nodes_agree_with_their_twins() => RunAsync(Plan.Of(FurtherSeeds(), nodes: 3));
 
     [Fact, Trait("Tier", "2")]
     public Task Redis_keys_on_several_shards_agree_with_their_twins() =>
         RunAsync(Plan.Of([1], nodes: 3, "redis.keys", scale: 6) with { Settings = ["cluster.shards=4"] });
 
-    /// <summary>Each is in another time zone. They are fresh only where .ci/full asks for that, so that other runs repeat.</summary>
-    private static int[] FurtherSeeds(int count)
+    /// <summary>Each is in another time zone. They are fresh only where a script asks for that, so that other runs repeat.</summary>
+    private static int[] FurtherSeeds()
     {
+        int count = Environment.GetEnvironmentVariable("CLUSTER_SCENARIOS") == "long" ? 3 : 1;
         int first = Environment.GetEnvironmentVariable("CLUSTER_FRESH_SEEDS") == "yes" ? Random.Shared.Next(1, 1_000_000) : 1;
         return [.. Enumerable.Range(first, count).Select(block => block * Plan.SeedsPerZone)];
     }

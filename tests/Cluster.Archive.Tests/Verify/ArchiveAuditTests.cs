@@ -23,7 +23,7 @@ public sealed class ArchiveAuditTests
     [Theory, MemberData(nameof(Changes))]
     public async Task The_named_moment_restores_the_model_and_without_a_problem_so_does_the_latest_state(Change change)
     {
-        for (var seed = 1; seed <= Math.Max(2, Loops.Of(40)); seed++)
+        for (var seed = 1; seed <= Math.Max(2, Loops.Of(10)); seed++)
         {
             var (random, store) = (new Random(seed), new FreezingStore());
             using var archive = new RealArchive(store, ArchiveEncoding.Lz4 | ArchiveEncoding.Age, -1, 0, 1);

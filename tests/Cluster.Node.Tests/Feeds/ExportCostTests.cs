@@ -13,7 +13,7 @@ namespace Cluster.Node.Tests.Feeds;
 /// <summary>
 /// Each write runs in Valkey, in the cluster without a feed, and in the cluster with a live export. Processor time is only printed.
 /// </summary>
-[Trait("Tier", "3"), Trait("Needs", "valkey")]
+[Trait("Tier", "4"), Trait("Needs", "valkey")]
 public sealed class ExportCostTests(RunningNode node, ITestOutputHelper output) : MoveFixture(node)
 {
     [Fact]

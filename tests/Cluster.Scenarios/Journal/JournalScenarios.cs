@@ -69,9 +69,10 @@ public sealed class JournalScenarios(ITestOutputHelper output) : IDisposable
         await StepAsync("founded");
         await JoinAsync(3, 4);
         foreach (int place in (int[])[4, 3, 2]) await StopAsync(place);
-        await JoinAsync(2, 3, 4);
-        foreach (int place in (int[])[4, 3]) await StopAsync(place);
-        for (int place = 0; place < 3; place++)
+        int[] returning = Scale.Long ? [2, 3, 4] : [2];
+        await JoinAsync(returning);
+        foreach (int place in returning[1..].OrderDescending()) await StopAsync(place);
+        for (int place = 0; place < (Scale.Long ? 3 : 1); place++)
         {
             await StopAsync(place);
             await JoinAsync(place);

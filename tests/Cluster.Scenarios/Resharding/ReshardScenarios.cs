@@ -12,7 +12,9 @@ using Xunit.Abstractions;
 
 namespace Cluster.Scenarios.Resharding;
 
-/// <summary>A cluster of the last release is upgraded, grows and shrinks.</summary>
+/// <summary>
+/// A cluster of the last release is upgraded, and splits and joins its shards. In the long form it has five nodes and seven shards between.
+/// </summary>
 [Trait("Tier", "3"), Trait("Needs", "clients releases")]
 public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
 {
@@ -28,7 +30,7 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     private string Archive => Path.Combine(_store.Path, "archive");
 
     [Fact]
-    public async Task From_1_to_4_to_7_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores()
+    public async Task From_1_to_4_to_2_shards_with_a_kill_at_every_step_nothing_is_lost_and_every_moment_restores()
     {
         using var cluster = new GrowingCluster(
             nodes: 5, "cluster.shards=1", "cluster.identity=cluster", $"cluster.archive.url={Archive}",
@@ -159,6 +161,12 @@ public sealed class ReshardScenarios(ITestOutputHelper output) : IDisposable
     private async Task GrowAndShrinkAsync(GrowingCluster cluster)
     {
         await MoveAsync(cluster, 4);
+        if (!Scale.Long)
+        {
+            await MoveAsync(cluster, 2);
+            return;
+        }
+
         await Task.WhenAll(cluster.All[3..].Select(node => node.StartAsync()));
         await MoveAsync(cluster, 7);
         await cluster.IsSettledOnAsync(cluster.All);

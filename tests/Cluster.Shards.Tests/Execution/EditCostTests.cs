@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Cluster.Shards.Tests.Execution;
 
-[Trait("Tier", "2")]
+[Trait("Tier", "4")]
 public sealed class EditCostTests(ITestOutputHelper output) : WorkerTestKit(new ShardSettings())
 {
     /// <summary>A page of a string, and a note.</summary>

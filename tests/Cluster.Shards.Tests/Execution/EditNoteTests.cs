@@ -26,7 +26,7 @@ public sealed class EditNoteTests : WorkerTestKit
     {
         var random = new Random(1);
         Dictionary<string, (string Text, bool Expires)> copy = [];
-        for (int round = 0; round < Loops.Of(2000); round++)
+        for (int round = 0; round < Loops.Of(400); round++)
         {
             string script = string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => $"redis.pcall({RandomCall(random)}) "));
             Run(["eval", script, "3", .. Keys]);

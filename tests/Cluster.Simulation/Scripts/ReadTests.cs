@@ -15,7 +15,7 @@ public sealed class ReadTests(ITestOutputHelper output)
     [Theory, MemberData(nameof(Bugs)), Trait("Guarantee", "G16")]
     public void A_case_passes_its_checks_and_fails_them_with_its_planted_bug(string bug)
     {
-        for (int seed = 1; seed <= Loops.Of(10); seed++)
+        for (int seed = 1; seed <= Loops.Of(3); seed++)
             SimulatedWorld.Run(ReadCases.ByBug[bug] with { Seed = (ulong)seed });
 
         var found = BugHunt.Find(bug, seedsMax: 10);

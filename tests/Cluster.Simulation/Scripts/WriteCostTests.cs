@@ -33,7 +33,7 @@ public sealed class WriteCostTests(ITestOutputHelper output)
     /// The last two numbers were measured with followers that pull at once. Clients pause at random, so two runs differ by chance. That is
     /// what the margin of 3 % is for.
     /// </summary>
-    [Theory, Trait("Tier", "2")]
+    [Theory, Trait("Tier", "4")]
     [InlineData(FastSync, FastSync, 1, 1_285, 1_418)]
     [InlineData(FastSync, FastSync, 4, 1_653, 2_130)]
     [InlineData(FastSync, FastSync, 32, 1_655, 2_141)]
@@ -99,7 +99,7 @@ public sealed class WriteCostTests(ITestOutputHelper output)
     });
 
     /// <summary>The second number was measured with followers that pull at once.</summary>
-    [Theory, InlineData(FastSync, 103_135), InlineData(SlowSync, 28_090), Trait("Tier", "2")]
+    [Theory, InlineData(FastSync, 103_135), InlineData(SlowSync, 28_090), Trait("Tier", "4")]
     public void A_failover_during_writes_takes_no_longer_with_deferred_pulls(long syncMicros, long median) =>
         Assert.InRange(MedianFailover(syncMicros), 0, median * 1.1);
 

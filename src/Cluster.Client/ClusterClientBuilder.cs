@@ -2,9 +2,11 @@ using System.Data.Common;
 using Cluster.Buckets;
 using Cluster.Feed;
 using ClusterConnections;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using StackExchange.Redis;
 
 namespace Cluster.Client;
@@ -29,7 +31,13 @@ public sealed class ClusterClientBuilder
     /// <param name="configure">Changes the recommended options.</param>
     public ClusterClientBuilder AddRedis(Action<ConfigurationOptions>? configure = null)
     {
-        Add(_connectionName, services => ClientIn(services).ConnectRedisAsync(configure).GetAwaiter().GetResult());
+        Add(_connectionName, services =>
+        {
+            // A host disposes its exporter of spans before the client.
+            var client = ClientIn(services);
+            services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(client.RedisSpans.ReportEnded);
+            return client.ConnectRedisAsync(configure).GetAwaiter().GetResult();
+        });
         return AddCheck("redis", (services, _) => ProbeAsync(services.GetRequiredKeyedService<IConnectionMultiplexer>(_connectionName)));
     }
 
@@ -56,6 +64,13 @@ public sealed class ClusterClientBuilder
     }
 
     internal ClusterClient ClientIn(IServiceProvider services) => services.GetRequiredKeyedService<ClusterClient>(_connectionName);
+
+    /// <summary>Says what to configure. Null if the configuration has the connection string.</summary>
+    internal string? LackOfConnectionString(IServiceProvider services) =>
+        services.GetRequiredService<IConfiguration>().GetConnectionString(_connectionName) is null ? Lack(_connectionName) : null;
+
+    internal static string Lack(string connectionName) =>
+        $"The configuration has no ConnectionStrings:{connectionName}. Give it a value such as Hosts=127.0.0.1, or Data Source=FOLDER.";
 
     internal ClusterClientBuilder AddDatabaseCheck(string name) =>
         AddCheck($"sql:{name}", (services, token) => ClientIn(services).ProbeDatabaseAsync(name, token));

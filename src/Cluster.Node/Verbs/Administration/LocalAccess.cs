@@ -28,8 +28,11 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 {
     private const string FileName = "access.json";
 
-    /// <summary>The default of --data, and that under the shipped unit and image.</summary>
-    private static readonly string[] UsualFolders = ["data", "/var/lib/cluster/data"];
+    /// <summary>The data folder under the shipped unit and image.</summary>
+    private const string ServiceFolder = "/var/lib/cluster/data";
+
+    /// <summary>The first is the default of --data.</summary>
+    private static readonly string[] UsualFolders = ["data", ServiceFolder];
 
     private static readonly Lazy<LocalAccess[]> Running = new(Find);
 
@@ -99,8 +102,12 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 
     public bool HasHttpAt(string host, int port) => Names(Http, host, port);
 
-    /// <summary>Null if the node has no socket: it is of an earlier release, or its file system allows none.</summary>
-    public Stream? TryConnect() => NodeSocket.TryConnect(_dataFolder);
+    /// <summary>
+    /// Null if the node has no socket, or if the folder is another user's. Anybody can make a folder ./data in a shared place, and its
+    /// socket would get the caller's passwords and keys.
+    /// </summary>
+    public Stream? TryConnect() =>
+        _dataFolder == ServiceFolder || CurrentPlatform.IsOwnFolder(_dataFolder) ? NodeSocket.TryConnect(_dataFolder) : null;
 
     public string ReadSecret() => SharedSecrets.WordsOf(TextFile.Read(SecretFile)).FirstOrDefault("");
 
@@ -128,7 +135,7 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         }
     }
 
-    /// <summary>Null if the folder is absent, is another user's, or has no node that runs in this network namespace.</summary>
+    /// <summary>Null if the folder is absent, cannot be read, or has no node that runs in this network namespace.</summary>
     private static LocalAccess? TryRead(string dataFolder)
     {
         string file = new StartFolder(dataFolder).In(FileName);

@@ -100,6 +100,11 @@ public sealed class AuthorityMistakeTests : IDisposable
         await _first.VerbRefusesAsync("WRONGPASS", "placement");
         _first.Password = "";
 
+        // Another user's socket gets no credentials, so the verb meets the broken TLS.
+        Tool.Run("chown", [], "65534", _first.Data);
+        Assert.Equal(2, (await _first.TryVerbAsync("token")).Code);
+        Tool.Run("chown", [], Environment.UserName, _first.Data);
+
         await _first.VerbAsync(Rotate);
         await _first.VerbAsync([.. Rotate, "--finish"]);
         (await _first.DialAsync(Keep.AuthorityFile)).Dispose();

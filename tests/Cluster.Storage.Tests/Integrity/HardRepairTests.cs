@@ -54,6 +54,22 @@ public sealed class HardRepairTests
             Assert.Equal(intact, a.Files.AfterPowerLoss(new Random(seed)).ReadAll(path));
     }
 
+    [Fact]
+    public void A_repair_that_can_never_be_synced_fails_only_one_opening()
+    {
+        using DamagedReplica a = Filled(1, Segment), b = Filled(2, Segment);
+        string path = a.Find(ValueOf(20), Segment).Path;
+        a.Destroy(ValueOf(20), Segment);
+        a.Run(seconds: 11);
+        a.Files.Fault = made =>
+            made.Name == "sync" && made.Path == path ? new StorageFailedException(StorageFailure.Io, made.Name, made.Path) : null;
+        Assert.Throws<StorageFailedException>(() => a.MendFrom(b));
+        a.Reopen();
+        Assert.False(a.IsOpen);
+        a.Reopen();
+        Assert.Equal(ValueOf(19), a.Read("key-19"));
+    }
+
     private static byte[] TopologyOf(string version) =>
         Encoding.ASCII.GetBytes($"{string.Join(' ', Enumerable.Range(0, 200))} {version}");
 

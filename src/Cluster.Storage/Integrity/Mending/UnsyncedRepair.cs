@@ -32,9 +32,16 @@ internal static class UnsyncedRepair
                 || !long.TryParse(first, CultureInfo.InvariantCulture, out var start)
                 || !int.TryParse(second, CultureInfo.InvariantCulture, out var length))
                 continue;
-            if (files.FileExists(Path.Combine(folder, file)))
-                WriteAgain(files, Path.Combine(folder, file), start, start + length);
-            files.Delete(Path.Combine(folder, name));
+            try
+            {
+                if (files.FileExists(Path.Combine(folder, file)))
+                    WriteAgain(files, Path.Combine(folder, file), start, start + length);
+            }
+            finally
+            {
+                // A sector that takes no writes must fail only this opening. Its damage is found again when it is read from the disk.
+                files.Delete(Path.Combine(folder, name));
+            }
         }
     }
 

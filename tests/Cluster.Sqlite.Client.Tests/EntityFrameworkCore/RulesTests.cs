@@ -28,7 +28,8 @@ public sealed class RulesTests(TestNode node) : IDisposable
         IQueryable<Payment>[] queries =
         [
             db.Payments.Where(p => p.Due > Noon), db.Payments.Where(p => p.Term > 3 * day), db.Payments.Where(p => p.Amount * 2 == 200),
-            db.Payments.Where(p => p.Due + p.Term > Noon.AddDays(3)), db.Payments.Where(p => p.Term.TotalDays > 2.5),
+            db.Payments.Where(p => p.Due + p.Term - TimeSpan.FromHours(-1) > Noon.AddDays(3)),
+            db.Payments.Where(p => p.Term.TotalDays > 2.5),
             db.Payments.Where(p => p.Parts.Any(part => part > 9.5m)), db.Payments.Where(p => p.Receipt!.Fee > 9.5m),
             db.Payments.Where(p => p.Receipt!.Took > 3 * day && p.Receipt.At > Noon),
             db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount > 50"),
@@ -50,7 +51,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
         db.With(new() { Payer = "Émile", Due = east }, new() { Payer = "emile", Due = Noon.AddHours(1) }, new() { Due = Noon.AddDays(1) });
         IQueryable<Payment>[] queries =
         [
-            db.Payments.Where(p => p.Payer == "éMILE "), db.Payments.Where(p => p.Payer + "x" == "émileX"),
+            db.Payments.Where(p => p.Payer == "éMILE "), db.Payments.Where(p => (p.Payer + "x").Substring(0, 6) == "émileX"),
             db.Payments.Where(p => p.Payer!.StartsWith("éM")), db.Payments.Where(p => p.Payer!.Contains("ÉMI")),
             db.Payments.Where(p => EF.Functions.Like(p.Payer, "[èé]M_%")), db.Payments.Where(p => p.Due == Noon && p.Due.Hour == 21),
         ];

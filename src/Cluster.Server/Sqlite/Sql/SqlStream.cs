@@ -35,6 +35,9 @@ internal sealed class SqlStream(
 
     public bool IsReadOnlyTransaction { get; set; }
 
+    /// <summary>Its transaction has run a statement that writes to the database. Taking the lock is no write.</summary>
+    public bool HasWritten { get; set; }
+
     /// <summary>The id of the resting baton with which its transaction began, until its next call.</summary>
     public long? BegunWith { get; set; }
 
@@ -73,7 +76,7 @@ internal sealed class SqlStream(
             return;
         }
 
-        (TransactionDeadline, IsReadOnlyTransaction) = (long.MaxValue, false);
+        (TransactionDeadline, IsReadOnlyTransaction, HasWritten) = (long.MaxValue, false, false);
         ReleaseTurn();
     }
 

@@ -25,11 +25,14 @@ internal sealed class StatementException(int extendedCode, string message, strin
     public static StatementException NoMemory() => new(SQLITE_NOMEM, "SQLite has used up cluster.sqlite.limits.memory-bytes");
 
     public static StatementException SnapshotLost() =>
-        new(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, StatementErrors.SnapshotLostKind);
+        new(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, ClusterSqliteException.SnapshotLostKind);
 
     /// <summary>A process that lives sends the statement again.</summary>
     public static StatementException SilentClient() =>
         new(SQLITE_BUSY, "database is locked: this process has left another transaction idle for too long", "CLIENT_SILENT");
+
+    public static StatementException WriteRefused(string cause) =>
+        new(SQLITE_FULL, $"the transaction was rolled back: {cause}", "WRITE_REFUSED");
 
     public static StatementException Arguments(string message) => new(SQLITE_RANGE, message, "ARGS_INVALID");
 }

@@ -76,8 +76,8 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         Assert.Equal(1, await tool.ExitCodeAsync());
 
         // Every system refuses the last entry, if it gets that far.
-        Assert.Contains(OperatingSystem.IsWindows() ? refusal : "the same replica", tool.Errors);
-        Assert.Contains(OperatingSystem.IsWindows() ? database : "last.db", tool.Errors);
+        Assert.Contains(OperatingSystem.IsWindows() ? refusal : "the same replica", tool.ErrorText);
+        Assert.Contains(OperatingSystem.IsWindows() ? database : "last.db", tool.ErrorText);
 
         string Entry(string path, string folder) => $"- {{ path: '{Root}/{path}', replica: {{ path: '{Root}/{folder}' }} }}";
     }
@@ -121,20 +121,25 @@ public sealed class DesktopTests(ITestOutputHelper log) : IDisposable
         var nodes = await ReadyAsync(local);
         await ExpectAsync(nodes[0], "GET greeting", "still");
         await ExpectRowsAsync(nodes[0], "REPLACE INTO t VALUES(3)", 3);
-        local.Terminate();
+        local.Send(Signal.Terminate);
         Assert.Equal(0, await local.ExitCodeAsync());
     }
 
     public void Dispose()
     {
         _local?.Dispose();
-        log.WriteLine(_local?.Errors ?? "");
+        log.WriteLine(_local?.ErrorText ?? "");
         _http.Dispose();
         _folder.Dispose();
     }
 
-    private static async Task<ReadyLine[]> ReadyAsync(NodeProcess local) =>
-        [await local.ReadyAsync(), await local.ReadyAsync(), await local.ReadyAsync()];
+    private static async Task<ReadyLine[]> ReadyAsync(NodeProcess local)
+    {
+        await local.LinesAsync("three ready lines", lines => NodesIn(lines).Length == 3);
+        return NodesIn(local.Output);
+
+        static ReadyLine[] NodesIn(string[] lines) => [.. lines.Where(ReadyLine.Is).Select(ReadyLine.Parse).DistinctBy(line => line.Name)];
+    }
 
     /// <summary>The command may be repeated, because a slow machine holds elections at any time.</summary>
     private static Task ExpectAsync(ReadyLine node, string command, string reply) => Client.EventuallyAsync(async () =>

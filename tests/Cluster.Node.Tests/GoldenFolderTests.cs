@@ -70,7 +70,7 @@ public sealed class GoldenFolderTests : IDisposable
         using var restore = NodeProcess.Start(
             "archive", "restore", "--from", Extract("folder-clock-leap", "archive"), "--to", to,
             "--time", "2026-12-25T01:54:44.779510Z", "--if-uncertain", "earlier");
-        Assert.True(await restore.ExitCodeAsync() == 0, restore.Errors);
+        Assert.True(await restore.ExitCodeAsync() == 0, restore.ErrorText);
         using var node = NodeProcess.StartNode(to);
         using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
         Assert.Equal("NEW", await client.CallAsync("GET order"));

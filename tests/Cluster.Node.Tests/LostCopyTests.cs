@@ -40,7 +40,7 @@ public sealed class LostCopyTests : IDisposable
                 await UntilLoggedAsync(shard, "current");
             }
 
-            before.Terminate();
+            before.Send(Signal.Terminate);
             await before.ExitCodeAsync();
         }
 

@@ -96,7 +96,7 @@ public sealed class MoveReviewTests : IDisposable
     {
         await StartAsync("cluster.balance-leaders-after=1h");
         var at = await StartAsync(
-            "cluster.balance-leaders-after=1h", $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{_nodes[0].At.Remoting}\"]");
+            "cluster.balance-leaders-after=1h", $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{_nodes[0].At.Remoting.Authority}\"]");
         var client = await LineClient.ConnectAsync(at);
         await client.CallAsync("READONLY");
         await Poll.UntilAsync("the second node has a replica", async () =>

@@ -20,7 +20,7 @@ public class OneNodeTests
             for (int i = 0; i < 50; i++) Assert.Equal("+OK", await client.CallAsync($"SET key{i} value{i}"));
             Assert.Equal(":1", await client.CallAsync("DEL key7"));
             Assert.Equal(node.Id.ToString(), File.ReadAllText(Path.Combine(folder.Path, "node.pid")).Trim());
-            node.Kill();
+            node.Send(Signal.Kill);
             await node.ExitCodeAsync();
         }
 
@@ -42,7 +42,7 @@ public class OneNodeTests
             using var http = new HttpClient();
             string status = await http.GetStringAsync($"http://{(await node.ReadyAsync()).Http}/api/status");
             Assert.Equal(warns, status.Contains("which has no effect: the cluster has 2", StringComparison.Ordinal));
-            node.Terminate();
+            node.Send(Signal.Terminate);
             Assert.Equal(0, await node.ExitCodeAsync());
         }
     }
@@ -59,12 +59,13 @@ public class OneNodeTests
             Assert.Equal("ready\n", await http.GetStringAsync($"http://{ready.Http}/health/ready"));
             string topology = await http.GetStringAsync($"http://{ready.Http}/api/topology");
             Assert.Contains(
-                $"\"name\":\"n7\",\"remote\":\"akka.tcp://cluster@{ready.Remoting}\",\"resp\":\"{ready.Resp}\",\"http\":\"{ready.Http}\"",
+                $"\"name\":\"n7\",\"remote\":\"akka.tcp://cluster@{ready.Remoting.Authority}\","
+                + $"\"resp\":\"{ready.Resp}\",\"http\":\"{ready.Http}\"",
                 topology);
             Assert.Contains("\"shard\":1,\"term\":", topology);
         }
 
-        node.Terminate();
+        node.Send(Signal.Terminate);
         Assert.Equal(0, await node.ExitCodeAsync());
         Assert.Matches(@"^connect to .*\n\.NET: .*\n\z", await node.RestAsync());
         Assert.False(File.Exists(Path.Combine(folder.Path, "node.pid")));
@@ -79,7 +80,7 @@ public class OneNodeTests
         await node.ReadyAsync();
         using var second = NodeProcess.StartNode(folder.Path);
         Assert.Equal(2, await second.ExitCodeAsync());
-        Assert.Equal($"cluster: data folder {folder.Path} is in use by process {node.Id}\n", second.Errors);
+        Assert.Equal($"cluster: data folder {folder.Path} is in use by process {node.Id}\n", second.ErrorText);
     }
 
     [Theory, Trait("Tier", "2")]
@@ -95,7 +96,7 @@ public class OneNodeTests
         using var node = NodeProcess.StartNode(folder.Path, $"{key}={port}");
         Assert.Equal(2, await node.ExitCodeAsync());
         other.Stop();
-        Assert.Equal($"cluster: {key}: 127.0.0.1:{port} is in use by another program\n", node.Errors);
+        Assert.Equal($"cluster: {key}: 127.0.0.1:{port} is in use by another program\n", node.ErrorText);
     }
 
     [Fact, Trait("Tier", "2")]
@@ -104,10 +105,10 @@ public class OneNodeTests
         using var folder = new TemporaryFolder();
         using var other = new TemporaryFolder();
         using var first = NodeProcess.StartNode(folder.Path);
-        string address = (await first.ReadyAsync()).Remoting;
+        string address = (await first.ReadyAsync()).Remoting.Authority;
         using var second = NodeProcess.StartNode(other.Path, $"akka.remote.dot-netty.tcp.port={address.Split(':')[1]}");
         Assert.Equal(2, await second.ExitCodeAsync());
-        Assert.Equal($"cluster: akka.remote.dot-netty.tcp.port: {address} is in use by another program\n", second.Errors);
+        Assert.Equal($"cluster: akka.remote.dot-netty.tcp.port: {address} is in use by another program\n", second.ErrorText);
     }
 
     [Fact, Trait("Tier", "2")]
@@ -124,7 +125,7 @@ public class OneNodeTests
         using var client = await LineClient.ConnectAsync(ready.Resp);
         Assert.Equal("+PONG", await client.CallAsync("PING"));
 
-        cluster.Kill();
+        cluster.Send(Signal.Kill);
 
         Assert.Null(await client.LineAsync());
     }
@@ -139,10 +140,10 @@ public class OneNodeTests
             "start", "--nodes", "1", "--data", folder.Path, "-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D",
             $"akka.remote.dot-netty.tcp.port={port}");
         await cluster.ReadyAsync();
-        cluster.Terminate();
+        cluster.Send(Signal.Terminate);
         Assert.Equal(0, await cluster.ExitCodeAsync());
         Assert.False(File.Exists(Path.Combine(folder.Path, "node-1", "node.pid")));
-        Assert.Contains("node-1 | ", cluster.Errors);
+        Assert.Contains("node-1 | ", cluster.ErrorText);
     }
 
     [Fact, Trait("Tier", "2")]
@@ -156,8 +157,8 @@ public class OneNodeTests
         await cluster.ReadyAsync();
         string pidFile = Path.Combine(folder.Path, "node-1", "node.pid");
         // SIGTERM stands in for SIGINT, which a test run in the background ignores.
-        Assert.Equal(0, NodeProcess.Signal(int.Parse(File.ReadAllText(pidFile)), 15));
-        cluster.Terminate();
+        Cluster.Scenarios.Harness.Signals.Send(int.Parse(File.ReadAllText(pidFile)), Signal.Terminate);
+        cluster.Send(Signal.Terminate);
         Assert.Equal(0, await cluster.ExitCodeAsync());
         Assert.False(File.Exists(pidFile));
     }

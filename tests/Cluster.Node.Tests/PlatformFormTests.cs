@@ -16,8 +16,8 @@ public sealed class PlatformFormTests
         foreach (var (round, form) in forms.Index())
         {
             string trace = Path.Combine(traces.Path, "bindings");
-            using var node = NodeProcess.StartWithVariables(
-                data.Path, (CurrentPlatform.Variable, form), ("LD_DEBUG", "bindings"), ("LD_DEBUG_OUTPUT", trace));
+            using var node = NodeProcess.StartLoneNode(
+                data.Path, [], (CurrentPlatform.Variable, form), ("LD_DEBUG", "bindings"), ("LD_DEBUG_OUTPUT", trace));
             using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
             Assert.Equal($":{round + 1}", await client.CallAsync("INCR starts"));
 

@@ -14,7 +14,7 @@ public class SlotProcessTests
     public async Task A_standalone_node_swaps_database_0_and_its_feeds_say_so()
     {
         using var folder = new TemporaryFolder();
-        using var node = NodeProcess.StartStandalone(folder.Path);
+        using var node = NodeProcess.StartLoneNode(folder.Path, ["--standalone"]);
         var ready = await node.ReadyAsync();
         await RunAsync(ready.Http.ToString(), "slot", "create", "s", "--kind", "consumer");
         using var client = await LineClient.ConnectAsync(ready.Resp);
@@ -47,7 +47,7 @@ public class SlotProcessTests
             Assert.Equal(
                 (0, "default slot limits: 5000000000 bytes, 0 records, 60 s idle (0: no limit)\n"),
                 await RunAsync(http, "slot", "limits", "--max-bytes", "5000000000", "--max-idle", "60"));
-            node.Kill();
+            node.Send(Signal.Kill);
             await node.ExitCodeAsync();
         }
 

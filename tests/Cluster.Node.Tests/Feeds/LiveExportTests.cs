@@ -17,8 +17,6 @@ namespace Cluster.Node.Tests.Feeds;
 [Trait("Needs", "valkey")]
 public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
 {
-    private const int SigCont = 18, SigStop = 19;
-
     private static readonly string[] Flushes = ["FLUSHALL", "FLUSHDB"];
 
     [Fact]
@@ -172,7 +170,7 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         Assert.Equal("OK", await RunAsync($"ACL SETUSER narrow reset on >pw {rules} +@all"));
         using var export = NodeProcess.Start(Export("--follow", Port, valkey), [("CLUSTER_USER", "narrow"), ("CLUSTER_PASSWORD", "pw")]);
         Assert.Equal(2, await export.ExitCodeAsync());
-        Assert.Contains("may read all keys", export.Errors);
+        Assert.Contains("may read all keys", export.ErrorText);
         Assert.Empty(await ContentsAsync(valkey.Port));
     }
 
@@ -230,13 +228,13 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         {
             await Poll.UntilAsync("a transaction waits", async () =>
                 (await valkey.RunAsync("INFO clients"))[0].Text.Contains("blocked_clients:1") ? null : "not yet");
-            Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigStop));
+            exporter.Send(Signal.Stop);
             await valkey.RunAsync("CLIENT UNPAUSE");
             if ((await valkey.RunAsync($"EXISTS {witness}"))[0].Text == "1") return;
 
             // That was the transaction of an earlier batch.
             await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
-            Assert.Equal(0, NodeProcess.Signal(exporter.Id, SigCont));
+            exporter.Send(Signal.Continue);
         }
     }
 

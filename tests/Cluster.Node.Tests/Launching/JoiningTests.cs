@@ -87,7 +87,7 @@ public sealed class JoiningTests : IDisposable
         string key = File.ReadAllText(Path.Combine(_first.Data, "keep", "archive.key"));
         string recipients = await _second.VerbAsync("config", "get", "archive.recipients");
         Assert.Contains($"{Cluster.ObjectStores.Age.AgeIdentity.Parse(key).Recipient}", recipients);
-        using var admin = Support.NodeProcess.Start(["nodes"],
+        using var admin = NodeProcess.Start(["nodes"],
         [
             ("XDG_DATA_HOME", Path.Combine(_second.Data, "..")), ("CLUSTER_USER", "admin"),
             ("CLUSTER_PASSWORD", File.ReadAllText(Path.Combine(_first.Data, "keep", "admin.password"))),
@@ -108,8 +108,7 @@ public sealed class JoiningTests : IDisposable
     {
         var process = node.Launch();
         await Poll.UntilAsync($"{file} is written", () => File.Exists(Path.Combine(node.Data, file)));
-        process.Kill();
-        await process.ExitCodeAsync();
+        await process.KillAsync();
     }
 
     /// <summary>The node checks the time itself, whatever the clock of the one that joins says.</summary>

@@ -29,7 +29,7 @@ public sealed class SeveralClustersTests
         {
             using var verb = NodeProcess.Start(line.Split(' '), [shared]);
             string output = await verb.RestAsync();
-            Assert.True(await verb.ExitCodeAsync() == 0, $"{line}: {verb.Errors}");
+            Assert.True(await verb.ExitCodeAsync() == 0, $"{line}: {verb.ErrorText}");
             return output.Trim();
         }
     }

@@ -25,7 +25,7 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public string Seed => $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{RemotingPort}\"]";
 
-    public string Log => _process?.Errors ?? "";
+    public string Log => _process?.ErrorText ?? "";
 
     /// <summary>What follows the arguments at the next start.</summary>
     public string[] More { get; set; } = [];
@@ -59,7 +59,7 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public async Task StopAsync()
     {
-        _process!.Terminate();
+        _process!.Send(Signal.Terminate);
         Assert.Equal(0, await _process.ExitCodeAsync());
     }
 
@@ -78,8 +78,8 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
         using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
         string output = await verb.RestAsync();
         int code = await verb.ExitCodeAsync();
-        VerbErrors = verb.Errors;
-        return (code, code == 2 ? verb.Errors : output);
+        VerbErrors = verb.ErrorText;
+        return (code, code == 2 ? verb.ErrorText : output);
     }
 
     /// <summary>They override the others in the environment of each verb.</summary>

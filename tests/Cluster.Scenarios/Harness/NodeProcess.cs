@@ -17,6 +17,10 @@ internal sealed partial class NodeProcess : IDisposable
         ("AWS_EC2_METADATA_DISABLED", "true"), ("AWS_CSM_ENABLED", "false"),
     ];
 
+    /// <summary>Every listener on a free port; the ready line says which.</summary>
+    private static readonly string[] FreePorts =
+        ["-D", "cluster.resp.port=0", "-D", "cluster.http.port=0", "-D", "akka.remote.dot-netty.tcp.port=0"];
+
     private readonly Process _process;
     private readonly NodeLog _log;
     private readonly List<string> _output = [];
@@ -24,6 +28,7 @@ internal sealed partial class NodeProcess : IDisposable
     private readonly TaskCompletionSource _outputEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _disposal = new();
     private bool _isDisposed;
+    private int _linesRead;
 
     private NodeProcess(ProcessStartInfo start, NodeLog log)
     {
@@ -82,10 +87,26 @@ internal sealed partial class NodeProcess : IDisposable
         }
     }
 
+    /// <summary>All of stderr so far.</summary>
+    public string ErrorText => TextOf(Errors);
+
+    /// <summary>A node of its own on free ports.</summary>
+    public static NodeProcess StartNode(string folder, params string[] definitions) =>
+        StartLoneNode(folder, [.. definitions.SelectMany(definition => (string[])["-D", definition])]);
+
+    /// <inheritdoc cref="StartNode(string, string[])"/>
+    public static NodeProcess StartLoneNode(string folder, string[] options, params (string, string?)[] variables) =>
+        StartNode(new NodeLog("node"), null, null, variables, ["--data", folder, .. FreePorts, .. options]);
+
     /// <param name="variables">Added to the environment, except those without a value.</param>
     public static NodeProcess StartNode(
         NodeLog log, string? networkNamespace, string? program, (string, string?)[] variables, params IEnumerable<string> arguments) =>
         Start(log, networkNamespace, program, ["node", .. arguments, "--with-parent"], variables);
+
+    public static NodeProcess Start(params string[] arguments) => Start(arguments, variables: []);
+
+    public static NodeProcess Start(string[] arguments, (string, string?)[] variables) =>
+        Start(new NodeLog(arguments[0]), null, null, arguments, variables);
 
     public static NodeProcess Start(NodeLog log, params IEnumerable<string> arguments) => Start(log, null, null, arguments);
 
@@ -123,7 +144,23 @@ internal sealed partial class NodeProcess : IDisposable
     public async Task<ReadyLine> ReadyAsync()
     {
         await LinesAsync("the ready line", lines => lines.Any(ReadyLine.Is));
-        return ReadyLine.Parse(Output.First(ReadyLine.Is));
+        int first = Array.FindIndex(Output, ReadyLine.Is);
+        _linesRead = Math.Max(_linesRead, first + 1);
+        return ReadyLine.Parse(Output[first]);
+    }
+
+    /// <summary>The next line of stdout, after the ready line if that was awaited.</summary>
+    public async Task<string> LineAsync()
+    {
+        await LinesAsync("its next line", lines => lines.Length > _linesRead);
+        return Output[_linesRead++];
+    }
+
+    /// <summary>Waits for the end of stdout, and returns what has not been read.</summary>
+    public async Task<string> RestAsync()
+    {
+        await _outputEnded.Task.WaitAsync(Poll.Patience);
+        return TextOf(Output[_linesRead..]);
     }
 
     /// <summary>Waits for the expected output. Fails immediately if the process exits first.</summary>
@@ -190,6 +227,8 @@ internal sealed partial class NodeProcess : IDisposable
         lock (_disposal) _isDisposed = true;
         _process.Dispose();
     }
+
+    private static string TextOf(string[] lines) => string.Concat(lines.Select(line => line + '\n'));
 
     private void Received(List<string> lines, string line)
     {

@@ -22,6 +22,7 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         transfer-without follower 8s
         import-keys + fill-disk leader 5s
         import-keys + fill-disk follower 5s + kill follower 2s
+        low-disks 22s
         join
         join + kill follower 2s
         cut-off-a-quorum silently 0.3s

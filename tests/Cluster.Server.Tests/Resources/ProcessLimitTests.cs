@@ -53,7 +53,7 @@ public class ProcessLimitTests
         }
 
         Assert.False(loading.IsCompleted);
-        node.Kill();
+        node.Send(Signal.Kill);
         Assert.Equal("closed", await loading);
     }
 
@@ -82,7 +82,7 @@ public class ProcessLimitTests
             Assert.Equal(":4000000", await writer.CallAsync("SETRANGE k 3999999 x"));
         }
 
-        using var node = NodeProcess.StartSmallNode(folder.Path, heapBytes: 96 << 20);
+        using var node = NodeProcess.StartLoneNode(folder.Path, [], ("DOTNET_GCHeapHardLimit", $"{96 << 20:X}"));
         using var client = await LineClient.ConnectAsync((await node.ReadyAsync()).Resp);
         Assert.Equal("+OK", await client.CallAsync("MULTI"));
         Assert.Equal("+QUEUED", await client.CallAsync("MGET" + string.Concat(Enumerable.Repeat(" k", 17))));

@@ -130,8 +130,8 @@ public class AwkwardSettingTests
         using var node =
             NodeProcess.StartNode(folder.Path, "akka.actor.serializers.mine=Akka.Serialization.SerializerWithStringManifest, Akka");
         Assert.Equal(2, await node.ExitCodeAsync());
-        Assert.Contains("check the akka.* settings", node.Errors);
-        Assert.DoesNotContain("   at ", node.Errors);
+        Assert.Contains("check the akka.* settings", node.ErrorText);
+        Assert.DoesNotContain("   at ", node.ErrorText);
     }
 
     [Fact, Trait("Tier", "2")]
@@ -146,10 +146,10 @@ public class AwkwardSettingTests
         using var node = NodeProcess.StartNode(
             folder.Path, ["akka.log-config-on-start=on", .. keys.Select(key => $"{key}=\"hunter2-0123456789\"")]);
         await node.ReadyAsync();
-        node.Terminate();
+        node.Send(Signal.Terminate);
         Assert.Equal(0, await node.ExitCodeAsync());
-        Assert.Contains("secret-key", node.Errors);
-        Assert.DoesNotContain("hunter2", node.Errors);
+        Assert.Contains("secret-key", node.ErrorText);
+        Assert.DoesNotContain("hunter2", node.ErrorText);
     }
 
     [Theory]

@@ -85,7 +85,7 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Equal("+OK", await client.CallAsync("MSET x 1 y 2"));
         using var second = NodeProcess.StartNode(
             Path.Combine(_folder.Path, "2"),
-            [.. settings, "cluster.node-name=node-2", $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{ready.Remoting}\"]"]);
+            [.. settings, "cluster.node-name=node-2", $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{ready.Remoting.Authority}\"]"]);
         using var other = RespClient.Connect((await second.ReadyAsync()).Resp.Port);
         await Poll.UntilAsync("the leader has reported", async () =>
             (await other.CallAsync("CLUSTER", "RESHARD", "2", "DRYRUN")).Text is var text
@@ -101,11 +101,11 @@ public sealed class ReshardVerbTests : IDisposable
         Assert.Equal("+OK", await client.CallAsync("CLUSTER RESHARD 2 RATE 1KiB"));
         using var second = NodeProcess.StartNode(
             Path.Combine(_folder.Path, "2"), "cluster.node-name=node-2", "cluster.bootstrap-expect=0",
-            $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{ready.Remoting}\"]");
+            $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@{ready.Remoting.Authority}\"]");
         var at = (await second.ReadyAsync()).Resp;
         var (slow, lines) = Start(at, "2");
         await lines.ReadAsync().AsTask().WaitAsync(Patience);
-        second.Kill();
+        second.Send(Signal.Kill);
         Assert.Equal("+OK", await client.CallAsync("CLUSTER RESHARD CANCEL"));
         Assert.Equal(1, await slow.WaitAsync(Patience));
         Assert.StartsWith("move 1 was cancelled", await lines.ReadAllAsync().LastAsync());
@@ -120,7 +120,7 @@ public sealed class ReshardVerbTests : IDisposable
             using var client = await FillAsync(at);
             Assert.Contains("retired", await RunAsync(0, at, "1"));
             Assert.Equal("+OK", await client.CallAsync("CONFIG SET cluster.keep-retired-shards 0"));
-            before.Terminate();
+            before.Send(Signal.Terminate);
             await before.ExitCodeAsync();
         }
 

@@ -136,9 +136,9 @@ public sealed class ArchiveLifeTests : IDisposable
 
     private static async Task<(int Code, string Errors)> OfflineAsync(string[] words)
     {
-        using var verb = Support.NodeProcess.Start(words, []);
+        using var verb = NodeProcess.Start(words, []);
         string output = await verb.RestAsync();
-        return (await verb.ExitCodeAsync(), output + verb.Errors);
+        return (await verb.ExitCodeAsync(), output + verb.ErrorText);
     }
 
     private Task RestoresAsync(string url, params string[] options) => Poll.UntilAsync($"{url} restores {options[^1]}", async () =>

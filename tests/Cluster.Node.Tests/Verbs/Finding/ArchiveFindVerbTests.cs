@@ -39,7 +39,7 @@ public sealed partial class ArchiveFindVerbTests(ITestOutputHelper output) : IDi
         for (int i = 0; i < 9; i++) Assert.Equal("+OK", await _redis.CallAsync($"SET user:{i} name"));
         Assert.Equal(":1", await _redis.CallAsync("DEL user:7"));
         Assert.Equal("+OK", await _redis.CallAsync("FLUSHALL"));
-        _node!.Terminate();
+        _node!.Send(Signal.Terminate);
         Assert.Equal(0, await _node.ExitCodeAsync());
 
         string flush = await FindAsync("--command FLUSHALL", "FLUSHALL", "FLUSHALL", "FLUSHALL");
@@ -80,7 +80,7 @@ public sealed partial class ArchiveFindVerbTests(ITestOutputHelper output) : IDi
         Assert.Equal(":1", await _redis.CallAsync("DEL order"));
         var deleted = DateTime.UtcNow;
         await Poll.UntilAsync("it is uploaded", () => Directory.EnumerateFiles(Url, "*.side", SearchOption.AllDirectories).Any(IsNewer));
-        _node!.Kill();
+        _node!.Send(Signal.Kill);
 
         string found = await RunAsync(0, "find --key order");
         Assert.Contains("to restore the state before the last change", found);

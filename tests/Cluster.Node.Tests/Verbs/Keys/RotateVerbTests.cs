@@ -231,9 +231,9 @@ public sealed class RotateVerbTests : IDisposable
             string[] find = ["archive", "find", "--from", url, "--identity", Keep.ArchiveKeyFile, "--key", key];
             await Poll.UntilAsync("the write is archived", async () =>
             {
-                using var verb = Support.NodeProcess.Start(find, [.. role, ("AWS_ACCESS_KEY_ID", store.AccessKeys!.First())]);
+                using var verb = NodeProcess.Start(find, [.. role, ("AWS_ACCESS_KEY_ID", store.AccessKeys!.First())]);
                 string found = await verb.RestAsync();
-                return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.Errors;
+                return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.ErrorText;
             }, Poll.ByProcess);
         }
     }

@@ -35,8 +35,7 @@ public sealed class KeyUndoTests
         using (var killed = NodeProcess.Start(node.Verb("undo", undo)))
         {
             for (int line = 0; line < 5; line++) await killed.LineAsync();
-            killed.Kill();
-            await killed.ExitCodeAsync();
+            await killed.KillAsync();
         }
 
         string[] conflicts = ArchivingNode.ItemsIn(await node.ExpectAsync(1, "undo", undo));

@@ -29,7 +29,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     public override System.Transactions.Transaction? CurrentAmbientTransaction =>
         base.CurrentAmbientTransaction is { } scope && Client.Access.Settings.Enlist ? scope : null;
 
-    /// <summary>EF Core then enlists the connection, which refuses. Otherwise it would only warn, and a warning can be turned off.</summary>
+    /// <summary>EF Core then enlists the connection, which refuses. Otherwise it would only warn, which can be turned off.</summary>
     protected override bool SupportsAmbientTransactions => true;
 
     private ClientDatabase? OfClient => Dependencies.ContextOptions.FindExtension<ClientDatabase>();

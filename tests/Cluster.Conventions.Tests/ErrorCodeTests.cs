@@ -31,6 +31,9 @@ public partial class ErrorCodeTests
     /// <summary>They look for a name in a message, so as not to print it twice.</summary>
     private static readonly string[] SeekersOfNames = ["ArchiveAudit.cs", "ReplicateVerb.cs"];
 
+    /// <summary>They read the name of a SQL type, which has several words.</summary>
+    private static readonly string[] ReadersOfTypes = ["ServerMappings.cs"];
+
     [Fact]
     public void Only_the_listed_files_look_into_the_text_of_an_error()
     {
@@ -38,7 +41,7 @@ public partial class ErrorCodeTests
                      from line in File.ReadLines(file)
                      where ReadsWording(line)
                      select (File: Path.GetFileName(file), Line: line.Trim())).ToList();
-        string[] listed = [.. Decoders, .. ReadersOfOthers, .. SeekersOfNames];
+        string[] listed = [.. Decoders, .. ReadersOfOthers, .. SeekersOfNames, .. ReadersOfTypes];
 
         Assert.True(found.TrueForAll(use => listed.Contains(use.File)), string.Join('\n', found.Where(use => !listed.Contains(use.File))));
         Assert.Empty(listed.Except(found.Select(use => use.File)));

@@ -32,7 +32,8 @@ public class TestPlanTests
         Assert.Empty(tests.Except(batches.SelectMany(batch => batch.Tests)));
         Assert.Distinct(batches.Select(batch => batch.Name));
         Assert.All(batches, batch => Assert.All(batch.Tests, test => Assert.Equal(batch.Needs, string.Join(' ', test.Needs))));
-        Assert.Equal(["Cluster.Scenarios"], batches.Where(batch => batch.Subject != batch.Project).Select(batch => batch.Project).Distinct());
+        var divided = batches.Where(batch => batch.Subject != batch.Project);
+        Assert.Equal(["Cluster.Scenarios"], divided.Select(batch => batch.Project).Distinct());
     }
 
     [Fact]

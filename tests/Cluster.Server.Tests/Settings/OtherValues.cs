@@ -25,6 +25,7 @@ internal static class OtherValues
         ["archive.when-behind"] = ["stop-writes", "gap"],
         ["archive.replaces"] = ["[]", $"[\"{new Guid(new string('1', 32))}\"]"],
         ["sqlite.databases"] = ["[]", "[\"other\"]"],
+        ["sqlite.limits.databases"] = ["auto", "200"],
         ["resp.notify-keyspace-events"] = ["", "gK"],
         ["sentinel.master-name"] = ["mymaster", "other"],
         ["http.require-credentials"] = ["off", "auto"],

@@ -84,7 +84,7 @@ public sealed class GoldenFolderTests : IDisposable
         File.WriteAllText(file, $"cluster.archive.url = \"{archive}\"");
         using var trial = new Launching.StartedNode("trial", "start", "--config", file);
         using var restore = NodeProcess.Start("archive", "restore", "--from", archive, "--to", trial.Data);
-        Assert.True(await restore.ExitCodeAsync() == 0, restore.Errors);
+        Assert.True(await restore.ExitCodeAsync() == 0, restore.ErrorText);
 
         await trial.StartAsync();
 

@@ -86,7 +86,7 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     {
         using var verb = LaunchVerb(words);
         Assert.Equal(line, await verb.LineAsync());
-        verb.Kill();
+        verb.Send(Signal.Kill);
     }
 
     /// <summary>They override the others in the environment of each verb.</summary>

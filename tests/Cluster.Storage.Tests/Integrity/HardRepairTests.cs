@@ -67,7 +67,8 @@ public sealed class HardRepairTests
         a.Reopen();
         Assert.False(a.IsOpen);
         a.Reopen();
-        Assert.Equal(ValueOf(19), a.Read("key-19"));
+        Assert.True(a.IsOpen);
+        Assert.Throws<WalCorruptException>(() => a.Read("key-20"));
     }
 
     private static byte[] TopologyOf(string version) =>

@@ -95,8 +95,12 @@ internal sealed partial class NodeProcess : IDisposable
         StartLoneNode(folder, [.. definitions.SelectMany(definition => (string[])["-D", definition])]);
 
     /// <inheritdoc cref="StartNode(string, string[])"/>
-    public static NodeProcess StartLoneNode(string folder, string[] options, params (string, string?)[] variables) =>
-        StartNode(new NodeLog("node"), null, null, variables, ["--data", folder, .. FreePorts, .. options]);
+    public static NodeProcess StartLoneNode(string folder, string[] options, params (string, string?)[] variables)
+    {
+        // That option changes what a node prints, but only through it can Windows stop one.
+        string[] ofSystem = OperatingSystem.IsWindows() ? ["--with-parent"] : [];
+        return Start(["node", "--data", folder, .. FreePorts, .. options, .. ofSystem], variables);
+    }
 
     /// <param name="variables">Added to the environment, except those without a value.</param>
     public static NodeProcess StartNode(

@@ -52,6 +52,8 @@ internal sealed class RestorableTimes
 {
     public DateTime From { get; set; } = DateTime.MaxValue;
 
-    /// <summary>The moment at which the last rotation of a key began, and its timestamp.</summary>
-    public (DateTime Moment, long Stamp)? BeforeRotation { get; set; }
+    /// <summary>The moment at which the last rotation of a key or move of the archive began, and its timestamp.</summary>
+    public (DateTime Moment, long Stamp)? BeforeRotation { get; private set; }
+
+    public void MarkRotation() => BeforeRotation = (DateTime.UtcNow, Stopwatch.GetTimestamp());
 }

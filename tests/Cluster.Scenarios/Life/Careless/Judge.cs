@@ -159,6 +159,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
 
     private async Task ExpectNoChangeAsync(Command command, Printed printed, Facts before)
     {
+        if (_failedChecks.Contains("connect")) return; // The operator has had to repair that by hand.
         world.Report.Count("tried.refusals");
         string? changed = await Limited.WaitAsync(Lag, async () =>
             (await LookAsync()).ChangesSince(before) is [_, ..] changes ? string.Join(", ", changes) : null);

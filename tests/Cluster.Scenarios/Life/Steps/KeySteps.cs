@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Machines;
 
@@ -50,6 +49,16 @@ internal static class KeySteps
         await CompleteAsync(world, old);
     }
 
+    /// <summary>The clients have the file with both authorities when the operator goes back. The copy in keep must then be good.</summary>
+    public static async Task CancelAsync(World world, Step step)
+    {
+        if (!await UpgradeSteps.IsRaisedAsync(world)) return;
+        string[] verb = VerbOf(world, "authority");
+        await HandOutAsync(world, verb);
+        await world.Fleet.RunAsync([.. verb, "--cancel"]);
+        await world.Fleet.RunRemotelyAsync("keep", "check", "--keep", world.Site.Keep);
+    }
+
     /// <summary>The operator vouches for the disks that have left.</summary>
     public static async Task DismissAsync(World world, Step step)
     {
@@ -60,7 +69,7 @@ internal static class KeySteps
     private static async Task<OldKeys> BeginAsync(World world, Step step, NodeMachine? holder = null)
     {
         world.Fleet.HasRotatedKeys = true;
-        world.Restorable.BeforeRotation = (DateTime.UtcNow, Stopwatch.GetTimestamp());
+        world.Restorable.MarkRotation();
         return OldKeys.Copy(step.Arguments[0], holder ?? world.Fleet.Any(), (await world.Fleet.RunAsync("token")).Output.Trim());
     }
 

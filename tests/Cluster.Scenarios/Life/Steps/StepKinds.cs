@@ -64,6 +64,12 @@ internal static class StepKinds
         },
         new("rotate-crashing", KeySteps.RotateCrashingAsync) { Choices = [Keys], Seconds = 80, IsAlone = true },
         new("rotate-without", KeySteps.RotateWithoutAsync) { Choices = [Keys], Seconds = 65, IsAlone = true },
+        new("cancel-rotation", KeySteps.CancelAsync) { Seconds = 25, IsPlanned = true, Uses = "applications" },
+        new("rekey", ArchiveChangeSteps.RekeyAsync) { Seconds = 20, IsPlanned = true, Uses = "archive", Verbs = ["archive rekey"] },
+        new("move-archive", ArchiveChangeSteps.MoveAsync)
+        {
+            Seconds = 55, IsPlanned = true, Uses = "archive", Verbs = ["archive move", "archive remove"],
+        },
         new("dismiss", KeySteps.DismissAsync) { Verbs = ["dismiss"] },
         new("undo", UndoStep.RunAsync) { Seconds = 8, Uses = "archive", Verbs = ["archive undo"] },
         new("snapshot", ArchiveSteps.SnapshotAsync) { Seconds = 6, IsPlanned = true, Verbs = ["archive snapshot", "archive retention"] },

@@ -27,7 +27,8 @@ internal static class UpgradeSteps
         world.Shops.UseThisBuild();
     }
 
-    private static async Task<bool> IsRaisedAsync(World world) => (await world.Fleet.TopologyAsync()).Level > PastRelease.Level;
+    /// <summary>Until then, the operator keeps the way back open, and uses nothing that the last release lacks.</summary>
+    public static async Task<bool> IsRaisedAsync(World world) => (await world.Fleet.TopologyAsync()).Level > PastRelease.Level;
 
     private static Task SwitchAsync(World world, string program)
     {

@@ -33,9 +33,6 @@ public class PlanTests
     /// <summary>They run before a cluster is founded from files.</summary>
     private static readonly string[] FoundingVerbs = ["secrets"];
 
-    /// <summary>The tests of these verbs run them on a cluster.</summary>
-    private static readonly string[] ArchiveVerbs = ["archive rekey", "archive move", "archive remove"];
-
     /// <summary>They run throughout every life.</summary>
     private static readonly string[] LastingVerbs = ["export", "changes"];
 
@@ -45,10 +42,7 @@ public class PlanTests
         var verbs = Regex.Matches(Repository.Text("docs", "reference", "verbs.md"), "^#+ cluster (.+)$", RegexOptions.Multiline)
             .Select(heading => heading.Groups[1].Value);
         string[] accounted =
-        [
-            .. StepKinds.All.SelectMany(kind => kind.Verbs), .. LastingVerbs, .. ReadingVerbs, .. FileVerbs, .. FoundingVerbs,
-            .. ArchiveVerbs,
-        ];
+            [.. StepKinds.All.SelectMany(kind => kind.Verbs), .. LastingVerbs, .. ReadingVerbs, .. FileVerbs, .. FoundingVerbs];
         Assert.Equal(verbs.Order(), accounted.Order());
     }
 

@@ -27,6 +27,7 @@ internal sealed partial class ClientSettings
             : null;
         LocalReads = keys.Flag("Local Reads");
         MaxStalenessMillis = keys.Number("milliseconds", "Max Staleness");
+        Enlist = keys.Flag("Enlist");
         keys.RefuseOthers();
 
         Hosts = [.. hosts.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(HostOf).Distinct()];
@@ -66,12 +67,17 @@ internal sealed partial class ClientSettings
 
     private int? MaxStalenessMillis { get; }
 
+    private bool? Enlist { get; }
+
+    public string ForSql(string database) => ForSql(database, "Nodes", HttpAddresses);
+
     /// <summary>A missing database is created, as a file is.</summary>
-    public string ForSql(string database) => new DbConnectionStringBuilder
+    /// <param name="placeKey">The key that says where the database is.</param>
+    public string ForSql(string database, string placeKey, string place) => new DbConnectionStringBuilder
     {
-        ["Nodes"] = HttpAddresses, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
+        [placeKey] = place, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
         ["Default Timeout"] = (int?)Timeout?.TotalSeconds, ["Local Reads"] = LocalReads, ["Max Staleness"] = MaxStalenessMillis,
-        ["Create"] = true,
+        ["Enlist"] = Enlist, ["Create"] = true,
     }.ConnectionString;
 
     /// <param name="kind">What a file cannot serve.</param>

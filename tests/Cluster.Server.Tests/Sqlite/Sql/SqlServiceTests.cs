@@ -211,15 +211,19 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_result_or_a_stream_beyond_its_limit_is_refused_and_commits_nothing()
+    public async Task A_result_beyond_its_limit_is_refused_and_commits_nothing_and_a_stream_waits_for_a_place()
     {
         const string write = "INSERT INTO t VALUES(1), (2), (3) RETURNING zeroblob(30000)";
         await StartAsync(Patient with { ReplyBytes = 64 << 10, Streams = 1 });
         Assert.Equal(
             "RESPONSE_TOO_LARGE SQLITE_TOOBIG RESPONSE_TOO_LARGE RESPONSE_TOO_LARGE STREAM_CLOSED",
             await RunAsync(Endless + "SELECT i FROM n", "SELECT randomblob(1e9)", write, "BEGIN", write, "COMMIT"));
-        Assert.Equal("0", (await CallAsync(Body(null, "BEGIN", Count))).Summary());
-        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(RunAsync(Count)));
+        string? baton = (await CallAsync(Body(null, "BEGIN", Count))).Baton();
+        var waiting = RunAsync(Count);
+        Assert.Equal(SqlCallException.NotCommitted, await StatusAsync(CallAsync("""{"session":{"wait_ms":1},"requests":[]}""")));
+        Assert.False(waiting.IsCompleted);
+        await CallAsync(Body(baton, "ROLLBACK"));
+        Assert.Equal("0", await waiting);
     }
 
     [Fact]
@@ -258,6 +262,22 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         if (isCommitted) Assert.Equal(SqlCallException.Expired, await StatusAsync(repeated));
         else await repeated;
         Assert.Equal("1", await RunAsync(Count));
+    }
+
+    [Fact]
+    public async Task Later_writers_refuse_a_resting_baton_that_has_begun_a_transaction_whose_reply_was_missed()
+    {
+        await StartAsync(Patient);
+        string? missed = (await CallAsync(Body(null, Count))).Baton(), baton = (await CallAsync(Body(null, Count))).Baton();
+        await CallAsync(Body(missed, "BEGIN"));
+        await using TestDatabase second = new(Log), third = new(Log);
+        _writer = await second.TakeOverAsync();
+        foreach (string sql in (string[])["BEGIN IMMEDIATE", "COMMIT", "BEGIN", "COMMIT", "BEGIN", "COMMIT"])
+            baton = (await CallAsync(Body(baton, sql))).Baton();
+        Assert.Equal(2, (await Log.ReadBatonsAsync(default)).Length);
+        _writer = await third.TakeOverAsync();
+        Assert.Equal(SqlCallException.Expired, await StatusAsync(CallAsync(Body(missed, Insert))));
+        Assert.Equal("0", (await CallAsync(Body(baton, Count))).Summary());
     }
 
     [Theory]

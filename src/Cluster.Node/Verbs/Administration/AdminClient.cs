@@ -152,9 +152,7 @@ internal static class AdminClient
             if (local?.HasHttpAt(host, port) == true) return null;
             channel = new(local?.TryConnect()
                 ?? await ConnectAsync(host, port, hasTls: place != address, mayBeProxy: false, null, cancellation).ConfigureAwait(false));
-            var (user, password) = SecretFor(host, port) is { } secret
-                ? (User.SecretName, secret)
-                : (Environment.GetEnvironmentVariable(UserVariable), PasswordIn(Environment.GetEnvironmentVariable(PasswordVariable)));
+            var (user, password) = CredentialsFor(host, port);
             // Another host may be mistyped, and the target of another option may be another cluster.
             bool offersSecret = option == "--at" && SettingsRules.IsLoopback(host);
             var signingIn = Task.Run(() => TrySignIn(channel, user, password, offersSecret), cancellation);
@@ -174,6 +172,11 @@ internal static class AdminClient
                 $"no node answers at {address} ({e.Message}): specify a running node with {option} HOST:PORT{hint}");
         }
     }
+
+    /// <summary>With which a verb signs in at that client port.</summary>
+    public static (string? User, string? Password) CredentialsFor(string host, int port) => SecretFor(host, port) is { } secret
+        ? (User.SecretName, secret)
+        : (Environment.GetEnvironmentVariable(UserVariable), PasswordIn(Environment.GetEnvironmentVariable(PasswordVariable)));
 
     /// <summary>Detects a missing or wrong password now, not after hours of work. False if an HTTP server answers.</summary>
     public static bool TrySignIn(RespChannel channel, string? user, string? password, bool offersSecret = false)

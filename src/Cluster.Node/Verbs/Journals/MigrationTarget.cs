@@ -17,20 +17,29 @@ internal sealed class MigrationTarget(Store store, string source)
     /// <param name="address">That of a client port. Nothing connects before the first call.</param>
     public static Store OpenStore(string address, string name, CancellationToken life)
     {
+        string endpoint = address.Replace(AdminClient.TlsScheme, "", StringComparison.Ordinal);
+        var url = AdminClient.UrlOf(address);
+        var (user, password) = AdminClient.CredentialsFor(url.IdnHost, url.Port);
+
+        // The ports of this machine's cluster get its secret, so they get TLS whatever the address says.
+        var roots = LocalAccess.For(url.IdnHost, url.Port)?.ReadRoots();
         var options = new ReplicatedPersistenceOptions
         {
-            Endpoints = { address.Replace(AdminClient.TlsScheme, "", StringComparison.Ordinal) },
+            Endpoints = { endpoint },
             Name = name,
-            Tls = address.StartsWith(AdminClient.TlsScheme, StringComparison.Ordinal),
-            User = Environment.GetEnvironmentVariable(AdminClient.UserVariable) is { Length: > 0 } user ? user : null,
-            Password = AdminClient.PasswordIn(Environment.GetEnvironmentVariable(AdminClient.PasswordVariable)),
+            Tls = endpoint != address || roots is not null,
+            User = string.IsNullOrEmpty(user) ? null : user,
+            Password = password,
             Timeout = TimeSpan.FromMinutes(1),
         };
         try
         {
             var config = options.ToConfig().WithFallback(ReplicatedPersistence.PluginConfiguration()).GetConfig(StoreSettings.Path);
-            return new Store(
-                new(config, local: null, "journal") { Secure = (plain, host, stop) => ClientTls.SecureAsync(plain, host, stop) }, life);
+            var settings = new StoreSettings(config, local: null, "journal")
+            {
+                Secure = (plain, host, stop) => ClientTls.SecureAsync(plain, host, stop, roots: roots),
+            };
+            return new Store(settings, life);
         }
         catch (ConfigurationException e)
         {

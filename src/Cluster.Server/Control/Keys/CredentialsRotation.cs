@@ -47,7 +47,7 @@ internal sealed class CredentialsRotation(NodeHandle self, PeerClient peers, Sto
         bool changesNothing = unchanged.Length == trials.Length && file.Settings.KeysFor(url).AreSameAs(keys);
         if (changesNothing && !isRepeated)
             throw Invalid("nothing was changed, because the nodes use these credentials already. Do not revoke them"
-                + (keys.SecretKey is null ? $". {OfVariables}" : ""));
+                + (keys.SecretKey is null ? $". {OfVariables}. After such a restart, they are the new ones" : ""));
         if (!changesNothing) await rotations.OrderAsync(request, cancellation).ConfigureAwait(false);
         return new(unchanged, lost);
     }

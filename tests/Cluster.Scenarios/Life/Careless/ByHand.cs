@@ -11,6 +11,9 @@ internal sealed class ByHand(World world, Desk desk)
 
     public bool HasRevokedKeys { get; private set; }
 
+    /// <summary>For nodes that have no other key, the restart by the supervisor is the whole rotation.</summary>
+    public bool IsEnvironmentInUse => desk.Store.KeyInUse == world.Site.Servers[0].StoreKey;
+
     /// <summary>The machine that has been stopped for good.</summary>
     public NodeMachine? Retired { get; private set; }
 

@@ -63,8 +63,10 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             string[] words = isSlip ? mistaken : await _inputs.FillAsync(chore.Lines[at]);
             hasSucceeded = await TypeAsync(judge, words, isSlip ? slip.Mistake : null, heeds: !(isSlip && slip.IsHasty));
             _isDone[at] = hasSucceeded && !(isSlip && (slip.IsOfInput || slip.Mistake == Slip.Typo));
+            bool isRight = !chore.IsTooEarly && (!isSlip || slip.Mistake is Slip.Twice or Slip.TooEarly) && _isDone[..at].All(done => done);
+            if (isRight && !hasSucceeded) judge.Found("manual", "it fails, although it is the chore's next line");
             if (isSlip && slip.Mistake == Slip.Twice && !await TypeAsync(judge, words) && hasSucceeded && words[0] == "rotate")
-                judge.Found("remedy", "the manual says that each command of a rotation is safe to repeat");
+                judge.Found("manual", "the manual says that each command of a rotation is safe to repeat");
             if (!hasSucceeded && !(isSlip && slip.IsHasty)) break;
         }
 
@@ -78,7 +80,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         foreach (var (at, line) in chore.Lines.Index().Skip(from))
         {
             if (await TypeAsync(judge, await _inputs.FillAsync(line)) || _isDone[at]) continue;
-            judge.Found("remedy", "the chore cannot be finished by the manual");
+            judge.Found("manual", "the chore cannot be finished by the manual");
             return;
         }
 
@@ -87,9 +89,14 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
 
     private async Task<bool> TypeAsync(Judge judge, string[] words, string? mistake = null, bool heeds = true)
     {
-        if (words[0][0] != '(') return await judge.TypeAsync(new(words, chore.IsOnSpare ? world.Site.Spare : null, mistake), heeds);
-        await _hand.DoAsync(words);
-        await judge.AwaitCalmAsync();
-        return true;
+        if (words[0][0] == '(')
+        {
+            await _hand.DoAsync(words);
+            await judge.AwaitCalmAsync();
+            return true;
+        }
+
+        bool hasSucceeded = await judge.TypeAsync(new(words, chore.IsOnSpare ? world.Site.Spare : null, mistake), heeds);
+        return hasSucceeded || (words.Contains("--from-environment") && _hand.IsEnvironmentInUse);
     }
 }

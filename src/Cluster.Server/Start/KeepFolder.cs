@@ -1,12 +1,15 @@
 using System.Security.Cryptography;
 using System.Text;
 using Cluster.ObjectStores.Age;
+using Cluster.Platform.Files;
 using Cluster.Server.Control.Keys;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Control.UserLines;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Age;
 
 namespace Cluster.Server.Start;
 
@@ -66,6 +69,32 @@ internal sealed class KeepFolder(string path)
 
         throw new NodeRefusedException($"{AuthorityFile} is of another cluster, or from before a rotation, and is not replaced. "
             + "Move it away with its authority.key, or name another folder with --keep, and repeat this command");
+    }
+
+    /// <summary>
+    /// A restored cluster does not know its authority, but it knows the other secrets of its folder. An operator may have changed either of
+    /// them by hand, so only a folder in which both differ counts as another's (M65).
+    /// </summary>
+    /// <exception cref="NodeRefusedException">It is another cluster's, or cannot be read.</exception>
+    public void RefuseOther(SharedDocument restored)
+    {
+        if (!File.Exists(ArchiveKeyFile) || !File.Exists(PasswordFileOf(Administrator))) return;
+        try
+        {
+            string hash = UserRules.HashOf(Encoding.UTF8.GetBytes(TextFile.Read(PasswordFileOf(Administrator)).Trim()));
+            if (restored.Users.Values.Any(line => line.Contains(hash, StringComparison.Ordinal))) return;
+            string recipients = restored.Config?.Values.GetValueOrDefault(RecipientsKey) ?? "";
+            var keys = AgeKeyFile.ParseIdentities(TextFile.Read(ArchiveKeyFile));
+            if (keys.Any(key => recipients.Contains($"{key.Recipient}", StringComparison.Ordinal))) return;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or AgeException)
+        {
+            throw new NodeRefusedException($"--authority {path}: {e.Message}");
+        }
+
+        throw new NodeRefusedException($"--authority {path}: that is the keep of another cluster, because neither its archive.key nor its "
+            + "admin.password is this one's. Name this cluster's folder. To use that authority all the same, copy authority.pem and "
+            + "authority.key into a folder of their own");
     }
 
     /// <summary>Whether the files have all certificates and keys of that authority.</summary>

@@ -6,6 +6,7 @@ using Cluster.Scenarios.Harness;
 using Cluster.Server.Resources;
 using Cluster.Server.Start;
 using Cluster.TestSupport;
+using Microsoft.Data.Sqlite;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.Keys;
@@ -143,13 +144,39 @@ public sealed class AuthorityMistakeTests : IDisposable
         await earlier.VerbAsync([.. restore, "--to", earlier.Data, "--time", before]);
         await latest.RefusesAsync("had retired this authority", "--authority", old.Folder);
         await earlier.RefusesAsync("--authority new", "--authority", old.Folder);
+        var foreign = new KeepFolder(In("foreign"));
+        foreign.Write(NodeAuthority.Create(DateTimeOffset.UtcNow));
+        foreign.FirstSettings(needsArchiveKey: true);
+        await latest.RefusesAsync("the keep of another cluster", "--authority", foreign.Folder);
 
+        // A changed password alone makes no folder another's.
+        File.WriteAllText(halfway.PasswordFileOf(KeepFolder.Administrator), "outdated");
         latest.More = ["--authority", halfway.Folder];
         await latest.StartAsync();
         (await latest.DialAsync(Keep.AuthorityFile)).Dispose();
         earlier.More = ["--authority", "new"];
         await earlier.StartAsync();
         (await earlier.DialAsync(Start(earlier).Keep.AuthorityFile)).Dispose();
+    }
+
+    [Fact]
+    public async Task A_migration_on_the_machine_of_a_node_needs_no_authority_and_no_password()
+    {
+        await FoundAsync();
+        using (var source = new SqliteConnection($"Data Source={In("events.db")};Pooling=false"))
+        {
+            source.Open();
+            using var command = source.CreateCommand();
+            command.CommandText = """
+                CREATE TABLE journal
+                  (ordering INTEGER PRIMARY KEY, deleted, persistence_id, sequence_number, created, tags, message, identifier, manifest);
+                INSERT INTO journal VALUES (1, 0, 'cart', 1, 639000000000000000, '', x'00', 1, '');
+                """;
+            command.ExecuteNonQuery();
+        }
+
+        await _first.VerbAsync("journal", "migrate", "shop", "--sqlite", In("events.db"), "--snapshot-table", "none");
+        Assert.Contains("cart", await _first.VerbAsync("journal", "ids", "shop"));
     }
 
     private static StartFolder Start(StartedNode node) => new(node.Data);

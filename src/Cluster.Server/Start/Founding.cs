@@ -70,7 +70,7 @@ internal sealed class Founding(StartFolder folder, SettingsReader given, ListenH
             throw new NodeRefusedException($"a restored cluster takes nothing from {cause}, whose keys a rotation may have ended. "
                 + "Add --authority with your folder keep. Then add the other nodes with --join TOKEN");
         if (kept is not null && topology.RestoredFrom is not null)
-            new KeepFolder(kept).RefuseOther(SharedDocument.Read(topology.SharedConfig));
+            new KeepFolder(kept).RefuseUnlessOf(SharedDocument.Read(topology.SharedConfig));
         var authority = CheckedAuthority(kept, topology);
         if (kept is null) folder.Keep.Write(authority);
         folder.WriteMember(SecretFile.NewSecret(), authority, identity, hasJoined: false);

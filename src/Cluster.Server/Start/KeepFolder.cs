@@ -76,7 +76,7 @@ internal sealed class KeepFolder(string path)
     /// them by hand, so only a folder in which both differ counts as another's (M65).
     /// </summary>
     /// <exception cref="NodeRefusedException">It is another cluster's, or cannot be read.</exception>
-    public void RefuseOther(SharedDocument restored)
+    public void RefuseUnlessOf(SharedDocument restored)
     {
         if (!File.Exists(ArchiveKeyFile) || !File.Exists(PasswordFileOf(Administrator))) return;
         try

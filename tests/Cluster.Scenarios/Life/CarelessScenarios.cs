@@ -8,13 +8,21 @@ namespace Cluster.Scenarios.Life;
 [Trait("Tier", "3"), Trait("Needs", "minio")]
 public class CarelessScenarios(ITestOutputHelper output)
 {
+    /// <summary>Each of these mistakes has once done harm.</summary>
     private const string KeptPlan = """
         found 1 careless
-        slip keep typo 1
-        slip slot few-rights 1 hasty
-        slip rotate-secret ctrl-c 1
-        slip import-sql taken 1
-        slip early-repair too-early 1
+        slip rotate-authority machine-off 1 hasty
+        slip rotate-authority foreign 1
+        slip own-authority sha-1 1
+        slip own-authority not-critical 1
+        slip restore stale 2
+        slip restore foreign 2
+        slip rotate-credentials unchanged 1
+        slip rotate-credentials no-deletes 1
+        slip set-archive no-bucket 1
+        slip order-archive foreign 1
+        slip order-limit no-unit 1
+        slip redeploy incomplete 1
         """;
 
     [Fact]

@@ -1,3 +1,4 @@
+using Cluster.Scenarios.Life.Checks;
 using Cluster.Scenarios.Life.Steps;
 
 namespace Cluster.Scenarios.Life.Careless;
@@ -31,6 +32,12 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         if (needsOldKeep && !desk.HasRotatedAuthority)
             await new CarelessOperator(world, desk, Chore.Of("rotate-authority"), terminal).FollowManualAsync(from: 0);
         if (slip.Mistake == Slip.OtherAddress) await desk.NeighbourAsync();
+        if (world.Fleet.Members.Count < slip.Chore.Nodes)
+        {
+            await world.Fleet.JoinAsync();
+            await VerdictCheck.SettleAsync(world);
+        }
+
         using var excuse = slip.Chore.MayStopWrites ? world.Outages.ExcuseAll() : null;
         await new CarelessOperator(world, desk, slip.Chore, terminal).SlipAsync(slip);
     }

@@ -9,6 +9,9 @@ internal sealed record Chore(string Name, params string[] Lines)
     /// <summary>How often a seed chooses it, relative to the others.</summary>
     public int Weight { get; init; } = 1;
 
+    /// <summary>So many members it needs.</summary>
+    public int Nodes { get; init; } = 3;
+
     /// <summary>It is done on the spare machine, and begins with an empty one. It changes no running cluster.</summary>
     public bool IsOnSpare { get; init; }
 
@@ -46,7 +49,7 @@ internal sealed record Chore(string Name, params string[] Lines)
         new("order-limit", "CONFIG SET maxmemory {size}") { Weight = 2, MayStopWrites = true },
         new("redeploy", "(install {build})", "restart --timeout {wait}") { Weight = 2 },
         new("replace-machine", "token", "start --join {token}", "drain {node}", "(stop {node})", "forget {node}") { Weight = 2 },
-        new("role", "role {node} reader", "role {node} voter"),
+        new("role", "role {node} reader", "role {node} voter") { Nodes = 4 },
         new("reshard", "reshard --separate 1", "reshard --join 1"),
         new("tidy", "rebalance", "level raise", "slot limits --max-bytes 8589934592"),
         new("retention", "archive snapshot", "archive retention --from {archive} --keep-for 1"),

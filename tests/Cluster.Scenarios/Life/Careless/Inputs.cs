@@ -111,7 +111,7 @@ internal sealed partial class Inputs(World world, Desk desk)
 
     private string KeptKey => File.ReadAllText(Path.Combine(world.Site.Keep, "authority.key"));
 
-    private static string RecipientIn(string setting) => Regex.Match(setting, @"age1\w+").Value;
+    private static string RecipientIn(string setting) => $"[\"{Regex.Match(setting, @"age1\w+").Value}\"]";
 
     private string KeyOf(string kind) => kind switch
     {

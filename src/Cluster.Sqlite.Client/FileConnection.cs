@@ -34,6 +34,7 @@ internal sealed class FileConnection : IDisposable
         EntityFunctions.Register(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
         sqlite3_progress_handler(_db, StepsPerCheck, _rules.Progress, null);
+        sqlite3_commit_hook(_db, _rules.Commit, null);
     }
 
     public string Baton { get; } = Guid.NewGuid().ToString();
@@ -116,7 +117,7 @@ internal sealed class FileConnection : IDisposable
     }
 
     private static ClusterSqliteException SnapshotLost() =>
-        ClusterSqliteException.OfStatement(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, StatementErrors.SnapshotLostKind);
+        ClusterSqliteException.OfStatement(SQLITE_BUSY_SNAPSHOT, StatementErrors.SnapshotLost, ClusterSqliteException.SnapshotLostKind);
 
     private static Column[] ColumnsOf(sqlite3_stmt handle) =>
     [

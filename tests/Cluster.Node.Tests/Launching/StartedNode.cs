@@ -25,7 +25,7 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public string Seed => $"akka.cluster.seed-nodes=[\"akka.tcp://cluster@127.0.0.1:{RemotingPort}\"]";
 
-    public string Log => _process?.Errors ?? "";
+    public string Log => _process?.ErrorText ?? "";
 
     /// <summary>What follows the arguments at the next start.</summary>
     public string[] More { get; set; } = [];
@@ -59,7 +59,7 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
 
     public async Task StopAsync()
     {
-        _process!.Terminate();
+        _process!.Send(Signal.Terminate);
         Assert.Equal(0, await _process.ExitCodeAsync());
     }
 
@@ -74,12 +74,19 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     /// <summary>With --listen the verb finds the node by itself.</summary>
     public async Task<(int Code, string Output)> TryVerbAsync(params string[] words)
     {
-        string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
-        using var verb = NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
+        using var verb = LaunchVerb(words);
         string output = await verb.RestAsync();
         int code = await verb.ExitCodeAsync();
-        VerbErrors = verb.Errors;
-        return (code, code == 2 ? verb.Errors : output);
+        VerbErrors = verb.ErrorText;
+        return (code, code == 2 ? verb.ErrorText : output);
+    }
+
+    /// <summary>Kills the verb once it has printed that line.</summary>
+    public async Task InterruptVerbAsync(string line, params string[] words)
+    {
+        using var verb = LaunchVerb(words);
+        Assert.Equal(line, await verb.LineAsync());
+        verb.Kill();
     }
 
     /// <summary>They override the others in the environment of each verb.</summary>
@@ -131,4 +138,10 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     }
 
     private (string, string) Home => ("XDG_DATA_HOME", _folder.Path);
+
+    private NodeProcess LaunchVerb(string[] words)
+    {
+        string[] at = arguments.Contains("--listen") ? [] : ["--at", $"127.0.0.1:{Port}"];
+        return NodeProcess.Start([.. words, .. at], [Home, ("CLUSTER_PASSWORD", Password), .. VerbVariables]);
+    }
 }

@@ -31,7 +31,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
 
         // Commands in the output are progress. A remedy is in the last line.
         string cause = printed.Text.Split('\n')[^1];
-        bool asksToRepeat = Regex.IsMatch(cause, @"(?i)\brepeat\b|\brun (it|this|the command) again\b");
+        bool asksToRepeat = Regex.IsMatch(cause, @"(?i)\brepeat (it|this|the command)\b|\brun (it|this|the command) again\b");
         string[][] remedies = Remedies.In(cause);
         bool isCircumstance = command.Mistake is Slip.MachineOff or Slip.CtrlC;
         if (!asksToRepeat && remedies is [] && !isCircumstance)

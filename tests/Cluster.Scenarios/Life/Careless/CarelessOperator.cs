@@ -71,9 +71,9 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             hasSucceeded = await TypeAsync(judge, words, isSlip ? slip.Mistake : null, heeds: !(isSlip && slip.IsHasty));
             _isDone[at] = hasSucceeded && !(isSlip && (slip.IsOfInput || slip.Mistake == Slip.Typo));
             bool isRight = !chore.IsTooEarly && (!isSlip || slip.Mistake is Slip.Twice or Slip.TooEarly) && _isDone[..at].All(done => done);
-            if (isRight && !hasSucceeded) judge.Found("manual", "it fails, although it is the chore's next line");
+            if (isRight && !hasSucceeded) judge.Found("manual", $"it is the chore's next line, and gets: {judge.LastText}");
             if (isSlip && slip.Mistake == Slip.Twice && !await TypeAsync(judge, words) && hasSucceeded && words[0] == "rotate")
-                judge.Found("manual", "the manual says that each command of a rotation is safe to repeat");
+                judge.Found("manual", $"each command of a rotation is safe to repeat, and this gets: {judge.LastText}");
             if (!hasSucceeded && !(isSlip && slip.IsHasty)) break;
         }
 
@@ -87,7 +87,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         foreach (var (at, line) in chore.Lines.Index().Skip(from))
         {
             if (await TypeAsync(judge, await _inputs.FillAsync(line)) || _isDone[at]) continue;
-            judge.Found("manual", "the chore cannot be finished by the manual");
+            judge.Found("manual", $"the chore cannot be finished by the manual: {judge.LastText}");
             return;
         }
 

@@ -20,6 +20,9 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
     /// <summary>The last that were read.</summary>
     public Facts Facts { get; private set; } = start;
 
+    /// <summary>What the last command has printed.</summary>
+    public string LastText { get; private set; } = "";
+
     public bool HasFound => _failedChecks.Count > 0;
 
     /// <param name="heeds">The operator follows what a failed command says.</param>
@@ -98,6 +101,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         var printed = await terminal.TypeAsync(command);
         _last = command;
         _said += printed.Text;
+        LastText = printed.Text;
         await ExpectServiceAsync(printed);
         if (printed.Code == 0) await ExpectTruthAsync(command, printed);
         if (printed.Code == Terminal.Refused) await ExpectNoChangeAsync(command, printed, before);

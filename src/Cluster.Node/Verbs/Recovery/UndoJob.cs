@@ -50,7 +50,8 @@ internal sealed record UndoJob(
     {
         if (Listing.IsEmpty)
         {
-            Listing.Say("nothing found: the span has not changed that data. Check the name, and get the times from `cluster archive find`");
+            Listing.Say("nothing found: the span has not changed that data. "
+                + "Check the name, and get the times from `cluster archive find --from URL`");
             return ExitCode.Failed;
         }
 

@@ -54,7 +54,7 @@ internal sealed record Chore(string Name, params string[] Lines)
         new("tidy", "rebalance", "level raise", "slot limits --max-bytes 8589934592"),
         new("retention", "archive snapshot", "archive retention --from {archive} --keep-for 1"),
         new("restore-keys", $"archive restore {Source} --keys marker:* --as {{name}}: --into {Resp}"),
-        new("undo", $"archive undo {Source} --since {{moment}} --until {{moment}} --keys marker:* --into {Resp}"),
+        new("undo", $"archive undo {Source} --since {{since}} --until {{until}} --keys marker:* --into {Resp}"),
         new("restore", $"archive restore {Source} --to data", Revive) { Weight = 4, IsOnSpare = true },
         new("standby", $"archive follow {Source} --to data --once", "archive open --data data", Revive) { IsOnSpare = true },
         new("found", "start --listen db1 --archive {new-archive} --authority {authority}") { Weight = 2, IsOnSpare = true },

@@ -91,11 +91,11 @@ internal sealed class Facts
     private async Task ReadUsersAndKeysAsync(World world, NodeMachine node)
     {
         using var client = await world.Administrator.ConnectAsync(node);
-        await client.SendAsync([["ACL", "LIST"], ["KEYS", "t*:marker:*"], ["SELECT", "2"], ["DBSIZE"]]);
+        await client.SendAsync([["ACL", "LIST"], ["KEYS", "*marker:*"], ["SELECT", "2"], ["DBSIZE"]]);
         var replies = await client.ReceiveAsync(4);
         if (replies.Any(reply => reply.Kind == ReplyKind.Error)) throw new IOException(string.Join(", ", replies));
         _values["users"] = string.Join("; ", replies[0].Items!.Select(user => user.Text).Order(StringComparer.Ordinal));
-        _values["restored keys"] = $"{replies[1].Items!.Length}";
+        _values["markers"] = $"{replies[1].Items!.Length}";
         _values["imported keys"] = replies[3].Text;
     }
 

@@ -25,7 +25,7 @@ internal static class Claims
                 ["restart", ..] => AreNew("process ") ?? now.NamesWith("pending ").FirstOrDefault(),
                 ["drain", var node] => Is($"replicas {node}", "none"),
                 ["forget", var node] => Is($"node {node}", null),
-                ["role", var node, var role] => Is($"node {node}", role == "reader" ? role : ""),
+                ["role", var node, var role] => Is($"role {node}", role),
                 ["reshard", var goal, _] => Is("shards", goal == "--separate" ? "2" : "1"),
                 ["slot", "create", var slot, ..] => Is($"slot {slot}", "exists"),
                 ["slot", "drop", var slot] => Is($"slot {slot}", null),

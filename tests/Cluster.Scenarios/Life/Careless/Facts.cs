@@ -67,7 +67,8 @@ internal sealed class Facts
     {
         foreach (var row in await RowsAsync(world, node, "/api/status", "nodes"))
         {
-            _values[$"node {Text(row, "name")}"] = $"{Text(row, "role")} {Text(row, "duty")}".Trim();
+            _values[$"node {Text(row, "name")}"] = Text(row, "duty");
+            _values[$"role {Text(row, "name")}"] = Text(row, "role") == "reader" ? "reader" : "voter";
             _values[$"replicas {Text(row, "name")}"] = Text(row, "replicas") == "0" ? "none" : "some";
         }
 

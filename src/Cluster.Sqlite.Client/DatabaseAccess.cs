@@ -30,6 +30,8 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
 
     public ConnectionSettings Settings => settings;
 
+    public SchemaChanges SchemaChanges { get; } = new();
+
     /// <summary>Null if requests need no thread but their caller's.</summary>
     public virtual WriteLanes? Lanes => null;
 

@@ -19,6 +19,7 @@ internal sealed class FileDatabase(ConnectionSettings settings) : DatabaseAccess
 
     public override Task<PipelineReply> ExchangeAsync(StreamRequest request, Call call)
     {
+        if (Array.Exists(request.Statements, statement => statement.Verb is "CREATE" or "ALTER" or "DROP")) SchemaChanges.Add();
         if (request.Baton is null) return Connect().RunAsync(request, call);
         return Streams.TryGetValue(request.Baton, out var stream) && !stream.IsClosed
             ? stream.RunAsync(request, call)

@@ -23,7 +23,7 @@ internal sealed record Position(string DatabaseId, long Txid, string? Snapshot =
 /// <param name="IsResting">The baton holds all of the stream's state.</param>
 internal sealed record PipelineReply(
     string? Baton, Position? Position, List<StatementResult> Results, ClusterSqliteException? Error, bool IsInTransaction, bool IsResting,
-    string? Snapshot, LockNews Lock);
+    string? Snapshot, LockNews Lock, string? Schema = null);
 
 /// <summary>The fields of a pipeline's session that its call does not give (docs/formats/sql-session.md).</summary>
 internal readonly record struct SessionFields(
@@ -110,7 +110,8 @@ internal static class Hrana
         var position = IsSet(txid) ? new Position(reply.Text("database_id") ?? "", txid.GetInt64(), snapshot) : null;
         bool isResting = reply.GetProperty("is_resting").GetBoolean();
         if (error is { IsOfSilence: false }) body.Dispose();
-        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot, ReadLock(reply));
+        string? schema = reply.Text("schema");
+        return new(reply.Text("baton"), position, results, error, isInTransaction, isResting, snapshot, ReadLock(reply), schema);
     }
 
     public static string? Text(this JsonElement parent, string name) =>

@@ -69,6 +69,7 @@ internal sealed class RemoteDatabase : DatabaseAccess
             }
 
             if (reply.Position is { } position) _floor.Raise(position);
+            if (reply.Schema is { } stamp) SchemaChanges.SeeWriter(stamp);
             if (reply.Error is { SqliteExtendedErrorCode: SQLitePCL.raw.SQLITE_BUSY_SNAPSHOT }) _floor.Doubt();
             return reply;
         }

@@ -21,6 +21,9 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
     /// <summary>Names the state that its results show, or an earlier one.</summary>
     public string? Snapshot { get; set; }
 
+    /// <summary>Call after a run that has given results.</summary>
+    public long SchemaVersion => SchemaChanges.VersionOf(_connection!.Handle!);
+
     /// <summary>Null after an error or at the limit. The writer then gives the answer, or the error that counts.</summary>
     public List<StatementResult>? TryRun(Statement[] queries, Call call)
     {

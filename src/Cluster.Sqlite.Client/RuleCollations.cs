@@ -12,7 +12,7 @@ internal static class RuleCollations
 {
     /// <summary>The sqlite3 shell has a collation of this name too.</summary>
     public const string Decimal = "DECIMAL";
-    public const string Dictionary = "DICTIONARY", Caseless = "DICTIONARY_NOCASE", Instant = "INSTANT";
+    public const string Dictionary = "DICTIONARY", Trimmed = "DICTIONARY_RTRIM", Caseless = "DICTIONARY_NOCASE", Instant = "INSTANT";
 
     /// <summary>In their order. They sort before digits and letters.</summary>
     private const string Signs = "\t\n\v\f\r _-,;:!?.'\"()[]{}@*/\\&#%`^+<=>|~$";
@@ -31,6 +31,7 @@ internal static class RuleCollations
         Add(db, Decimal, (a, b) => CompareAs(a, b, ParseDecimal));
         Add(db, Instant, (a, b) => CompareAs(a, b, ParseInstant));
         Add(db, Dictionary, CompareWithCase);
+        Add(db, Trimmed, (a, b) => CompareWithCase(a.TrimEnd(' '), b.TrimEnd(' ')));
         Add(db, Caseless, (a, b) => CompareWithoutCase(a.AsSpan().TrimEnd(' '), b.AsSpan().TrimEnd(' ')));
     }
 

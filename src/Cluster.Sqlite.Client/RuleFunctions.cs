@@ -10,7 +10,7 @@ namespace Cluster.Sqlite.Client;
 internal static class RuleFunctions
 {
     public const string Lower = "ef_lower", Upper = "ef_upper", Glob = "ef_glob", Round = "ef_round", Divisor = "ef_divisor";
-    public const string Ticks = "ef_ticks", AddTicks = "ef_add_ticks", AddMonths = "ef_add_months";
+    public const string Ticks = "ef_ticks", AddTicks = "ef_add_ticks", AddMonths = "ef_add_months", RoundTime = "ef_round_time";
 
     private const int DateLength = 10, ScaleMax = 28;
 
@@ -24,6 +24,8 @@ internal static class RuleFunctions
         Scalar(db, Divisor, 1, values => NotZero(values[0]));
         Scalar(db, Ticks, 1, values => Time(Text(values[0])).UtcTicks);
         Scalar(db, AddTicks, 2, values => Moved(Text(values[0]), time => time.AddTicks(sqlite3_value_int64(values[1]))));
+        Scalar(db, RoundTime, 2, values =>
+            Moved(Text(values[0]), time => time.AddTicks(ToNearestUnit(time.Ticks, sqlite3_value_int(values[1])))));
         Scalar(db, AddMonths, 2, values => Moved(Text(values[0]), time => time.AddMonths(checked((int)sqlite3_value_int64(values[1])))));
     }
 
@@ -32,6 +34,14 @@ internal static class RuleFunctions
     {
         byte places = (byte)Math.Min(scale, ScaleMax);
         return Math.Round(number, places, mode) + new decimal(0, 0, 0, isNegative: false, places);
+    }
+
+    /// <summary>The ticks that round a time to that many decimal places of a second. The last unit of all time is rounded down.</summary>
+    public static long ToNearestUnit(long ticks, int places)
+    {
+        long unit = (long)Math.Pow(10, 7 - Math.Clamp(places, 0, 7));
+        long rest = ticks % unit;
+        return 2 * rest >= unit && ticks - rest + unit <= DateTime.MaxValue.Ticks ? unit - rest : -rest;
     }
 
     private static string Rounded(decimal number, int scale, int mode) => scale < 0

@@ -324,7 +324,9 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
         bool runsAnywhere = _state.IsPlain && Array.TrueForAll(statements, statement => statement.RunsAnywhere);
         if (!runsAnywhere || _snapshot.Holds) return null; // I4, I5
         using var replica = await database.TryOpenReplicaAsync(call).ConfigureAwait(false);
-        return replica?.TryRun(statements, call);
+        if (replica?.TryRun(statements, call) is not { } results) return null;
+        database.SchemaChanges.SeeReplica(replica.File, replica.SchemaVersion);
+        return results;
     }
 
     private async Task<List<StatementResult>> SendAsync(Statement[] statements, Call call, SharedSnapshot? shared = null)

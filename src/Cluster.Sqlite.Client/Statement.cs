@@ -83,6 +83,9 @@ internal sealed class Statement
 
     public string Verb { get; }
 
+    /// <summary>Words are in upper case, and names keep their quotes.</summary>
+    public IReadOnlyList<string> Tokens => _tokens;
+
     public StatementKind Kind { get; }
 
     /// <summary>Of a pragma with a value, in upper case.</summary>
@@ -126,6 +129,8 @@ internal sealed class Statement
         _ => Counters.None,
     };
 
+    public static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
+
     public bool Mentions(string name) => _tokens.Exists(token => Bare(token) == name);
 
     /// <summary>Reads CREATE … KIND [IF NOT EXISTS] [SCHEMA.]NAME.</summary>
@@ -138,6 +143,4 @@ internal sealed class Statement
         if (rest is [_, ".", ..]) rest.RemoveRange(0, 2);
         return rest is [var name, ..] ? new(Bare(name), IsTrigger: tokens[kindAt] == "TRIGGER") : null;
     }
-
-    private static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
 }

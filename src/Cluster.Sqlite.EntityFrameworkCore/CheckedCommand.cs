@@ -13,8 +13,11 @@ internal class CheckedCommand(
 
     public override object? ExecuteScalar(RelationalCommandParameterObject parameterObject) => Run(parameterObject, base.ExecuteScalar);
 
-    public override RelationalDataReader ExecuteReader(RelationalCommandParameterObject parameterObject) =>
-        Run(parameterObject, base.ExecuteReader);
+    public override RelationalDataReader ExecuteReader(RelationalCommandParameterObject parameterObject)
+    {
+        var reader = Run(parameterObject, base.ExecuteReader);
+        return CheckAgainAsync(reader, parameterObject.Connection, isAsync: false, CancellationToken.None).GetAwaiter().GetResult();
+    }
 
     public override Task<int> ExecuteNonQueryAsync(
         RelationalCommandParameterObject parameterObject, CancellationToken cancellationToken = default) =>
@@ -24,9 +27,12 @@ internal class CheckedCommand(
         RelationalCommandParameterObject parameterObject, CancellationToken cancellationToken = default) =>
         RunAsync(parameterObject, base.ExecuteScalarAsync, cancellationToken);
 
-    public override Task<RelationalDataReader> ExecuteReaderAsync(
-        RelationalCommandParameterObject parameterObject, CancellationToken cancellationToken = default) =>
-        RunAsync(parameterObject, base.ExecuteReaderAsync, cancellationToken);
+    public override async Task<RelationalDataReader> ExecuteReaderAsync(
+        RelationalCommandParameterObject parameterObject, CancellationToken cancellationToken = default)
+    {
+        var reader = await RunAsync(parameterObject, base.ExecuteReaderAsync, cancellationToken).ConfigureAwait(false);
+        return await CheckAgainAsync(reader, parameterObject.Connection, isAsync: true, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>EF Core maps the parameters of raw SQL without asking the model, so they get their stored form here.</summary>
     public override DbCommand CreateDbCommand(
@@ -43,41 +49,29 @@ internal class CheckedCommand(
         return command;
     }
 
-    /// <summary>The connection stays open between the check and the command, because a file's next one may be another.</summary>
-    private static T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute)
-    {
-        if (SchemaCheck.HasPassed(given.Connection)) return execute(given);
-        given.Connection.Open();
-        try
-        {
-            var check = new SchemaCheck(given.Connection, isAsync: false, CancellationToken.None);
-            check.RunAsync(given.CommandSource).GetAwaiter().GetResult();
-            return execute(given);
-        }
-        finally
-        {
-            given.Connection.Close();
-        }
-    }
+    private static T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
+        SchemaCheck.Before(given.Connection, given.CommandSource, () => execute(given));
 
     private static Task<T> RunAsync<T>(
         RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, CancellationToken, Task<T>> execute,
-        CancellationToken cancellation)
-    {
-        return SchemaCheck.HasPassed(given.Connection) ? execute(given, cancellation) : CheckFirstAsync();
+        CancellationToken cancellation) =>
+        SchemaCheck.BeforeAsync(given.Connection, given.CommandSource, () => execute(given, cancellation), cancellation);
 
-        async Task<T> CheckFirstAsync()
+    /// <summary>The rows may have come with the news of another schema. No error may follow a write, which may have committed.</summary>
+    private async Task<RelationalDataReader> CheckAgainAsync(
+        RelationalDataReader reader, IRelationalConnection connection, bool isAsync, CancellationToken cancellation)
+    {
+        if (!SchemaCheck.IsOutdated(connection)) return reader;
+        if (!Array.TrueForAll(SqlText.Split(CommandText), statement => statement.Kind == StatementKind.Query)) return reader;
+        try
         {
-            await given.Connection.OpenAsync(cancellation).ConfigureAwait(false);
-            try
-            {
-                await new SchemaCheck(given.Connection, isAsync: true, cancellation).RunAsync(given.CommandSource).ConfigureAwait(false);
-                return await execute(given, cancellation).ConfigureAwait(false);
-            }
-            finally
-            {
-                await given.Connection.CloseAsync().ConfigureAwait(false);
-            }
+            await new SchemaCheck(connection, isAsync, cancellation).RunAsync(CommandSource.LinqQuery).ConfigureAwait(false);
+            return reader;
+        }
+        catch
+        {
+            reader.Dispose();
+            throw;
         }
     }
 

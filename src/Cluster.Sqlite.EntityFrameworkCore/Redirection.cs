@@ -40,6 +40,10 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
         (typeof(IAdHocMapper), typeof(RawQueryMapper)),
     ];
 
+    /// <summary>The same, for row versions alone.</summary>
+    private static readonly (Type Service, Type Ours)[] VersionExtensions =
+        [(typeof(IDatabase), typeof(CheckedDatabase)), (typeof(IMigrationsModelDiffer), typeof(ModelDiffer))];
+
     public DbContextOptionsExtensionInfo Info => field ??= new Description(this);
 
     private ImmutableDictionary<Type, Type> Own => own;
@@ -70,7 +74,7 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
 
     public void ApplyServices(IServiceCollection services)
     {
-        foreach (var (service, ours) in Extensions)
+        foreach (var (service, ours) in Extensions.Concat(VersionExtensions))
         {
             var usual = services.Last(descriptor => descriptor.ServiceType == service);
             if (usual.ImplementationType != ours.BaseType) continue;

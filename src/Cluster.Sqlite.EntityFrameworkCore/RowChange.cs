@@ -20,7 +20,13 @@ internal sealed class RowChange : SqliteModificationCommand
     protected override IColumnModification CreateColumnModification(in ColumnModificationParameters columnModificationParameters)
     {
         var given = columnModificationParameters;
-        if (given.IsRead && RowVersion.Of(given.Column) is { IsOurs: true } version) return new NewVersion(given, version.Next());
+        if (given.Entry is { } entry && RowVersion.Of(given.Column) is { } version)
+        {
+            var owner = SchemaCheck.OwnerOf(version, entry.Context.GetService<IRelationalConnection>());
+            if (owner.Refusal is { } refusal) throw new NotSupportedException(refusal);
+            if (owner.IsOurs && given.IsRead) return new NewVersion(given, version.Next());
+        }
+
         return given.IsWrite && StoredType.Of(given.TypeMapping) is { Rounds: true } type
             ? new Rounded(given, type)
             : base.CreateColumnModification(given);

@@ -4,12 +4,18 @@ using static Cluster.Sqlite.Client.SqlText;
 
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
+/// <summary>Who changes a row version in one database. Without a refusal, that is either this package or the application.</summary>
+/// <param name="Refusal">Why saves of its table are refused.</param>
+internal sealed record VersionOwner(bool IsOurs, string? Refusal = null);
+
 /// <summary>
 /// A concurrency token that EF Core expects the database to change. A save writes a new random value, because RETURNING would not show
-/// a trigger's. The trigger serves all other writers.
+/// a trigger's. Two triggers serve all other writers.
 /// </summary>
 internal sealed class RowVersion
 {
+    private const string InsertSuffix = "_insert";
+
     private readonly IColumn _column;
 
     private RowVersion(IColumn column) => _column = column;
@@ -19,24 +25,23 @@ internal sealed class RowVersion
     public string Column => _column.Name;
 
     /// <summary>False for another type, or with a default value. Then a trigger of the application must change it.</summary>
-    public bool IsOurs => Property.FindAnnotation(RelationalAnnotationNames.DefaultValue) is null && Property.GetDefaultValueSql() is null
+    public bool MayBeOurs => Property.FindAnnotation(RelationalAnnotationNames.DefaultValue) is null
+        && Property.GetDefaultValueSql() is null
         && (Stored == typeof(byte[]) || Type.GetTypeCode(Stored) is >= TypeCode.Int32 and <= TypeCode.UInt64);
 
-    public string TriggerName => $"{Table}_{Column}_row_version";
+    public string TriggerName => TriggerNameOf(Table, Column);
 
     public string NextSql => Stored == typeof(byte[]) ? "randomblob(8)" : "random() & 2147483647";
 
-    public string CreateTrigger
-    {
-        get
-        {
-            var key = _column.Table.PrimaryKey?.Columns.Select(column => Quote(column.Name)) ?? ["rowid"];
-            string sameRow = string.Join(" AND ", key.Select(name => $"{name} = new.{name}"));
-            return $"CREATE TRIGGER IF NOT EXISTS {Quote(TriggerName)} AFTER UPDATE ON {Quote(Table)} "
-                + $"WHEN new.{Quote(Column)} IS old.{Quote(Column)} "
-                + $"BEGIN UPDATE {Quote(Table)} SET {Quote(Column)} = {NextSql} WHERE {sameRow}; END;";
-        }
-    }
+    /// <summary>A column that a migration has added has null, zero or no bytes as its default.</summary>
+    public string CreateTriggers =>
+        Create(TriggerName + InsertSuffix, "INSERT", $"coalesce(new.{Quote(Column)}, 0) IN (0, x'')")
+        + Create(TriggerName, "UPDATE", $"new.{Quote(Column)} IS old.{Quote(Column)}");
+
+    public string DropTriggers => DropTriggersOf(Table, Column);
+
+    /// <summary>It never runs. It takes the name, so that an instance with the former model does not add the triggers again.</summary>
+    public string CreatePlaceholder => $"CREATE TRIGGER {Quote(TriggerName)} AFTER INSERT ON {Quote(Table)} WHEN 0 BEGIN SELECT 1; END;\n";
 
     private IProperty Property => _column.PropertyMappings[0].Property;
 
@@ -50,8 +55,46 @@ internal sealed class RowVersion
 
     public static IEnumerable<RowVersion> In(ITable table) => table.Columns.Select(Of).OfType<RowVersion>();
 
+    public static bool IsIn(IModel model) => model.GetOrAddRuntimeAnnotationValue(
+        "Cluster:HasRowVersions", static whole => whole!.GetRelationalModel().Tables.SelectMany(In).Any(), model);
+
+    public static string DropTriggersOf(string table, string column)
+    {
+        string name = TriggerNameOf(table, column);
+        return $"DROP TRIGGER IF EXISTS {Quote(name)};\nDROP TRIGGER IF EXISTS {Quote(name + InsertSuffix)};\n";
+    }
+
     /// <summary>A value of the provider's type.</summary>
     public object Next() => Stored == typeof(byte[])
         ? RandomNumberGenerator.GetBytes(8)
         : Convert.ChangeType(RandomNumberGenerator.GetInt32(1, int.MaxValue), Stored, provider: null);
+
+    public bool HasTrigger(Trigger trigger) => trigger.Name.Equals(TriggerName, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Our triggers run an UPDATE of their own, which no trigger of the application may see.</summary>
+    /// <param name="triggers">Those of its table.</param>
+    public VersionOwner OwnerAmong(IEnumerable<Trigger> triggers)
+    {
+        var foreign = triggers.Where(trigger => !In(_column.Table).Any(version => version.HasTrigger(trigger))).ToList();
+        if (foreign.Exists(trigger => trigger.SetsOnUpdate(Column))) return new(IsOurs: false);
+        if (!MayBeOurs)
+        {
+            return new(IsOurs: false, $"Nothing changes the row version {Table}.{Column}, so it would find no conflict. Make it a byte[] "
+                + "or a uint without a default value, or give the table an update trigger that sets it.");
+        }
+
+        if (foreign.Find(trigger => trigger.FiresOnUpdateOf(Column)) is not { } other) return new(IsOurs: true);
+        return new(IsOurs: false, $"The row version {Table}.{Column} is changed by a second UPDATE, so the trigger {other.Name} would run "
+            + $"twice. Create that trigger with UPDATE OF and a list of columns that leaves out {Column}.");
+    }
+
+    private static string TriggerNameOf(string table, string column) => $"{table}_{column}_row_version";
+
+    private string Create(string name, string verb, string condition)
+    {
+        var key = _column.Table.PrimaryKey?.Columns.Select(column => Quote(column.Name)) ?? ["rowid"];
+        string sameRow = string.Join(" AND ", key.Select(column => $"{column} = new.{column}"));
+        return $"CREATE TRIGGER IF NOT EXISTS {Quote(name)} AFTER {verb} ON {Quote(Table)} WHEN {condition} "
+            + $"BEGIN UPDATE {Quote(Table)} SET {Quote(Column)} = {NextSql} WHERE {sameRow}; END;\n";
+    }
 }

@@ -9,8 +9,8 @@ using static SQLitePCL.raw;
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>
-/// Compares a model with its database before their first command in a process. It refuses tables that follow other rules than the model,
-/// and adds the triggers that row versions lack. The connection is open.
+/// Compares a model with its database before their first command in a process, and again when the schema has changed. It refuses tables
+/// that follow other rules than the model. Before a write, it also gives row versions the triggers they need. The connection is open.
 /// </summary>
 internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync, CancellationToken cancellation)
 {
@@ -20,28 +20,66 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
     /// <summary>The open files that have the functions of the rules.</summary>
     private static readonly ConditionalWeakTable<object, object> Equipped = new();
 
-    private static readonly string SchemaSql = "SELECT type, name, tbl_name, CASE "
+    private static readonly string SchemaSql = "SELECT type, name, tbl_name, CASE WHEN type = 'trigger' THEN sql "
         + string.Concat(Enum.GetValues<DatabaseServer>().Select(one => $"WHEN instr(sql, '{ServerRules.MarkOf(one)}') THEN '{one}' "))
         + "ELSE '' END FROM sqlite_master WHERE type IN ('table', 'trigger')";
 
     private readonly IModel _model = connection.Context.Model;
     private readonly Findings _found = FindingsOf(connection);
 
-    public static bool HasPassed(IRelationalConnection connection) =>
-        connection.DbConnection is ClusterSqliteConnection { ConnectionString: not "" } or SqliteConnection { Handle: not null }
-        && FindingsOf(connection) is { RulesAgree: true, HasTriggers: true };
+    /// <summary>The connection stays open between the check and the work, because a file's next one may be another.</summary>
+    public static T Before<T>(IRelationalConnection connection, CommandSource source, Func<T> work)
+    {
+        if (HasPassed(connection, source)) return work();
+        connection.Open();
+        try
+        {
+            new SchemaCheck(connection, isAsync: false, CancellationToken.None).RunAsync(source).GetAwaiter().GetResult();
+            return work();
+        }
+        finally
+        {
+            connection.Close();
+        }
+    }
+
+    /// <inheritdoc cref="Before"/>
+    public static Task<T> BeforeAsync<T>(
+        IRelationalConnection connection, CommandSource source, Func<Task<T>> work, CancellationToken cancellation)
+    {
+        return HasPassed(connection, source) ? work() : CheckFirstAsync();
+
+        async Task<T> CheckFirstAsync()
+        {
+            await connection.OpenAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                await new SchemaCheck(connection, isAsync: true, cancellation).RunAsync(source).ConfigureAwait(false);
+                return await work().ConfigureAwait(false);
+            }
+            finally
+            {
+                await connection.CloseAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>The rules have agreed, but a cluster has reported another schema since. A file is asked before each command.</summary>
+    public static bool IsOutdated(IRelationalConnection connection) => connection.DbConnection is ClusterSqliteConnection cluster
+        && FindingsOf(connection).RulesAgreeAt is var state and not Findings.Never && state != StateOf(cluster);
+
+    public static VersionOwner OwnerOf(RowVersion version, IRelationalConnection connection) =>
+        FindingsOf(connection).Versions?.Owners.GetValueOrDefault(version.TriggerName) ?? new(version.MayBeOurs);
 
     /// <summary>The next database of that name may have other tables.</summary>
     public static void Forget(DbConnection connection) => Databases.Remove(KeyOf(connection));
 
     public async Task RunAsync(CommandSource source)
     {
-        // A migration may be about to add a trigger, or the column for it.
-        bool needsTriggers = !_found.HasTriggers && source != CommandSource.Migrations
-            && (!_found.WaitsForSave || source == CommandSource.SaveChanges);
-        if (_found.RulesAgree && !needsTriggers) return;
+        if (HasPassed(connection, source)) return;
         var server = ServerRules.Of(_model);
-        if (server is not null && !_found.RulesAgree) await RequireSupportAsync().ConfigureAwait(false);
+        if (server is not null && _found.RulesAgreeAt == Findings.Never) await RequireSupportAsync().ConfigureAwait(false);
+        long state = StateOf(connection.DbConnection);
         var tables = _model.GetRelationalModel().Tables.ToLookup(table => table.Name, StringComparer.OrdinalIgnoreCase);
         List<string[]> schema = tables.Count == 0 ? [] : await QueryAsync(SchemaSql).ConfigureAwait(false);
         var present = schema.FindAll(row => row[0] == "table" && tables.Contains(row[1]));
@@ -49,11 +87,34 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
 
         // A database without the model's tables may still get them from a model with other rules.
         if (present is [] && tables.Count > 0) return;
-        _found.RulesAgree = true;
-        var versions = present.SelectMany(row => tables[row[1]]).SelectMany(RowVersion.In).ToList();
-        if (!tables.SelectMany(same => same).SelectMany(RowVersion.In).Any()) _found.HasTriggers = true;
-        else if (needsTriggers) await AddTriggersAsync(versions, schema.FindAll(row => row[0] == "trigger"), source).ConfigureAwait(false);
+        _found.RulesAgreeAt = state;
+        if (!NeedsTriggers(_model, source)) return;
+        var versions = present.SelectMany(row => tables[row[1]]).SelectMany(RowVersion.In);
+        var triggers = schema.Where(row => row[0] == "trigger").Select(row => new Trigger(row[1], row[2], row[3]))
+            .ToLookup(trigger => trigger.Table, StringComparer.OrdinalIgnoreCase);
+        await SettleVersionsAsync(versions, triggers, state).ConfigureAwait(false);
     }
+
+    private static bool HasPassed(IRelationalConnection connection, CommandSource source)
+    {
+        if (connection.DbConnection is not (ClusterSqliteConnection { ConnectionString: not "" } or SqliteConnection { Handle: not null }))
+            return false;
+        var found = FindingsOf(connection);
+        long state = StateOf(connection.DbConnection);
+        return found.RulesAgreeAt == state && (!NeedsTriggers(connection.Context.Model, source) || found.Versions?.State == state);
+    }
+
+    /// <summary>A read never changes the schema, so it waits for no lock, and works where writes are refused.</summary>
+    private static bool NeedsTriggers(IModel model, CommandSource source) =>
+        source is CommandSource.SaveChanges or CommandSource.ExecuteUpdate && RowVersion.IsIn(model);
+
+    /// <summary>A number that changes with the schema.</summary>
+    private static long StateOf(DbConnection connection) => connection switch
+    {
+        ClusterSqliteConnection cluster => cluster.Access.SchemaChanges.Count,
+        SqliteConnection { Handle: { } file } => SchemaChanges.VersionOf(file),
+        _ => 0,
+    };
 
     private static object KeyOf(DbConnection connection) => connection switch
     {
@@ -92,75 +153,83 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
         }
     }
 
-    private async Task AddTriggersAsync(List<RowVersion> versions, List<string[]> triggers, CommandSource source)
+    /// <summary>A version has our triggers exactly if it is ours.</summary>
+    private async Task SettleVersionsAsync(IEnumerable<RowVersion> versions, ILookup<string, Trigger> triggers, long state)
     {
         bool isInTransaction = connection.CurrentTransaction is not null
             || connection.DbConnection is ClusterSqliteConnection { IsInTransaction: true };
         bool isComplete = true;
-        foreach (var version in versions.Where(version => !triggers.Exists(trigger => Serves(trigger, version))))
+        Dictionary<string, VersionOwner> owners = [];
+        foreach (var version in versions)
         {
-            if (await TryAddAsync(version).ConfigureAwait(false))
+            var owner = version.OwnerAmong(triggers[version.Table]);
+            owners[version.TriggerName] = owner;
+
+            // A refused save sends nothing, so it would not hear that the cause is gone.
+            isComplete &= owner.Refusal is null;
+            if (owner.IsOurs == triggers[version.Table].Any(version.HasTrigger)) continue;
+            if (owner.IsOurs && !await HasColumnAsync(version).ConfigureAwait(false))
             {
-                _found.MayRollBack |= isInTransaction;
+                isComplete = false; // A migration is still to come.
                 continue;
             }
 
-            isComplete = false;
-            if (!version.IsOurs && source == CommandSource.SaveChanges) throw Unchanging(version);
+            using var command = Command(owner.IsOurs ? version.CreateTriggers : version.DropTriggers);
+            _ = isAsync ? await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false) : command.ExecuteNonQuery();
+            _found.MayRollBack |= isInTransaction;
         }
 
-        _found.WaitsForSave = !isComplete;
-        _found.HasTriggers = isComplete && !(isInTransaction && _found.MayRollBack);
-
-        static bool Serves(string[] trigger, RowVersion version) => version.IsOurs
-            ? trigger[1].Equals(version.TriggerName, StringComparison.OrdinalIgnoreCase)
-            : trigger[2].Equals(version.Table, StringComparison.OrdinalIgnoreCase);
-
-        static NotSupportedException Unchanging(RowVersion version) => new(
-            $"Nothing changes the row version {version.Table}.{version.Column}, so it would find no conflict. Make it a byte[] or a uint "
-            + "without a default value, or give the table a trigger that changes it.");
+        bool lasts = isComplete && !(isInTransaction && _found.MayRollBack);
+        _found.Versions = new(lasts ? state : Findings.Never, owners);
+        if (!isInTransaction) _found.MayRollBack = false;
     }
 
-    private async Task<bool> TryAddAsync(RowVersion version)
+    private async Task<bool> HasColumnAsync(RowVersion version)
     {
-        if (!version.IsOurs) return false;
         var columns = await QueryAsync($"SELECT name FROM pragma_table_info('{version.Table.Replace("'", "''")}')").ConfigureAwait(false);
-        if (!columns.Exists(row => row[0].Equals(version.Column, StringComparison.OrdinalIgnoreCase))) return false;
-        try
-        {
-            await QueryAsync(version.CreateTrigger).ConfigureAwait(false);
-            return true;
-        }
-        catch (SqliteException error) when (error.SqliteErrorCode is SQLITE_READONLY or SQLITE_AUTH)
-        {
-            return false; // A connection that may only read cannot save either.
-        }
+        return columns.Exists(row => row[0].Equals(version.Column, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Interceptors and the log do not see it, because it is no command of the application.</summary>
+    /// <summary>On a cluster it does not need the snapshot of an open reader, which may be lost already.</summary>
     private async Task<List<string[]>> QueryAsync(string sql)
     {
-        using var command = connection.DbConnection.CreateCommand();
-        command.CommandText = sql;
-        if (connection.CurrentTransaction is { } transaction) command.Transaction = transaction.GetDbTransaction();
-        if (connection.CommandTimeout is { } seconds) command.CommandTimeout = seconds;
-        using var reader = isAsync ? await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false) : command.ExecuteReader();
+        using var command = Command(sql);
+        if (connection.DbConnection is ClusterSqliteConnection { Session: var session })
+        {
+            var call = new Call(isAsync, session.Timeout(command.CommandTimeout), cancellation) { IsAside = true };
+            var results = await session.ExecuteAsync(SqlText.Split(sql), call).ConfigureAwait(false);
+            return [.. results[0].Rows.Select(row => row.Cast<string>().ToArray())];
+        }
+
+        using var reader = command.ExecuteReader();
         List<string[]> rows = [];
         while (reader.Read()) rows.Add([.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetString)]);
         return rows;
     }
 
-    /// <summary>What the process knows of one model on one database. A race only repeats the check.</summary>
+    /// <summary>Interceptors and the log do not see it, because it is no command of the application.</summary>
+    private DbCommand Command(string sql)
+    {
+        var command = connection.DbConnection.CreateCommand();
+        command.CommandText = sql;
+        if (connection.CurrentTransaction is { } transaction) command.Transaction = transaction.GetDbTransaction();
+        if (connection.CommandTimeout is { } seconds) command.CommandTimeout = seconds;
+        return command;
+    }
+
+    /// <param name="Owners">By the name of each version's trigger.</param>
+    private sealed record SettledVersions(long State, Dictionary<string, VersionOwner> Owners);
+
+    /// <summary>What the process knows of one model on one database, and for which state of its schema. A race repeats the check.</summary>
     private sealed class Findings
     {
-        public bool RulesAgree { get; set; }
+        public const long Never = long.MinValue;
 
-        public bool HasTriggers { get; set; }
+        public long RulesAgreeAt { get; set; } = Never;
 
-        /// <summary>A trigger could not be added. Only a save tries again.</summary>
-        public bool WaitsForSave { get; set; }
+        public SettledVersions? Versions { get; set; }
 
-        /// <summary>A trigger was added inside a transaction, so only a check outside one shows that it has stayed.</summary>
+        /// <summary>Triggers were changed inside a transaction, so only a check outside one shows that they have stayed.</summary>
         public bool MayRollBack { get; set; }
     }
 }

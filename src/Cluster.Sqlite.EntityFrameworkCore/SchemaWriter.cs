@@ -11,21 +11,25 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
     /// <summary>The provider rebuilds a table under this prefix.</summary>
     private const string RebuildPrefix = "ef_temp_";
 
+    /// <summary>The tables that the migration under way has created or rebuilt.</summary>
+    private readonly HashSet<string> _created = [];
+
     /// <summary>A rebuild drops a table's triggers, so they follow all other commands.</summary>
     public override IReadOnlyList<MigrationCommand> Generate(
         IReadOnlyList<MigrationOperation> operations, IModel? model = null,
         MigrationsSqlGenerationOptions options = MigrationsSqlGenerationOptions.Default)
     {
-        var changed = operations.OfType<ITableMigrationOperation>().Select(operation => operation.Table).ToHashSet();
+        _created.Clear();
+        var commands = base.Generate(operations, model, options);
         MigrationOperation[] triggers =
         [
-            .. from table in model?.GetRelationalModel().Tables ?? []
-               where changed.Contains(table.Name)
-               from version in RowVersion.In(table)
-               where version.IsOurs
-               select new SqlOperation { Sql = $"DROP TRIGGER IF EXISTS {SqlText.Quote(version.TriggerName)};\n{version.CreateTrigger}" },
+            .. from version in model?.GetRelationalModel().Tables.SelectMany(RowVersion.In) ?? []
+               where version.MayBeOurs
+               let drops = DropsAfterRenames(operations, version)
+               where drops != "" || _created.Contains(version.Table) || operations.Any(operation => Adds(operation, version))
+               select new SqlOperation { Sql = drops + version.CreateTriggers },
         ];
-        return [.. base.Generate(operations, model, options), .. base.Generate(triggers, model, options)];
+        return [.. commands, .. base.Generate(triggers, model, options)];
     }
 
     protected override void Generate(
@@ -34,9 +38,10 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         string name = operation.Name.StartsWith(RebuildPrefix, StringComparison.Ordinal)
             ? operation.Name[RebuildPrefix.Length..]
             : operation.Name;
+        _created.Add(name);
         var table = model?.GetRelationalModel().FindTable(name, operation.Schema);
         foreach (var column in operation.Columns)
-            if (RowVersion.Of(table?.FindColumn(column.Name)) is { IsOurs: true } version) column.DefaultValueSql = version.NextSql;
+            if (RowVersion.Of(table?.FindColumn(column.Name)) is { MayBeOurs: true } version) column.DefaultValueSql = version.NextSql;
         base.Generate(operation, model, builder, terminate);
     }
 
@@ -49,7 +54,7 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
     protected override void ColumnDefinition(
         string? schema, string table, string name, ColumnOperation operation, IModel? model, MigrationCommandListBuilder builder)
     {
-        if (RulesOf(model) is null)
+        if (RulesOf(model) is not { } server)
         {
             base.ColumnDefinition(schema, table, name, operation, model, builder);
             return;
@@ -57,7 +62,7 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
 
         var type = StoredType.Named(operation.ColumnType ?? GetColumnType(schema, table, name, operation, model));
         if (type is not null) operation.Collation = type.Collation == "BINARY" ? null : type.Collation;
-        if (operation.DefaultValueSql is { } sql) operation.DefaultValueSql = DefaultSql.For(sql, type);
+        if (operation.DefaultValueSql is { } sql) operation.DefaultValueSql = DefaultSql.For(sql, $"{table}.{name}", type, server);
 
         // EF Core fills a new required column with the default of the provider's type.
         if (operation.DefaultValue is "" && type?.Kind == ValueKind.OffsetTime) operation.DefaultValue = Converters.TextOf(default);
@@ -66,6 +71,20 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         base.ColumnDefinition(schema, table, name, operation, model, builder);
         if (operation.ComputedColumnSql is null && type?.Check(SqlText.Quote(name)) is { } check)
             builder.Append($" CONSTRAINT {SqlText.Quote($"{name} is {type.Name}")} CHECK ({check})");
+    }
+
+    private static bool Adds(MigrationOperation operation, RowVersion version) =>
+        operation is AddColumnOperation add && add.Table == version.Table && add.Name == version.Column;
+
+    /// <summary>A trigger under its former name would count as one of the application.</summary>
+    private static string DropsAfterRenames(IReadOnlyList<MigrationOperation> operations, RowVersion version)
+    {
+        string table = operations.OfType<RenameTableOperation>().LastOrDefault(rename => rename.NewName == version.Table)?.Name
+            ?? version.Table;
+        string column = operations.OfType<RenameColumnOperation>()
+            .LastOrDefault(rename => rename.NewName == version.Column && (rename.Table == table || rename.Table == version.Table))?.Name
+            ?? version.Column;
+        return table == version.Table && column == version.Column ? "" : RowVersion.DropTriggersOf(table, column);
     }
 
     /// <summary>A migration that was written by hand has no model.</summary>

@@ -23,6 +23,8 @@ internal sealed class ColumnPair
         var (from, to) = (source.PropertyMappings[0], target.PropertyMappings[0]);
         var (decode, encode) = (from.TypeMapping.Converter, to.TypeMapping.Converter);
         var read = ReaderOf(from.TypeMapping);
+        bool isPadded = ServerMappings.IsPadded(from.TypeMapping.StoreTypeNameBase) && from.TypeMapping.ClrType != typeof(char);
+        if (isPadded) read = WithoutPadding(read);
         Type = StoredType.Of(to.TypeMapping);
         ReadTarget = ReaderOf(to.TypeMapping);
 
@@ -45,6 +47,10 @@ internal sealed class ColumnPair
     public Func<DbDataReader, int, object?> ReadSource { get; }
 
     public Func<DbDataReader, int, object?> ReadTarget { get; }
+
+    /// <summary>A save adds none either, and PostgreSQL leaves it out of lengths and concatenations.</summary>
+    private static Func<DbDataReader, int, object?> WithoutPadding(Func<DbDataReader, int, object?> read) =>
+        (reader, at) => read(reader, at) switch { string text => text.TrimEnd(' '), var other => other };
 
     private static Func<DbDataReader, int, object?> ReaderOf(RelationalTypeMapping mapping)
     {

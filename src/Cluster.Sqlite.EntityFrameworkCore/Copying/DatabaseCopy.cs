@@ -11,7 +11,7 @@ namespace Cluster.Sqlite.EntityFrameworkCore.Copying;
 /// </summary>
 internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress<CopyProgress>? progress, CancellationToken cancellation)
 {
-    private const int ValuesMax = 1000, BytesMax = 1 << 20, PageRows = 2000;
+    private const int BatchValuesMax = 20_000, StatementValuesMax = 1000, BytesMax = 1 << 20, PageRows = 2000;
 
     public async Task<long> RunAsync()
     {
@@ -39,8 +39,17 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         }
     }
 
-    private static string ValuesOf(List<object?[]> rows) => "VALUES " + string.Join(
-        ", ", rows.Select((row, number) => $"({string.Join(", ", row.Select((_, column) => $"@p{(number * row.Length) + column}"))})"));
+    private static string ListOf(List<ColumnPair> columns) => string.Join(", ", columns.Select(column => Quote(column.Name)));
+
+    /// <summary>SQLite's time to find a named parameter grows with their number.</summary>
+    private static IEnumerable<object?[][]> StatementsOf(TablePair table, List<object?[]> batch) =>
+        batch.Chunk(Math.Max(1, StatementValuesMax / table.Written.Count));
+
+    private static string ValuesOf(TablePair table, object?[][] rows)
+    {
+        var names = Enumerable.Range(0, rows.Length * table.Written.Count).Select(number => $"@p{number}");
+        return "VALUES " + string.Join(", ", names.Chunk(table.Written.Count).Select(row => $"({string.Join(", ", row)})"));
+    }
 
     private async Task<long> CopyAsync(List<TablePair> tables)
     {
@@ -63,11 +72,16 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         if (unmatched == 0) return false;
         if (table.Key is null)
             throw new InvalidOperationException($"Nothing was copied. The target's table {table.Name} has no key, so it must be empty.");
-        string same = string.Join(" AND ", table.Columns.Select((column, i) => $"t.{Quote(column.Name)} IS v.column{i + 1}"));
-        await foreach (var rows in SourceBatchesAsync(table).ConfigureAwait(false))
+        string same = string.Join(" AND ", table.Written.Select((column, i) => $"t.{Quote(column.Name)} IS v.column{i + 1}"));
+        await foreach (var batch in SourceBatchesAsync(table).ConfigureAwait(false))
         {
-            using var count = Command($"SELECT count(*) FROM ({ValuesOf(rows)}) v CROSS JOIN {name} t WHERE {same}", table, rows);
-            unmatched -= (long)(await count.ExecuteScalarAsync(cancellation).ConfigureAwait(false))!;
+            foreach (var rows in StatementsOf(table, batch))
+            {
+                string sql = $"SELECT count(*) FROM ({ValuesOf(table, rows)}) v CROSS JOIN {name} t WHERE {same}";
+                using var count = Command(sql, table, rows);
+                unmatched -= (long)(await count.ExecuteScalarAsync(cancellation).ConfigureAwait(false))!;
+            }
+
             if (unmatched <= 0) return true;
         }
 
@@ -80,13 +94,26 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
     {
         string skip = hasRows ? $" ON CONFLICT ({table.Key}) DO NOTHING" : "";
         long copied = 0;
-        await foreach (var rows in SourceBatchesAsync(table).ConfigureAwait(false))
+        await foreach (var batch in SourceBatchesAsync(table).ConfigureAwait(false))
         {
-            using var insert = Command($"INSERT INTO {Quote(table.Name)} ({table.ColumnList}) {ValuesOf(rows)}{skip}", table, rows);
-            await insert.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
-            copied += rows.Count;
+            await target.Database.CreateExecutionStrategy().ExecuteAsync(() => InsertAsync(table, batch, skip)).ConfigureAwait(false);
+            copied += batch.Count;
             progress?.Report(new(table.Name, copied, IsVerified: false));
         }
+    }
+
+    private async Task InsertAsync(TablePair table, List<object?[]> batch, string skip)
+    {
+        var transaction = await target.Database.GetDbConnection().BeginTransactionAsync(cancellation).ConfigureAwait(false);
+        await using var disposal = transaction.ConfigureAwait(false);
+        foreach (var rows in StatementsOf(table, batch))
+        {
+            string sql = $"INSERT INTO {Quote(table.Name)} ({ListOf(table.Written)}) {ValuesOf(table, rows)}{skip}";
+            using var insert = Command(sql, table, rows);
+            await insert.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+        }
+
+        await transaction.CommitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>It reads the source again, and so also finds writes that it has had meanwhile.</summary>
@@ -97,9 +124,11 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         await ReadTargetAsync(table, found).ConfigureAwait(false);
         if (expected.Sum != found.Sum)
         {
+            string computed = table.Computed is [] ? "" : $" Check that the SQL of {ListOf(table.Computed)} means the same in SQLite.";
             throw new InvalidOperationException(
                 $"The table {table.Name} differs after the copy. The source has {expected.Count} rows, and the target {found.Count}"
-                + $"{(expected.Count == found.Count ? " with other values" : "")}. Stop all writers, and copy into a new database.");
+                + $"{(expected.Count == found.Count ? $" with other values.{computed}" : ".")} "
+                + "Stop all writers, and copy into a new database.");
         }
 
         string check = $"SELECT count(*) FROM pragma_foreign_key_check('{table.Name.Replace("'", "''")}')";
@@ -115,7 +144,7 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         for (string after = ""; ;)
         {
             using var page = Command(
-                $"SELECT {table.ColumnList}, _rowid_ FROM {Quote(table.Name)} {after} ORDER BY _rowid_ LIMIT {PageRows}");
+                $"SELECT {ListOf(table.Columns)}, _rowid_ FROM {Quote(table.Name)} {after} ORDER BY _rowid_ LIMIT {PageRows}");
             using var reader = await page.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
             if (!reader.HasRows) return;
             long last = 0;
@@ -143,7 +172,7 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         {
             rows.Add(table.ReadSource(reader));
             bytes += rows[^1].Sum(value => value switch { string text => text.Length, byte[] blob => blob.LongLength, _ => 0 });
-            if (bytes < BytesMax && rows.Count * table.Columns.Count < ValuesMax) continue;
+            if (bytes < BytesMax && rows.Count * table.Columns.Count < BatchValuesMax) continue;
             yield return rows;
             (rows, bytes) = ([], 0);
         }
@@ -165,10 +194,10 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
         return command;
     }
 
-    private DbCommand Command(string sql, TablePair table, List<object?[]> rows)
+    private DbCommand Command(string sql, TablePair table, object?[][] rows)
     {
         var command = Command(sql);
-        foreach (var (value, column) in rows.SelectMany(row => row.Zip(table.Columns)))
+        foreach (var (value, column) in rows.SelectMany(row => row.Zip(table.Written)))
         {
             var parameter = command.CreateParameter();
             parameter.ParameterName = $"@p{command.Parameters.Count}";

@@ -11,21 +11,28 @@ internal sealed class TablePair
     private TablePair(ITable source, ITable target)
     {
         (_source, _target) = (source, target);
-        foreach (var column in target.Columns.Where(column => !IsGenerated(column)))
+        foreach (var column in target.Columns.Where(column => !IsVersion(column)))
         {
             var partner = source.Columns.FirstOrDefault(other => NamesOf(other).Intersect(NamesOf(column)).Any());
-            Columns.Add(new(partner ?? throw Lacking("source", $"the column {Name}.{column.Name}"), column));
+            if (!IsComputed(column)) Written.Add(new(partner ?? throw Lacking("source", $"the column {Name}.{column.Name}"), column));
+            else if (partner is not null) Computed.Add(new(partner, column));
         }
 
-        if (source.Columns.Except(Columns.Select(pair => pair.Source)).FirstOrDefault(column => !IsGenerated(column)) is { } left)
+        Columns = [.. Written, .. Computed];
+        var unused = source.Columns.Except(Columns.Select(pair => pair.Source));
+        if (unused.FirstOrDefault(column => !IsVersion(column) && !IsComputed(column)) is { } left)
             throw Lacking("target", $"the column {source.Name}.{left.Name}");
     }
 
     public string Name => _target.Name;
 
-    public List<ColumnPair> Columns { get; } = [];
+    public List<ColumnPair> Written { get; } = [];
 
-    public string ColumnList => string.Join(", ", Columns.Select(column => SqlText.Quote(column.Name)));
+    /// <summary>The target computes these itself, and must get the source's values.</summary>
+    public List<ColumnPair> Computed { get; } = [];
+
+    /// <summary>The written ones come first.</summary>
+    public List<ColumnPair> Columns { get; }
 
     public string? Key =>
         _target.PrimaryKey is { } key ? string.Join(", ", key.Columns.Select(column => SqlText.Quote(column.Name))) : null;
@@ -46,9 +53,14 @@ internal sealed class TablePair
         return unused is [var left, ..] ? throw Lacking("target", $"the entities of the table {left.Name}") : pairs;
     }
 
-    public string SelectFromSource(ISqlGenerationHelper sql) =>
-        $"SELECT {string.Join(", ", Columns.Select(column => sql.DelimitIdentifier(column.Source.Name)))} "
-        + $"FROM {sql.DelimitIdentifier(_source.Name, _source.Schema)}";
+    /// <summary>In the order of the key, a commit changes only the end of the key's index. Otherwise it would rewrite most pages.</summary>
+    public string SelectFromSource(ISqlGenerationHelper sql)
+    {
+        string select = $"SELECT {List(Columns.Select(pair => pair.Source))} FROM {sql.DelimitIdentifier(_source.Name, _source.Schema)}";
+        return _source.PrimaryKey is { } key ? $"{select} ORDER BY {List(key.Columns)}" : select;
+
+        string List(IEnumerable<IColumn> columns) => string.Join(", ", columns.Select(column => sql.DelimitIdentifier(column.Name)));
+    }
 
     public object?[] ReadSource(DbDataReader reader)
     {
@@ -68,9 +80,10 @@ internal sealed class TablePair
         return row;
     }
 
-    /// <summary>The target computes these itself.</summary>
-    private static bool IsGenerated(IColumn column) => RowVersion.Of(column) is { IsOurs: true }
-        || column.PropertyMappings.Any(mapping => mapping.Property.GetComputedColumnSql() is not null);
+    private static bool IsVersion(IColumn column) => RowVersion.Of(column) is { MayBeOurs: true };
+
+    private static bool IsComputed(IColumn column) =>
+        column.PropertyMappings.Any(mapping => mapping.Property.GetComputedColumnSql() is not null);
 
     private static HashSet<string> TypesOf(ITable table) => [.. table.EntityTypeMappings.Select(mapping => mapping.TypeBase.Name)];
 

@@ -7,14 +7,25 @@ internal static class DefaultSql
         + "|| substr('89AB', 1 + (random() & 3), 1) || substr(hex(randomblob(2)), 2) || '-' || hex(randomblob(6))";
 
     /// <summary>Any other SQL stays as it is.</summary>
-    public static string For(string sql, StoredType? type) =>
-        string.Concat(sql.Where(letter => letter is not (' ' or '(' or ')'))).ToLowerInvariant() switch
+    public static string For(string sql, string column, StoredType? type, DatabaseServer server)
+    {
+        string word = string.Concat(sql.Where(letter => letter is not (' ' or '(' or ')'))).ToLowerInvariant();
+        bool isLocal = word is "getdate" or "sysdatetime" || (word == "current_timestamp" && server == DatabaseServer.SqlServer)
+            || (word == "sysdatetimeoffset" && type?.Kind != ValueKind.OffsetTime);
+        if (isLocal)
+        {
+            throw new NotSupportedException($"The default {sql} of {column} is the server's local time, but a cluster has no time zone. "
+                + "Use GETUTCDATE() if the column holds UTC, or set the value in the application.");
+        }
+
+        return word switch
         {
             "gen_random_uuid" or "uuid_generate_v4" or "uuidv4" or "newid" or "newsequentialid" => NewGuid,
-            "now" or "current_timestamp" or "clock_timestamp" or "nowattimezone'utc'" or "timezone'utc',now" or "getdate" or "getutcdate"
-                or "sysdatetime" or "sysutcdatetime" or "sysdatetimeoffset" when type is { IsTime: true } => Now(type),
+            "now" or "current_timestamp" or "clock_timestamp" or "nowattimezone'utc'" or "timezone'utc',now" or "getutcdate"
+                or "sysutcdatetime" or "sysdatetimeoffset" when type is { IsTime: true } => Now(type),
             _ => sql,
         };
+    }
 
     private static string Now(StoredType type)
     {

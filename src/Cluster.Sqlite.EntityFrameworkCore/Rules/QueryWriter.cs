@@ -101,8 +101,8 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     protected override Expression VisitUpdate(UpdateExpression updateExpression)
     {
         var setters = updateExpression.ColumnValueSetters.Select(setter =>
-            StoredType.Of(setter.Column.TypeMapping) is { Kind: ValueKind.Decimal, Rounds: true } type
-                ? setter with { Value = Rounded(setter.Value, type.Scale ?? 0, MidpointRounding.AwayFromZero) }
+            StoredType.Of(setter.Column.TypeMapping) is { Rounds: true } type
+                ? setter with { Value = Stored(setter.Value, type) }
                 : setter);
         base.VisitUpdate(updateExpression.Update(updateExpression.SelectExpression, [.. setters]));
         return updateExpression;
@@ -115,6 +115,14 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     private static SqlFunctionExpression Rounded(SqlExpression number, int scale, MidpointRounding mode) =>
         Call(RuleFunctions.Round, number, new SqlFragmentExpression($"{scale}, {(int)mode}"));
 
+    /// <summary>What a save stores for the value.</summary>
+    private static SqlFunctionExpression Stored(SqlExpression value, StoredType type) => type.Kind switch
+    {
+        ValueKind.Decimal => Rounded(value, type.Scale ?? 0, MidpointRounding.AwayFromZero),
+        ValueKind.Date => Call("datetime", Call("substr", value, new SqlFragmentExpression("1, 10"))),
+        _ => Call(RuleFunctions.RoundTime, value, new SqlFragmentExpression($"{type.Size}")),
+    };
+
     /// <summary>SQLite's division by zero gives null.</summary>
     private static SqlExpression Divisor(SqlExpression number) =>
         number is SqlConstantExpression { Value: not (0 or 0L or 0f or 0d or 0m) } ? number : Call(RuleFunctions.Divisor, number);
@@ -122,10 +130,13 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     private static bool IsCaseless(SqlExpression text) => StoredType.Of(text.TypeMapping)?.Kind == ValueKind.CaselessText;
 
     /// <summary>The column itself has no such collation, so that plain SQLite can use it.</summary>
-    private static SqlExpression InOrder(SqlExpression value) =>
-        value is not CollateExpression && StoredType.Of(value.TypeMapping)?.Kind == ValueKind.Text
-            ? new CollateExpression(value, RuleCollations.Dictionary)
-            : value;
+    private static SqlExpression InOrder(SqlExpression value) => StoredType.Of(value.TypeMapping)?.Kind switch
+    {
+        _ when value is CollateExpression => value,
+        ValueKind.Text => new CollateExpression(value, RuleCollations.Dictionary),
+        ValueKind.TrimmedText => new CollateExpression(value, RuleCollations.Trimmed),
+        _ => value,
+    };
 
     internal sealed class Factory(QuerySqlGeneratorDependencies dependencies, DatabaseServer server) : IQuerySqlGeneratorFactory
     {

@@ -12,6 +12,9 @@ internal sealed class ServerMappings(
 {
     private bool IsPostgreSql => server == DatabaseServer.PostgreSql;
 
+    /// <summary>Whether a server fills the values of the type of that name with spaces.</summary>
+    public static bool IsPadded(string? type) => type?.ToLowerInvariant() is "char" or "character" or "bpchar" or "nchar";
+
     public override CoreTypeMapping? FindMapping(IProperty property)
     {
         if (base.FindMapping(property) is not RelationalTypeMapping mapping) return null;
@@ -19,7 +22,8 @@ internal sealed class ServerMappings(
         var provided = mapping.Converter?.ProviderClrType ?? mapping.ClrType;
         object? collation = property[RelationalAnnotationNames.Collation]
             ?? property.DeclaringType.Model[RelationalAnnotationNames.Collation];
-        if (type is { IsText: true } && collation is string name) return Renamed(mapping, type with { Kind = KindOfCollation(name) });
+        if (type is { IsText: true } && collation is string name)
+            return Renamed(mapping, type with { Kind = KindOfCollation(name, isTrimmed: type.IsTrimmed || !IsPostgreSql) });
 
         // A key must have the type INTEGER to be generated.
         if (property.IsKey() || property.IsForeignKey()) return mapping;
@@ -52,13 +56,14 @@ internal sealed class ServerMappings(
     private static RelationalTypeMapping Renamed(RelationalTypeMapping mapping, StoredType type) =>
         mapping.WithTypeMappingInfo(new RelationalTypeMappingInfo(unicode: true)).WithStoreTypeAndSize(type.Name, size: null);
 
-    private static ValueKind KindOfCollation(string collation) => collation.ToUpperInvariant() switch
+    /// <param name="isTrimmed">SQL Server compares all text without its trailing spaces, and PostgreSQL that of a fixed length.</param>
+    private static ValueKind KindOfCollation(string collation, bool isTrimmed) => collation.ToUpperInvariant() switch
     {
-        "C" or "POSIX" or "C.UTF8" or "C.UTF-8" or "UCS_BASIC" or "BINARY" => ValueKind.BinaryText,
-        var name when name.Contains("_BIN") => ValueKind.BinaryText,
+        var name when name is "C" or "POSIX" or "C.UTF8" or "C.UTF-8" or "UCS_BASIC" or "BINARY" || name.Contains("_BIN") =>
+            isTrimmed ? ValueKind.TrimmedBinaryText : ValueKind.BinaryText,
         var name when name == "NOCASE" || name.Contains("_CI_AS") => ValueKind.CaselessText,
         var name when name is "DEFAULT" or "UNICODE" or ['E', 'N', '_' or '-', ..] or "UND-X-ICU" || name.Contains("_CS_AS") =>
-            ValueKind.Text,
+            isTrimmed ? ValueKind.TrimmedText : ValueKind.Text,
         _ => throw new NotSupportedException(
             $"The collation {collation} has no equal here. Name NOCASE to ignore case, BINARY to sort by bytes, or DEFAULT."),
     };
@@ -81,7 +86,8 @@ internal sealed class ServerMappings(
 
         if (clr != typeof(string)) return null;
         if (name is "json" or "jsonb" || info.ElementTypeMapping is not null) return new(ValueKind.Json);
-        return new(IsPostgreSql && name != "citext" ? ValueKind.Text : ValueKind.CaselessText, length);
+        if (!IsPostgreSql || name == "citext") return new(ValueKind.CaselessText, length);
+        return new(info.IsFixedLength == true || IsPadded(name) ? ValueKind.TrimmedText : ValueKind.Text, length);
     }
 
     private StoredType DecimalOf(string? name, int? precision, int? scale) => (name, precision) switch

@@ -11,6 +11,12 @@ internal enum ValueKind
 
     /// <summary>It sorts by its bytes.</summary>
     BinaryText,
+
+    /// <summary>As <see cref="Text"/>, but trailing spaces do not count.</summary>
+    TrimmedText,
+
+    /// <summary>As <see cref="BinaryText"/>, but trailing spaces do not count.</summary>
+    TrimmedBinaryText,
     Json,
     Blob,
     Decimal,
@@ -35,15 +41,17 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
     /// <summary>For each kind. TEXT, BLOB and INT in a name give the column its affinity.</summary>
     private static readonly string[] Names =
     [
-        "DICTIONARY_TEXT", "NOCASE_TEXT", "BINARY_TEXT", "JSON_TEXT", "SIZED_BLOB", "DECIMAL_TEXT", "UTC_TEXT", "DATETIME_TEXT",
-        "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32",
+        "DICTIONARY_TEXT", "NOCASE_TEXT", "BINARY_TEXT", "RTRIM_TEXT", "RTRIM_BINARY_TEXT", "JSON_TEXT", "SIZED_BLOB", "DECIMAL_TEXT",
+        "UTC_TEXT", "DATETIME_TEXT", "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32",
     ];
 
     private static readonly ConcurrentDictionary<string, StoredType?> Parsed = new();
 
     public string Name => Names[(int)Kind] + (Size is null ? "" : Scale is null ? $"({Size})" : $"({Size},{Scale})");
 
-    public bool IsText => Kind is ValueKind.Text or ValueKind.CaselessText or ValueKind.BinaryText;
+    public bool IsText => Kind is ValueKind.Text or ValueKind.CaselessText or ValueKind.BinaryText || IsTrimmed;
+
+    public bool IsTrimmed => Kind is ValueKind.TrimmedText or ValueKind.TrimmedBinaryText;
 
     public bool IsTime => Kind is ValueKind.UtcTime or ValueKind.LocalTime or ValueKind.Date or ValueKind.OffsetTime;
 
@@ -53,6 +61,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
         ValueKind.CaselessText => RuleCollations.Caseless,
         ValueKind.Decimal => RuleCollations.Decimal,
         ValueKind.OffsetTime => RuleCollations.Instant,
+        _ when IsTrimmed => "RTRIM",
         _ => IsText || IsTime ? "BINARY" : null,
     };
 
@@ -100,13 +109,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
         int? NumberAt(int index) => index < parts.Length ? int.Parse(parts[index], CultureInfo.InvariantCulture) : null;
     }
 
-    /// <summary>The last unit of all time is rounded down.</summary>
-    private long ToNearestUnit(long ticks)
-    {
-        long unit = (long)Math.Pow(10, 7 - Math.Min(Size!.Value, 7));
-        long rest = ticks % unit;
-        return 2 * rest >= unit && ticks - rest + unit <= DateTime.MaxValue.Ticks ? unit - rest : -rest;
-    }
+    private long ToNearestUnit(long ticks) => RuleFunctions.ToNearestUnit(ticks, Size!.Value);
 
     private string DecimalCheck(string column)
     {

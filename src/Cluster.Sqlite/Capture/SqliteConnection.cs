@@ -23,6 +23,7 @@ internal sealed class SqliteException(string path, int code, string reason) : IO
 internal sealed unsafe class SqliteConnection : IDisposable
 {
     private const int FilePointerControl = 7;
+    private const string UnknownCollation = "no such collation sequence: ";
 
     private static readonly Lazy<nint> FileControl = new(() => Export("sqlite3_file_control"));
 
@@ -125,6 +126,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>
     /// Reads the whole database, and describes the first damage to its b-trees. Null if there is none.
     /// Rows that break a constraint do not count, and neither does a schema that needs the application's functions.
+    /// The order of keys is not checked, so the connection gets a collation without an order for each that it lacks.
     /// </summary>
     public string? FindBrokenTree(CancellationToken cancellation)
     {
@@ -137,6 +139,12 @@ internal sealed unsafe class SqliteConnection : IDisposable
             return result.StartsWith("***", StringComparison.Ordinal) || result.StartsWith("wrong # of entries", StringComparison.Ordinal)
                 ? result.ReplaceLineEndings(" ")
                 : null;
+        }
+        catch (SqliteException e) when (e.Reason.StartsWith(UnknownCollation, StringComparison.Ordinal))
+        {
+            string name = e.Reason[UnknownCollation.Length..];
+            int code = raw.sqlite3_create_collation(_handle, name, null, (object _, string _, string _) => 0);
+            return code == raw.SQLITE_OK ? FindBrokenTree(cancellation) : throw Error(code);
         }
         catch (SqliteException e) when (e.IsMalformed || e.Code is raw.SQLITE_ERROR or raw.SQLITE_INTERRUPT)
         {

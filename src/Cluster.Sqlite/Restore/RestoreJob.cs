@@ -140,10 +140,16 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
                 && (result.Contains("no such ", StringComparison.Ordinal) || result.Contains("unknown function", StringComparison.Ordinal));
         }
 
+        if (needsApplication)
+        {
+            using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
+            if (connection.FindBrokenTree(CancellationToken.None) is { } damage) (result, needsApplication) = (damage, false);
+        }
+
         File.Delete(database + "-wal");
         File.Delete(database + "-shm");
         if (needsApplication)
-            options.Warning?.Invoke($"the integrity check cannot run outside the application ({result}); only the checksums were verified");
+            options.Warning?.Invoke($"the whole integrity check cannot run outside the application ({result}); the other checks passed");
         else if (result != "ok")
             throw new SqliteRestoreException(SqliteRestoreProblem.Damaged, $"integrity check failed: {result}");
     }

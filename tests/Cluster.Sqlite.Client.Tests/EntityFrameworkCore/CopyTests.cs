@@ -16,6 +16,8 @@ public sealed class CopyTests(TestNode node) : IDisposable
     [Fact]
     public async Task All_rows_arrive_in_their_new_form_also_after_an_interruption()
     {
+        // A megabyte ends the first batch.
+        _source.Database.ExecuteSqlRaw("UPDATE Payments SET Note = hex(zeroblob(600000)) WHERE Id = 100");
         await Assert.ThrowsAsync<EndOfStreamException>(() => CopyAsync(_ => throw new EndOfStreamException()));
         Assert.InRange(_target.Payments.IgnoreQueryFilters().Count(), 1, Rows - 1);
         List<CopyProgress> reports = [];
@@ -51,6 +53,31 @@ public sealed class CopyTests(TestNode node) : IDisposable
         Assert.Contains("lacks the column Payments.NextId", error.Message);
     }
 
+    [Fact]
+    public async Task A_computed_column_must_get_the_values_of_the_source()
+    {
+        using var source = Labelled(null, "Payer || '!'").With(new Payment { Payer = "Ada" });
+        using Ledger right = Labelled(SqlServer, "[Payer] || '!'").With(), wrong = Labelled(SqlServer, "[Payer] + '!'").With();
+        Assert.Equal(1, await right.Database.CopyFromAsync(source));
+        Assert.Equal(1, await right.Database.CopyFromAsync(source));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => wrong.Database.CopyFromAsync(source));
+        Assert.Contains("the SQL of \"Label\"", error.Message);
+
+        Ledger Labelled(DatabaseServer? server, string sql) =>
+            new(node.NewDatabase(), server, model => model.Entity<Payment>().Property<string?>("Label").HasComputedColumnSql(sql));
+    }
+
+    [Fact]
+    public async Task Text_of_a_fixed_length_arrives_without_its_padding()
+    {
+        using var source = new Ledger(node.NewDatabase(), null, Fix).With(new Payment { Payer = " AB  " });
+        using var target = new Ledger(node.NewDatabase(), PostgreSql, Fix).With();
+        await target.Database.CopyFromAsync(source);
+        Assert.Equal(" AB!", target.Payments.Where(payment => payment.Payer == " AB").Select(payment => payment.Payer + "!").Single());
+
+        static void Fix(ModelBuilder model) => model.Entity<Payment>().Property(payment => payment.Payer).HasColumnType("char(5)");
+    }
+
     public void Dispose()
     {
         _source.Dispose();
@@ -62,6 +89,7 @@ public sealed class CopyTests(TestNode node) : IDisposable
         payment.HasOne<Payment>().WithMany().HasForeignKey("NextId");
         payment.HasQueryFilter(one => one.Id > 5);
         payment.Property(one => one.Count).HasDefaultValue(7);
+        payment.Property<string?>("Note");
         payment.Property<uint>("Version").IsRowVersion();
     });
 

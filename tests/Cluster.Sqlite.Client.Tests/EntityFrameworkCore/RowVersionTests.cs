@@ -1,11 +1,21 @@
 using System.ComponentModel.DataAnnotations;
+using Cluster.TestSupport;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Migrations;
 
 namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
 
 [Collection(nameof(TestNode))]
 public sealed class RowVersionTests(TestNode node)
 {
+    private const string TableFromBefore = "CREATE TABLE Accounts(Id INTEGER PRIMARY KEY, Balance, Owner_Name, Version DEFAULT 0); "
+        + "INSERT INTO Accounts(Id, Balance) VALUES(1, 0)";
+
+    private const string Count = "CREATE TRIGGER count AFTER UPDATE ON Accounts "
+        + "BEGIN UPDATE Accounts SET Owner_Name = NULL, [Version] = Version + 1 WHERE Id = new.Id; END";
+
     private readonly string _database = node.NewDatabase();
 
     [Fact]
@@ -14,17 +24,120 @@ public sealed class RowVersionTests(TestNode node)
     [Fact]
     public void A_version_as_a_number_finds_every_other_writer() => FindsEveryWriter<uint>();
 
-    [Fact]
-    public void A_table_from_before_gets_its_trigger_even_if_the_first_attempt_is_rolled_back()
+    [Theory]
+    [InlineData("UPDATE Accounts SET Balance = 2")]
+    [InlineData("REPLACE INTO Accounts(Id, Balance) VALUES(1, 2)")]
+    public void A_table_from_before_gets_its_triggers_even_if_the_first_save_is_rolled_back(string write)
     {
         using var raw = TestNode.Open(_database);
-        raw.Execute("CREATE TABLE Accounts(Id INTEGER PRIMARY KEY, Balance, Owner_Name, Version BLOB)");
-        raw.Execute("INSERT INTO Accounts(Id, Balance) VALUES(1, 0)");
-        using var bank = new Bank<byte[]>(_database);
-        using (bank.Database.BeginTransaction()) Assert.Equal(2, bank.Accounts.Count() + bank.Accounts.Count());
-        bank.Accounts.Single().Balance = 1;
-        raw.Execute("UPDATE Accounts SET Balance = 2");
+        raw.Execute(TableFromBefore);
+        using var bank = new Bank<uint>(_database);
+        using (bank.Database.BeginTransaction()) Open(bank);
+        Open(bank);
+        bank.Accounts.Single(account => account.Id == 1).Balance = 1;
+        raw.Execute(write);
         Assert.Throws<DbUpdateConcurrencyException>(() => bank.SaveChanges());
+    }
+
+    [Fact]
+    public void A_read_of_a_table_from_before_needs_no_write_lock()
+    {
+        using var raw = TestNode.Open(_database);
+        raw.Execute(TableFromBefore);
+        using var writer = raw.BeginTransaction();
+        using var bank = new Bank<uint>(_database);
+        Assert.Single(bank.Accounts);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Triggers_that_another_process_has_dropped_come_back(bool isFile)
+    {
+        using var folder = new TemporaryFolder();
+        string place = isFile ? $"Data Source={folder.Path}/bank.db" : _database;
+        using Bank<uint> bank = new(place), other = new(place + ";Pooling=false");
+        bank.Database.EnsureCreated();
+        Open(bank);
+        other.Database.ExecuteSqlRaw("DROP TABLE Accounts; " + TableFromBefore);
+        var account = bank.Accounts.Single();
+        account.Balance = 1;
+        bank.SaveChanges();
+        other.Database.ExecuteSqlRaw("UPDATE Accounts SET Balance = 5");
+        account.Balance = 2;
+        Assert.Throws<DbUpdateConcurrencyException>(() => bank.SaveChanges());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_version_that_the_application_counts_is_left_to_it(bool hadOurTriggers)
+    {
+        using var raw = TestNode.Open(_database);
+        using var bank = new Bank<long>(_database);
+        if (hadOurTriggers) bank.Database.EnsureCreated();
+        raw.Execute(hadOurTriggers ? "INSERT INTO Accounts(Id, Balance, Version) VALUES(1, 0, 0)" : TableFromBefore);
+        raw.Execute("UPDATE Accounts SET Version = 7; " + Count);
+        bank.Accounts.Single().Balance = 1;
+        await bank.SaveChangesAsync();
+        raw.Execute("UPDATE Accounts SET Balance = 2");
+        Assert.Equal(9, bank.Accounts.AsNoTracking().Single().Version);
+    }
+
+    [Fact]
+    public void A_trigger_that_would_run_twice_is_named_and_runs_once()
+    {
+        const string Audit = "ON Accounts BEGIN UPDATE Log SET Version = Version + 1; END";
+        using var raw = TestNode.Open(_database);
+        raw.Execute($"{TableFromBefore}; CREATE TABLE Log(Version); INSERT INTO Log VALUES(0); CREATE TRIGGER audit AFTER UPDATE {Audit}");
+        using var bank = new Bank<uint>(_database);
+        bank.Accounts.ExecuteUpdate(set => set.SetProperty(one => one.Balance, 1));
+        Assert.Contains("the trigger audit would run twice", Assert.Throws<NotSupportedException>(() => Open(bank)).Message);
+        raw.Execute($"DROP TRIGGER audit; CREATE TRIGGER audit AFTER UPDATE OF Balance, Owner_Name {Audit}");
+        bank.SaveChanges();
+        raw.Execute("UPDATE Accounts SET Balance = 2 WHERE Id = 1");
+        Assert.Equal(2, bank.Database.SqlQuery<int>($"SELECT Version AS Value FROM Log").Single());
+    }
+
+    [Fact]
+    public void A_migration_ends_and_begins_the_versions_of_a_column()
+    {
+        using var with = new Ledger(_database, null, static model => model.Entity<Payment>().Property<uint>("Version").IsRowVersion());
+        using var without = new Ledger(_database, null, static model => model.Entity<Payment>().Property<uint>("Version"));
+        with.With(new Payment());
+        Assert.True(without.GetService<IMigrationsModelDiffer>().HasDifferences(ModelOf(with), ModelOf(without)));
+        without.MigrateFrom(with);
+
+        // An instance with the former model still saves.
+        with.With(new Payment());
+        Assert.False(ChangesVersion());
+        with.MigrateFrom(without);
+        Assert.True(ChangesVersion());
+
+        static IRelationalModel ModelOf(Ledger ledger) => ledger.GetService<IDesignTimeModel>().Model.GetRelationalModel();
+
+        bool ChangesVersion()
+        {
+            var version = without.Payments.Where(payment => payment.Id == 1).Select(payment => EF.Property<uint>(payment, "Version"));
+            uint before = version.Single();
+            without.Database.ExecuteSqlRaw("UPDATE Payments SET Payer = 'Ada'");
+            return version.Single() != before;
+        }
+    }
+
+    [Fact]
+    public void A_rename_that_was_written_by_hand_replaces_the_triggers()
+    {
+        using var first = new Ledger(_database, null, static model => model.Entity<Payment>().Property<uint>("Version").IsRowVersion());
+        using var next = new Ledger(_database, null, static model =>
+            model.Entity<Payment>().ToTable("Paid").Property<uint>("Version").IsRowVersion());
+        first.With();
+        var migration = new MigrationBuilder(activeProvider: null);
+        migration.RenameTable("Payments", newName: "Paid");
+        var commands = next.GetService<IMigrationsSqlGenerator>().Generate(migration.Operations, next.GetService<IDesignTimeModel>().Model);
+        foreach (var command in commands) next.Database.ExecuteSqlRaw(command.CommandText);
+        var triggers = next.Database.SqlQuery<string>($"SELECT name FROM sqlite_master WHERE type = 'trigger' ORDER BY 1").ToList();
+        Assert.Equal(["Paid_Version_row_version", "Paid_Version_row_version_insert"], triggers);
     }
 
     [Fact]
@@ -46,11 +159,20 @@ public sealed class RowVersionTests(TestNode node)
     {
         using var bank = new Bank<string>(_database);
         bank.Database.EnsureCreated();
-        bank.Add(new Account<string>());
-        Assert.IsType<NotSupportedException>(Assert.Throws<DbUpdateException>(() => bank.SaveChanges()).InnerException);
+        bank.Database.ExecuteSqlRaw(
+            "CREATE TRIGGER gone AFTER DELETE ON Accounts BEGIN UPDATE Accounts SET Version = random(); END; "
+            + "CREATE TRIGGER idle AFTER UPDATE ON Accounts BEGIN SELECT 1 WHERE new.Version = old.Version; END");
+        Assert.Contains("Nothing changes", Assert.Throws<NotSupportedException>(() => Open(bank)).Message);
         bank.Database.ExecuteSqlRaw("CREATE TRIGGER own AFTER UPDATE ON Accounts BEGIN UPDATE Accounts SET Version = random(); END");
         bank.SaveChanges();
         Assert.Single(bank.Accounts);
+    }
+
+    private static void Open<T>(Bank<T> bank)
+    {
+        bank.Add(new Account<T>());
+        bank.SaveChanges();
+        bank.ChangeTracker.Clear();
     }
 
     private void FindsEveryWriter<T>()

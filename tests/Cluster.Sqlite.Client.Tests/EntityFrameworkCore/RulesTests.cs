@@ -97,6 +97,67 @@ public sealed class RulesTests(TestNode node) : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(";Local Reads=false")]
+    [InlineData("")]
+    public async Task A_database_that_another_process_replaces_is_compared_again(string setting)
+    {
+        using var db = new Ledger(_database + setting, null).With(new Payment());
+        Assert.Single(db.Payments.Select(p => p.Term));
+        using var other = new Ledger(_database + ";Pooling=false", PostgreSql);
+        other.Database.EnsureDeleted();
+        other.With(new Payment { Term = TimeSpan.FromTicks(3) });
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => db.Payments.Select(p => p.Term).ToListAsync());
+        Assert.Contains("UseRulesOf", error.Message);
+    }
+
+    [Theory]
+    [InlineData(PostgreSql, "char(5)", null)]
+    [InlineData(PostgreSql, "character(5)", "C")]
+    [InlineData(SqlServer, "varchar(5)", "Latin1_General_CS_AS")]
+    [InlineData(SqlServer, "nchar(5)", "Latin1_General_BIN2")]
+    public void Text_that_minds_its_case_ignores_trailing_spaces_where_the_server_does(DatabaseServer server, string type, string? order)
+    {
+        using var db = new Ledger(_database, server, model =>
+        {
+            model.Entity<Payment>().Property(p => p.Payer).HasColumnType(type).UseCollation(order);
+            model.Entity<Payment>().HasIndex(p => p.Payer).IsUnique();
+        }).With(new() { Payer = "AB   " }, new() { Payer = "ab" });
+        Assert.Equal([1], db.Payments.Where(p => p.Payer == "AB").Select(p => p.Id));
+        Assert.Equal([1], db.Payments.Where(p => p.Payer!.CompareTo("AB") <= 0 && p.Payer.CompareTo("AB") >= 0).Select(p => p.Id));
+        Assert.Throws<DbUpdateException>(() => db.With(new Payment { Payer = "AB" }));
+    }
+
+    [Theory]
+    [InlineData(PostgreSql)]
+    [InlineData(SqlServer)]
+    public void A_bulk_update_rounds_times_as_a_save_does(DatabaseServer server)
+    {
+        using var db = new Ledger(_database, server, static model => model.Entity<Payment>(payment =>
+        {
+            payment.Property(p => p.At).HasPrecision(0);
+            payment.Property(p => p.Due).HasPrecision(2);
+            payment.Property<DateTime?>("Day").HasColumnType("date");
+        })).With(new Payment());
+        var (later, step) = (Noon.AddMilliseconds(600), TimeSpan.FromMilliseconds(125));
+        db.Payments.ExecuteUpdate(set => set.SetProperty(p => p.At, later).SetProperty(p => p.Due, p => p.Due + step)
+            .SetProperty(p => EF.Property<DateTime?>(p, "Day"), later));
+        var row = db.Entry(db.Payments.Single());
+        Assert.Equal((Noon.AddSeconds(1), Noon.AddMilliseconds(130)), (row.Entity.At, row.Entity.Due.UtcDateTime));
+        Assert.Equal(Noon.Date, row.Property<DateTime?>("Day").CurrentValue);
+    }
+
+    [Theory]
+    [InlineData("GETDATE()")]
+    [InlineData("(sysdatetime())")]
+    [InlineData("CURRENT_TIMESTAMP")]
+    [InlineData("SYSDATETIMEOFFSET()")]
+    public void A_default_of_the_local_time_is_refused(string sql)
+    {
+        using var db = new Ledger(File, SqlServer, model => model.Entity<Payment>().Property(p => p.At).HasDefaultValueSql(sql));
+        Assert.Contains("GETUTCDATE()", Assert.Throws<NotSupportedException>(() => db.Database.EnsureCreated()).Message);
+    }
+
     [Fact]
     public void Migrations_change_the_checks_and_keep_the_rules()
     {

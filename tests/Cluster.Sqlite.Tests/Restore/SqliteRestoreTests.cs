@@ -203,6 +203,20 @@ public sealed class SqliteRestoreTests
     }
 
     [Fact]
+    public async Task A_broken_index_is_found_without_its_collations()
+    {
+        using var replica = new ReplicaFolder();
+        string schema = "CREATE TABLE t(v COLLATE decimal, w COLLATE uint); CREATE INDEX i ON t(v, w); INSERT INTO t VALUES('1', 'a')";
+        Assert.Empty(LiveDatabase.Shell(replica.Output, schema));
+        var database = File.ReadAllBytes(replica.Output);
+        File.Delete(replica.Output);
+        database[2 * 4096] = 99;
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 3, 4096), database));
+        Assert.StartsWith(
+            "integrity check failed", await replica.AssertRejectedAsync(Damaged, new() { IntegrityCheck = IntegrityCheck.Full }));
+    }
+
+    [Fact]
     public async Task An_empty_replica_or_an_existing_output_is_skipped_only_on_request()
     {
         using var replica = new ReplicaFolder();

@@ -25,8 +25,8 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
     private readonly List<(int At, RowRange Range)> _gaps = [];
 
     public static SqlReply Write(
-        string databaseId, string? baton, bool isResting, string? snapshot, LockNews writeLock, HranaRequest[] requests, object?[] outcomes,
-        bool isCursor, ResultBudget results)
+        string databaseId, string? baton, bool isResting, string? snapshot, string schema, LockNews writeLock, HranaRequest[] requests,
+        object?[] outcomes, bool isCursor, ResultBudget results)
     {
         var bytes = new ArrayBufferWriter<byte>(FirstBytes);
         using var json = new Utf8JsonWriter(bytes, ResultBudget.JsonOptions);
@@ -37,6 +37,7 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
         json.WriteNull("base_url");
         if (results.IsPacked) json.WriteBoolean("is_resting", isResting);
         if (results.IsPacked) json.WriteString("snapshot", snapshot);
+        if (results.IsPacked) json.WriteString("schema", schema);
         if (results.IsPacked && writeLock != default) reply.Lock(writeLock);
         if (isCursor) reply.Entries((object?[])outcomes[0]!);
         else reply.List("results", requests.Zip(outcomes), pair => reply.Response(pair.First.Type, pair.Second));

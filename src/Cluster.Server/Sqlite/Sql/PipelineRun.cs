@@ -174,6 +174,7 @@ internal sealed class PipelineRun(
             if (writes) CheckRight();
             if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
             stream.HasWritten |= writes && !statement.IsTemporary && statement.Keyword != "BEGIN";
+            if (writes && !statement.IsTemporary && statement.Keyword is "CREATE" or "ALTER" or "DROP") stream.BeginSchemaChange();
             StatementResult? result = null;
             bool TryRun() => (result = TryRunInSnapshot(statement, request.WantRows != false)) is not null;
             await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
@@ -260,6 +261,7 @@ internal sealed class PipelineRun(
         source.CheckContent(this);
         if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
         if (writer.Refusal is { } cause) throw StatementException.WriteRefused(cause);
+        stream.BeginSchemaChange();
         await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
         writer.Sql.RetireConnections();
     }

@@ -152,7 +152,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
-                run.Lock, pipeline.Requests, outcomes, call.IsCursor, results);
+                _streams.Schema.Text, run.Lock, pipeline.Requests, outcomes, call.IsCursor, results);
             var reply = run.MayHaveCommitted ? Reply(synced: null) : null;
             if (reply is not null) Finish(reply.Gaps is [] ? reply.Json : default);
             bool needsSync = run.NeedsSync || run.MayHaveCommitted;

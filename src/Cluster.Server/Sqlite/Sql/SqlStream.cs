@@ -7,7 +7,8 @@ namespace Cluster.Server.Sqlite.Sql;
 /// <summary>What lasts between the calls of one client: a connection, its transaction, and stored SQL. One call at a time.</summary>
 /// <param name="giveBack">Takes the connection in the end.</param>
 internal sealed class SqlStream(
-    SqlUser user, SqlConnection connection, WriteTurn turn, LockUsage usage, string folder, Action giveBack) : IDisposable
+    SqlUser user, SqlConnection connection, WriteTurn turn, SchemaStamp schema, LockUsage usage, string folder, Action giveBack)
+    : IDisposable
 {
     private const int StoredTextsMax = 1000, StoredLengthMax = 1 << 20, RestingLengthMax = 2048;
 
@@ -17,6 +18,7 @@ internal sealed class SqlStream(
     private readonly Dictionary<int, string> _stored = connection.State.Stored;
     private int _storedLength = connection.State.Stored.Values.Sum(sql => sql.Length);
     private Upload? _upload;
+    private bool _changesSchema;
 
     public Upload Upload => IsClosed ? throw Closed() : _upload ??= new(folder);
 
@@ -59,9 +61,18 @@ internal sealed class SqlStream(
         return new(own.EndWait(since), holder, HasTurn);
     }
 
+    /// <summary>The stamp changes now for this stream's client, and again after the commit or rollback.</summary>
+    public void BeginSchemaChange()
+    {
+        _changesSchema = true;
+        schema.Change();
+    }
+
     public void ReleaseTurn()
     {
         if (!HasTurn) return;
+        if (_changesSchema) schema.Change();
+        _changesSchema = false;
         usage.Of(user.Name).EndHold();
         turn.Release();
         HasTurn = false;

@@ -34,6 +34,8 @@ internal sealed class SqlStreams : IDisposable
 
     public bool HasWriter => _turn.IsTaken;
 
+    public SchemaStamp Schema { get; } = new();
+
     public int Count => _limits.Streams - _places.CurrentCount;
 
     public async ValueTask<SqlStream> OpenAsync(SqlUser user, StreamState state, TimeSpan patience, CancellationToken cancellation)
@@ -56,7 +58,7 @@ internal sealed class SqlStreams : IDisposable
                 SetSweeping(true);
             }
 
-            return new SqlStream(user, connection, _turn, _usage, _folder, () => GiveBack(connection, user.MayWrite));
+            return new SqlStream(user, connection, _turn, Schema, _usage, _folder, () => GiveBack(connection, user.MayWrite));
         }
         catch
         {

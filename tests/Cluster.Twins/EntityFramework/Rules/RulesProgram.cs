@@ -114,6 +114,7 @@ internal sealed partial class RulesProgram(Run run)
     private Work Write()
     {
         var (id, word, money, duration) = (_random.Next(1, _sales + 1), Values.Word(), Values.Money(), Values.Duration());
+        var due = new DateTimeOffset(Values.Time());
         var condition = Terms.Condition(0);
         return _random.Next(7) switch
         {
@@ -123,7 +124,8 @@ internal sealed partial class RulesProgram(Run run)
             3 => new($"multiply the price by {money} where {condition}", store =>
                 store.Sales.Where(condition).ExecuteUpdate(set => set.SetProperty(s => s.Price, s => s.Price * money))),
             4 => new($"add '{word}' and {duration} where {condition}", store => store.Sales.Where(condition).ExecuteUpdate(set => set
-                .SetProperty(s => s.Title, s => s.Title + word.Trim()).SetProperty(s => s.At, s => s.At + duration))),
+                .SetProperty(s => s.Title, s => s.Title + word.Trim()).SetProperty(s => s.At, s => s.At + duration)
+                .SetProperty(s => s.Due, due))),
             _ => new($"save sale {id} after an update where {condition}", store =>
             {
                 if (store.Sales.Find(id) is not { } sale) return null;
@@ -138,7 +140,8 @@ internal sealed partial class RulesProgram(Run run)
     {
         int depth = _random.Next(3);
         var (condition, money, count) = (Terms.Condition(depth), Values.Money(), Values.Number());
-        return _random.Next(16) switch
+        string code = Values.Code();
+        return _random.Next(17) switch
         {
             0 or 1 => QueryOn(Terms.Text(depth)),
             2 => QueryOn(Terms.Money(depth)),
@@ -157,6 +160,8 @@ internal sealed partial class RulesProgram(Run run)
                 new("two sales for each seller that depend on it", store => store.Sellers
                     .SelectMany(s => store.Sales.Where(one => one.Count > s.Id).OrderBy(one => one.Id).Take(2)).Count()),
                 new("before now", store => store.Sales.Count(s => s.At < DateTime.Now && s.Due < DateTimeOffset.UtcNow.AddDays(-1)))),
+            10 => new($"the code '{code}' first", store => store.Sales.OrderBy(s => s.Code != code).ThenBy(s => s.Code).ThenBy(s => s.Id)
+                .Select(s => s.Id)),
             _ => new($"where {condition}", store => store.Sales.Where(condition).OrderBy(s => s.Id).Select(s => s.Id)),
         };
 

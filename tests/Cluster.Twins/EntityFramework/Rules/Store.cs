@@ -14,6 +14,8 @@ internal sealed class Store(DbContextOptions options) : DbContext(options)
     {
         modelBuilder.UseRulesOf(DatabaseServer.PostgreSql).HasDefaultSchema("store");
         modelBuilder.Entity<Sale>().OwnsOne(sale => sale.Delivery, delivery => delivery.ToJson());
+        modelBuilder.Entity<Sale>().Property(sale => sale.Code).HasMaxLength(12).IsFixedLength();
+        modelBuilder.Entity<Sale>().Property<int>("Twice").HasComputedColumnSql("\"Count\" * 2", stored: true);
         modelBuilder.Entity<Sale>().Property(sale => sale.Stage).HasConversion<string>();
     }
 }
@@ -48,6 +50,8 @@ internal sealed class Sale
     public required string Title { get; set; }
 
     public string? Note { get; set; }
+
+    public required string Code { get; set; }
 
     [Precision(7, 2)]
     public decimal Price { get; set; }

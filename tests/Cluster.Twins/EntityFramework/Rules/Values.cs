@@ -9,6 +9,8 @@ internal sealed class Values(Random random)
         "ada", "Ada", "ADA", "adam", "Zed", "émile", "Émile", "emile", "Ölz", "олег", "Олег", "a_b", "a%", "a b", "a-b", "[a]", "a*", "a\\",
         "10", "9", "", " ada\t", "o'x", "1234567890");
 
+    public string Code() => random.Pick("AB", "AB ", "ab", "A", "A B", "");
+
     public string Part() => random.Pick("a", "A", "ad", "Ad", "é", "É", "_", "%", "[", "*", "\\", "", "ол", "da", "'");
 
     public string Pattern() => random.Pick("a%", "A%", "%a", "_da", "%é%", "É%", "a_b", "[a]", "a*", "%", "", "a\\", "%ЛЕГ");
@@ -38,6 +40,7 @@ internal sealed class Values(Random random)
         SellerId = random.OneIn(30) ? -1 : random.Next(1, sellers + 1),
         Title = Word() + (random.OneIn(15) ? "é123456" : ""),
         Note = random.OneIn(3) ? null : Word(),
+        Code = Code(),
         Price = Money() + (random.OneIn(5) ? 0.005m : 0),
         Rate = random.OneIn(3) ? null : random.OneIn(5) ? 12345678901234.567m + random.Next(2) / 1000m : Money(),
         Count = Number(),

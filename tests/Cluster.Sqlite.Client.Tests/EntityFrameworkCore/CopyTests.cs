@@ -71,7 +71,7 @@ public sealed class CopyTests(TestNode node) : IDisposable
     public async Task Text_of_a_fixed_length_arrives_without_its_padding()
     {
         using var source = new Ledger(node.NewDatabase(), null, Fix).With(new Payment { Payer = " AB  " });
-        using var target = new Ledger(node.NewDatabase(), PostgreSql, Fix).With();
+        using var target = new Ledger(node.NewDatabase(), SqlServer, Fix).With();
         await target.Database.CopyFromAsync(source);
         Assert.Equal(" AB!", target.Payments.Where(payment => payment.Payer == " AB").Select(payment => payment.Payer + "!").Single());
 

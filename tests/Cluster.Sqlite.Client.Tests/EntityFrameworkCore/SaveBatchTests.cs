@@ -22,6 +22,7 @@ public sealed class SaveBatchTests(TestNode node) : IDisposable
             .UseClusterSqlite(_database + _relay.Setting, how == "with MaxBatchSize" ? sqlite => sqlite.MaxBatchSize(20) : null);
         using var db = new Shop(how == "with an interceptor" ? options.AddInterceptors(new Watcher()) : options);
         db.Database.EnsureCreated();
+        Assert.Empty(db.Lines); // The first command after a change of the schema also reads that.
         string filler = how == "with large rows" ? new('x', 30_000) : "";
         var order = db.Add(new Order { Lines = [.. Enumerable.Range(0, 50).Select(i => new Line { Product = filler + i })] }).Entity;
         using var transaction = how == "in a transaction" ? db.Database.BeginTransaction() : null;

@@ -223,9 +223,9 @@ public sealed class ArchiveLifeTests : IDisposable
 
     private static async Task<(int Code, string Errors)> OfflineAsync(string[] words)
     {
-        using var verb = Support.NodeProcess.Start(words, []);
+        using var verb = NodeProcess.Start(words, []);
         string output = await verb.RestAsync();
-        return (await verb.ExitCodeAsync(), output + verb.Errors);
+        return (await verb.ExitCodeAsync(), output + verb.ErrorText);
     }
 
     private static async Task<AgeRecipient[]> RecipientsAsync(StartedNode node) =>

@@ -55,7 +55,7 @@ internal sealed partial class RulesProgram(Run run)
             return (TextOf(work(store)), null);
         }
         catch (Exception error) when (error is DbException or DbUpdateException or InvalidOperationException or ArgumentException
-            or NotSupportedException)
+            or NotSupportedException or InvalidCastException)
         {
             return (error is DbUpdateConcurrencyException ? "conflict" : Failed, error);
         }
@@ -94,9 +94,9 @@ internal sealed partial class RulesProgram(Run run)
             if (error is InvalidOperationException && Untranslated().Match(error.Message) is { Success: true } kind)
                 return run.Compare(work.Text, expected: null, Step.Refused, KindOf(kind.Value, work.Text), tally);
 
-            // What Npgsql does not translate may work here.
+            // What Npgsql does not translate may work here. It also takes some parameters that are durations for times.
             var (expected, cause) = Outcome(reference, work.Run);
-            bool isOpen = cause is InvalidOperationException or NotSupportedException && tally == "queries";
+            bool isOpen = cause is InvalidOperationException or NotSupportedException or InvalidCastException && tally == "queries";
             return run.Compare(work.Text, isOpen ? null : expected, actual, (error ?? cause)?.GetBaseException().Message, tally);
         }
     }

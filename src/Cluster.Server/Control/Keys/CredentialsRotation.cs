@@ -48,7 +48,7 @@ internal sealed class CredentialsRotation(NodeHandle self, PeerClient peers, Sto
         bool changesNothing = unchanged.Length == trials.Length && file.Settings.KeysFor(url).AreSameAs(keys);
         if (changesNothing && !isRepeated)
             throw Invalid("nothing was changed, because the nodes use these credentials already. Do not revoke them"
-                + (keys.SecretKey is null ? $". {OfVariables}" : ""));
+                + (keys.SecretKey is null ? $". {OfVariables}. After such a restart, they are the new ones" : ""));
         if (changesNothing) return new(unchanged, lost);
 
         // A rotation would replace the credentials of both stores with ones that were tried on only one.

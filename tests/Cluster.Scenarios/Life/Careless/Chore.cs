@@ -9,6 +9,9 @@ internal sealed record Chore(string Name, params string[] Lines)
     /// <summary>How often a seed chooses it, relative to the others.</summary>
     public int Weight { get; init; } = 1;
 
+    /// <summary>So many members it needs.</summary>
+    public int Nodes { get; init; } = 3;
+
     /// <summary>It is done on the spare machine, and begins with an empty one. It changes no running cluster.</summary>
     public bool IsOnSpare { get; init; }
 
@@ -46,12 +49,12 @@ internal sealed record Chore(string Name, params string[] Lines)
         new("order-limit", "CONFIG SET maxmemory {size}") { Weight = 2, MayStopWrites = true },
         new("redeploy", "(install {build})", "restart --timeout {wait}") { Weight = 2 },
         new("replace-machine", "token", "start --join {token}", "drain {node}", "(stop {node})", "forget {node}") { Weight = 2 },
-        new("role", "role {node} reader", "role {node} voter"),
+        new("role", "role {node} reader", "role {node} voter") { Nodes = 4 },
         new("reshard", "reshard --separate 1", "reshard --join 1"),
         new("tidy", "rebalance", "level raise", "slot limits --max-bytes 8589934592"),
         new("retention", "archive snapshot", "archive retention --from {archive} --keep-for 1"),
         new("restore-keys", $"archive restore {Source} --keys marker:* --as {{name}}: --into {Resp}"),
-        new("undo", $"archive undo {Source} --since {{moment}} --until {{moment}} --keys marker:* --into {Resp}"),
+        new("undo", $"archive undo {Source} --since {{since}} --until {{until}} --keys marker:* --into {Resp}"),
         new("restore", $"archive restore {Source} --to data", Revive) { Weight = 4, IsOnSpare = true },
         new("standby", $"archive follow {Source} --to data --once", "archive open --data data", Revive) { IsOnSpare = true },
         new("found", "start --listen db1 --archive {new-archive} --authority {authority}") { Weight = 2, IsOnSpare = true },

@@ -20,6 +20,9 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
     /// <summary>The last that were read.</summary>
     public Facts Facts { get; private set; } = start;
 
+    /// <summary>What the last command has printed.</summary>
+    public string LastText { get; private set; } = "";
+
     public bool HasFound => _failedChecks.Count > 0;
 
     /// <param name="heeds">The operator follows what a failed command says.</param>
@@ -31,7 +34,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
 
         // Commands in the output are progress. A remedy is in the last line.
         string cause = printed.Text.Split('\n')[^1];
-        bool asksToRepeat = Regex.IsMatch(cause, @"(?i)\brepeat\b|\brun (it|this|the command) again\b");
+        bool asksToRepeat = Regex.IsMatch(cause, @"(?i)\brepeat (it|this|the command)\b|\brun (it|this|the command) again\b");
         string[][] remedies = Remedies.In(cause);
         bool isCircumstance = command.Mistake is Slip.MachineOff or Slip.CtrlC;
         if (!asksToRepeat && remedies is [] && !isCircumstance)
@@ -98,6 +101,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
         var printed = await terminal.TypeAsync(command);
         _last = command;
         _said += printed.Text;
+        LastText = printed.Text;
         await ExpectServiceAsync(printed);
         if (printed.Code == 0) await ExpectTruthAsync(command, printed);
         if (printed.Code == Terminal.Refused) await ExpectNoChangeAsync(command, printed, before);
@@ -159,6 +163,7 @@ internal sealed class Judge(World world, Desk desk, Terminal terminal, ByHand ha
 
     private async Task ExpectNoChangeAsync(Command command, Printed printed, Facts before)
     {
+        if (_failedChecks.Contains("connect")) return; // The operator has had to repair that by hand.
         world.Report.Count("tried.refusals");
         string? changed = await Limited.WaitAsync(Lag, async () =>
             (await LookAsync()).ChangesSince(before) is [_, ..] changes ? string.Join(", ", changes) : null);

@@ -12,16 +12,16 @@ internal static class ArchiveChangeSteps
         await RollByVerb.RunAsync(world, ["archive", "rekey", "--keep", world.Site.Keep]);
     }
 
-    /// <summary>The operator then removes the old archive by the command that the move has printed.</summary>
+    /// <summary>The operator then removes the old archive.</summary>
     public static async Task MoveAsync(World world, Step step)
     {
         if (!await UpgradeSteps.IsRaisedAsync(world)) return;
         world.Restorable.MarkRotation();
         string old = world.Site.Archive;
         string next = Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(old)!, $"archive-{world.Random.Next()}")).FullName;
-        var moved = await RollByVerb.RunAsync(world, ["archive", "move", "--to", next, "--from", old]);
+        await RollByVerb.RunAsync(world, ["archive", "move", "--to", next]);
         world.Site.Archive = next;
-        string cluster = Regex.Match(moved.Output, @"--cluster ([0-9a-f-]+)").Groups[1].Value;
+        string cluster = Regex.Match((await world.Fleet.RunAsync("archive", "list", "--from", next)).Output, "[0-9a-f-]{36}").Value;
         await world.Fleet.RunAsync("archive", "remove", "--from", old, "--cluster", cluster);
         if (Directory.GetFiles(old, "*", SearchOption.AllDirectories) is [var left, ..])
             world.Report.Found("restore", $"after the removal of the old archive, it still has {left}");

@@ -1,3 +1,4 @@
+using Cluster.Scenarios.Life.Checks;
 using Cluster.Scenarios.Life.Steps;
 
 namespace Cluster.Scenarios.Life.Careless;
@@ -31,6 +32,12 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         if (needsOldKeep && !desk.HasRotatedAuthority)
             await new CarelessOperator(world, desk, Chore.Of("rotate-authority"), terminal).FollowManualAsync(from: 0);
         if (slip.Mistake == Slip.OtherAddress) await desk.NeighbourAsync();
+        if (world.Fleet.Members.Count < slip.Chore.Nodes)
+        {
+            await world.Fleet.JoinAsync();
+            await VerdictCheck.SettleAsync(world);
+        }
+
         using var excuse = slip.Chore.MayStopWrites ? world.Outages.ExcuseAll() : null;
         await new CarelessOperator(world, desk, slip.Chore, terminal).SlipAsync(slip);
     }
@@ -63,8 +70,10 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
             string[] words = isSlip ? mistaken : await _inputs.FillAsync(chore.Lines[at]);
             hasSucceeded = await TypeAsync(judge, words, isSlip ? slip.Mistake : null, heeds: !(isSlip && slip.IsHasty));
             _isDone[at] = hasSucceeded && !(isSlip && (slip.IsOfInput || slip.Mistake == Slip.Typo));
+            bool isRight = !chore.IsTooEarly && (!isSlip || slip.Mistake is Slip.Twice or Slip.TooEarly) && _isDone[..at].All(done => done);
+            if (isRight && !hasSucceeded) judge.Found("manual", $"it is the chore's next line, and gets: {judge.LastText}");
             if (isSlip && slip.Mistake == Slip.Twice && !await TypeAsync(judge, words) && hasSucceeded && words[0] == "rotate")
-                judge.Found("remedy", "the manual says that each command of a rotation is safe to repeat");
+                judge.Found("manual", $"each command of a rotation is safe to repeat, and this gets: {judge.LastText}");
             if (!hasSucceeded && !(isSlip && slip.IsHasty)) break;
         }
 
@@ -78,7 +87,7 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
         foreach (var (at, line) in chore.Lines.Index().Skip(from))
         {
             if (await TypeAsync(judge, await _inputs.FillAsync(line)) || _isDone[at]) continue;
-            judge.Found("remedy", "the chore cannot be finished by the manual");
+            judge.Found("manual", $"the chore cannot be finished by the manual: {judge.LastText}");
             return;
         }
 
@@ -87,9 +96,14 @@ internal sealed class CarelessOperator(World world, Desk desk, Chore chore, Term
 
     private async Task<bool> TypeAsync(Judge judge, string[] words, string? mistake = null, bool heeds = true)
     {
-        if (words[0][0] != '(') return await judge.TypeAsync(new(words, chore.IsOnSpare ? world.Site.Spare : null, mistake), heeds);
-        await _hand.DoAsync(words);
-        await judge.AwaitCalmAsync();
-        return true;
+        if (words[0][0] == '(')
+        {
+            await _hand.DoAsync(words);
+            await judge.AwaitCalmAsync();
+            return true;
+        }
+
+        bool hasSucceeded = await judge.TypeAsync(new(words, chore.IsOnSpare ? world.Site.Spare : null, mistake), heeds);
+        return hasSucceeded || (words.Contains("--from-environment") && _hand.IsEnvironmentInUse);
     }
 }

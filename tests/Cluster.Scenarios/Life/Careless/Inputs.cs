@@ -101,7 +101,8 @@ internal sealed partial class Inputs(World world, Desk desk)
         ("node", _) => world.Fleet.Members[world.Random.Next(world.Fleet.Members.Count)].Name,
         ("name", _) => desk.NewName("trial"),
         ("free-name", _) => kind == Right ? await ValueAsync("name", Right) : "shop",
-        ("moment", _) => RestoreStep.TextOf(desk.Marker?.Written ?? DateTime.UtcNow),
+        ("since", _) => RestoreStep.TextOf(desk.Marker!.Value.Written - Limited.Pause),
+        ("until", _) => RestoreStep.TextOf(desk.Marker!.Value.Written),
         ("documents", _) => desk.Write("items.json", """{"_id": 1, "group": 1} {"_id": 2, "group": 2}"""),
         ("dump", _) => desk.Write("appendonly.aof", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"),
         ("database", _) => Database("CREATE TABLE items AS SELECT value FROM generate_series(1, 10)"),
@@ -111,7 +112,7 @@ internal sealed partial class Inputs(World world, Desk desk)
 
     private string KeptKey => File.ReadAllText(Path.Combine(world.Site.Keep, "authority.key"));
 
-    private static string RecipientIn(string setting) => Regex.Match(setting, @"age1\w+").Value;
+    private static string RecipientIn(string setting) => $"[\"{Regex.Match(setting, @"age1\w+").Value}\"]";
 
     private string KeyOf(string kind) => kind switch
     {

@@ -65,7 +65,8 @@ public class PlatformTests
     [Fact]
     public void Only_the_command_line_changes_the_state_of_the_process()
     {
-        const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration|AppDomain\."
+        const string processWide = @"\bConsole\.|Environment\.(Exit|FailFast|SetEnv)|ThreadPool\.Set|PosixSignalRegistration"
+            + @"|AppDomain\.(?!CurrentDomain\.ProcessExit)" // A library may delete its own temporary files at the end.
             + @"|AppContext\.Set|GCSettings\.|SetCurrentDirectory|DefaultThreadCurrent|AWSConfigs|new StopSignals";
         const string programs = @"/Cluster\.(Node/|Sqlite\.Daemon/|Server/Hosting/StopSignals\.cs|TestKit/NodeProgram\.cs)";
         var embedded = Repository.Sources("src")

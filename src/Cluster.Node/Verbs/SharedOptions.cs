@@ -65,7 +65,7 @@ internal static class SharedOptions
         if (verb is null || verb.Children.OfType<CommandResult>().Any()) return loopback;
 
         string[] addresses = LocalAccess.DefaultAddresses(loopback, isClientPort);
-        if (addresses.Length > 1) result.AddError($"several clusters run on this machine: add --at {string.Join(" or --at ", addresses)}.");
+        if (addresses.Length > 1) result.AddError($"several clusters have a node here: add --at {string.Join(" or --at ", addresses)}.");
         return addresses[0];
     }
 }

@@ -22,6 +22,14 @@ public sealed class SeveralClustersTests
         Assert.Equal("OK", await RunAsync($"level raise --at tls://127.0.0.1:{first.Port}"));
         Assert.Equal("OK", await RunAsync($"level --at tls://127.0.0.1:{second.Port} raise"));
 
+        // In the folder of a stopped node, the only cluster that runs is not the one that is meant.
+        await second.VerbRefusesAsync("such as 512MiB", "config", "set", "maxmemory", "512");
+        await first.StopAsync();
+        using var inFolder = NodeProcess.Start(
+            new NodeLog("verb"), null, "env", ["-C", Path.GetDirectoryName(first.Data)!, NodeProcess.DefaultProgram, "nodes"], shared);
+        Assert.Equal(2, await inFolder.ExitCodeAsync());
+        Assert.Contains("several clusters", inFolder.ErrorText);
+
         static StartedNode KeepingFor(string time) =>
             new("one", "start", "--listen", "127.0.0.1", "-D", $"cluster.archive.keep-for={time}");
 

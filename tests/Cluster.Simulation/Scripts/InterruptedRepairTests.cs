@@ -19,19 +19,20 @@ public sealed class InterruptedRepairTests
     });
 
     [Fact]
-    public void A_repair_whose_process_dies_before_its_sync_is_completed_by_the_kernels_write_back() => Script.Run(script =>
+    public void A_repair_whose_process_dies_before_its_sync_is_completed_by_the_next_opening() => Script.Run(script =>
     {
-        LeaveRepairInPageCache(script);
+        var batch = LeaveRepairInPageCache(script);
 
-        script.World.Faults.End();
+        script.Open(batch.Node);
 
-        Assert.False(IsDamagedOnDisk(script), "the repair is not written back");
+        Assert.False(IsDamagedOnDisk(script), "the repair is only in the page cache");
     });
 
     [Fact]
     public void A_shard_recovers_from_a_crash_between_the_write_and_the_sync_of_a_repair() => Script.Run(script =>
     {
         var batch = LeaveRepairInPageCache(script);
+        batch.Node.Start();
         Script.Crash(batch.Node, losesPower: true);
         Assert.False(batch.IsIntact);
 
@@ -80,7 +81,6 @@ public sealed class InterruptedRepairTests
     {
         var batch = DamageSealedSegment(script);
         script.DieAtNextSync(batch.Node, batch.Segment.Path);
-        script.Open(batch.Node);
         Assert.True(batch.IsIntact);
         Assert.True(IsDamagedOnDisk(script), "a repair counts as done before its sync");
         return batch;

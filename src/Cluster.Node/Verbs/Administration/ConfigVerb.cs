@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Cluster.Server.Api.Administration;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Config;
@@ -62,6 +63,7 @@ internal static class ConfigVerb
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
             if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
                 throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
+            RefuseBoundWithoutUnit(values);
             var roll = parsed.GetValue(restart)
                 ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) }
                 : null;
@@ -96,6 +98,16 @@ internal static class ConfigVerb
             return await roll.RunAsync([.. pending, .. unsure], cancellation).ConfigureAwait(false);
         });
         return command;
+    }
+
+    /// <summary>With an evicting policy, it would delete every key. Redis's own command takes it, because programs rely on that.</summary>
+    private static void RefuseBoundWithoutUnit(List<KeyValuePair<string, string>> values)
+    {
+        foreach (var (_, value) in values.Where(pair => pair.Key == KeyOf("maxmemory")))
+        {
+            if (long.TryParse(value, CultureInfo.InvariantCulture, out long bytes) && bytes is > 0 and < 1 << 20)
+                throw new NodeRefusedException($"maxmemory needs a unit, such as {bytes}MiB. If you do mean bytes, write {bytes}B");
+        }
     }
 
     private static string ArchiveUrlIn(ConfigDocument config) => config.Settings.Single(row => row.Key == Protection.ArchiveKey).Value;

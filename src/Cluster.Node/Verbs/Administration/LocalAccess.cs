@@ -31,8 +31,10 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
     /// <summary>The data folder under the shipped unit and image.</summary>
     private const string ServiceFolder = "/var/lib/cluster/data";
 
-    /// <summary>The first is the default of --data.</summary>
-    private static readonly string[] UsualFolders = ["data", ServiceFolder];
+    /// <summary>The default of --data.</summary>
+    private const string WorkingFolder = "data";
+
+    private static readonly string[] UsualFolders = [WorkingFolder, ServiceFolder];
 
     private static readonly Lazy<LocalAccess[]> Running = new(Find);
 
@@ -55,7 +57,8 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
 
     /// <summary>
     /// What a verb without an address may mean: one address for each cluster with a node here. A node that listens at the address on
-    /// loopback stays the only choice, because a trial or a script must not reach another cluster.
+    /// loopback is preferred to them, because a trial or a script must not reach another cluster. The cluster of ./data is always a choice,
+    /// also while that node is stopped.
     /// </summary>
     public static string[] DefaultAddresses(string loopback, bool isClientPort)
     {
@@ -64,9 +67,11 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         var usual = IPEndPoint.Parse(loopback);
         bool isTaken = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
             .Any(open => open.Port == usual.Port && (open.Address.Equals(usual.Address) || open.Address.Equals(IPAddress.Any)));
-        if (!isTaken) return [.. nodes.DistinctBy(node => node._cluster).Select(node => node.AddressOf(isClientPort))];
         string[] names = [loopback, $"localhost:{usual.Port}"];
-        return [Array.Find(nodes, node => names.Contains(node.Client) || names.Contains(node.Http))?.AddressOf(isClientPort) ?? loopback];
+        List<LocalAccess> choices = [.. nodes.Where(node => !isTaken || names.Contains(node.Client) || names.Contains(node.Http))];
+        string[] plain = choices is [] ? [loopback] : [];
+        if (TryRead(WorkingFolder, mustRun: false) is { } here) choices.Add(here);
+        return [.. plain, .. choices.DistinctBy(node => node._cluster).Select(node => node.AddressOf(isClientPort)).Distinct()];
     }
 
     /// <summary>Returns a problem, if verbs will not find the node from every folder.</summary>
@@ -119,7 +124,8 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
     private static LocalAccess[] Find()
     {
         string[] pointers = Directory.Exists(PointerFolder) ? Directory.GetFiles(PointerFolder) : [];
-        return [.. UsualFolders.Concat(pointers.Order().Select(PathIn).Where(path => path != "")).Select(TryRead).OfType<LocalAccess>()];
+        var folders = UsualFolders.Concat(pointers.Order().Select(PathIn).Where(path => path != ""));
+        return [.. folders.Select(folder => TryRead(folder, mustRun: true)).OfType<LocalAccess>()];
     }
 
     /// <summary>Empty if another start has just removed the file.</summary>
@@ -135,15 +141,19 @@ internal sealed record LocalAccess(string? Client, string Http, string SecretFil
         }
     }
 
-    /// <summary>Null if the folder is absent, cannot be read, or has no node that runs in this network namespace.</summary>
-    private static LocalAccess? TryRead(string dataFolder)
+    /// <summary>Null if the folder is absent, cannot be read, or is that of a node in another network namespace.</summary>
+    private static LocalAccess? TryRead(string dataFolder, bool mustRun)
     {
         string file = new StartFolder(dataFolder).In(FileName);
         if (!File.Exists(file)) return null;
         try
         {
-            string pid = File.ReadAllText(Path.Combine(dataFolder, DataFolderLock.PidFileName));
-            using var running = Process.GetProcessById(int.Parse(pid, System.Globalization.CultureInfo.InvariantCulture));
+            if (mustRun)
+            {
+                string pid = File.ReadAllText(Path.Combine(dataFolder, DataFolderLock.PidFileName));
+                Process.GetProcessById(int.Parse(pid, System.Globalization.CultureInfo.InvariantCulture)).Dispose();
+            }
+
             var access = ApiJson.Read<LocalAccess>(File.ReadAllBytes(file));
             if (access.Network is { } network && network != ProcessCalls.NetworkName()) return null;
             access._dataFolder = dataFolder;

@@ -24,7 +24,8 @@ namespace Cluster.Node.Verbs.Keys;
 internal sealed class KeepCheck(KeepFolder keep, string address, string? from, CancellationToken cancellation)
 {
     private const string Authority = "authority", SignIn = "sign-in", Archive = "archive";
-    private const string Outdated = "It is from before a rotation, or of another cluster";
+    private const string Outdated =
+        "It is from before a rotation, or of another cluster. On a node's machine, `cluster keep` writes the present authority";
 
     private readonly List<Finding> _findings = [];
 

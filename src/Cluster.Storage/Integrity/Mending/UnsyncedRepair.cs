@@ -10,13 +10,17 @@ namespace Cluster.Storage.Integrity.Mending;
 /// </summary>
 internal static class UnsyncedRepair
 {
-    private const string Infix = ".repair-";
+    /// <summary>The name must not begin like that of a segment or a data file, or a listing of those would refuse the folder.</summary>
+    private const string Prefix = "repair";
+
     private const int PageBytes = 4096;
 
     /// <summary>Returns the path to delete once the repair is synced.</summary>
     public static string Note(IFileLayer files, string path, long start, int length)
     {
-        var note = string.Create(CultureInfo.InvariantCulture, $"{path}{Infix}{start}-{length}{StateFile.TemporarySuffix}");
+        var name = string.Create(
+            CultureInfo.InvariantCulture, $"{Prefix}-{start}-{length}-{Path.GetFileName(path)}{StateFile.TemporarySuffix}");
+        var note = Path.Combine(Path.GetDirectoryName(path)!, name);
         files.Open(note, FileOpening.Replace).Dispose();
         return note;
     }
@@ -27,8 +31,7 @@ internal static class UnsyncedRepair
         foreach (var name in files.FolderExists(folder) ? files.ListFiles(folder) : [])
         {
             if (!name.EndsWith(StateFile.TemporarySuffix, StringComparison.Ordinal)
-                || name[..^StateFile.TemporarySuffix.Length].Split(Infix) is not [var file, var range]
-                || range.Split('-') is not [var first, var second]
+                || name[..^StateFile.TemporarySuffix.Length].Split('-', 4) is not [Prefix, var first, var second, var file]
                 || !long.TryParse(first, CultureInfo.InvariantCulture, out var start)
                 || !int.TryParse(second, CultureInfo.InvariantCulture, out var length))
                 continue;

@@ -23,7 +23,9 @@ internal static class ArchiveChangeSteps
         world.Site.Archive = next;
         string cluster = Regex.Match((await world.Fleet.RunAsync("archive", "list", "--from", next)).Output, "[0-9a-f-]{36}").Value;
         await world.Fleet.RunAsync("archive", "remove", "--from", old, "--cluster", cluster);
-        if (Directory.GetFiles(old, "*", SearchOption.AllDirectories) is [var left, ..])
+
+        // Objects lie in their cluster's folder. Only the store's lock file lies above.
+        if (Directory.GetDirectories(old) is [var left, ..])
             world.Report.Found("restore", $"after the removal of the old archive, it still has {left}");
     }
 }

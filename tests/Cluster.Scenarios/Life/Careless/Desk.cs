@@ -15,8 +15,8 @@ internal sealed class Desk(Site site) : IDisposable
     /// <summary>The authority's file as the applications have it.</summary>
     public string ClientsFile => In("clients.pem");
 
-    /// <summary>The last key that a check has found in the archive, and when it was written.</summary>
-    public (string Key, DateTime Written)? Marker { get; set; }
+    /// <summary>The last key that a check has found in the archive, and between which times it was written.</summary>
+    public (string Key, DateTime Since, DateTime Until)? Marker { get; set; }
 
     /// <summary>Before that, no copy of keep is stale.</summary>
     public bool HasRotatedAuthority => File.ReadAllText(Path.Combine(FirstKeep, "authority.pem")) != File.ReadAllText(site.Authority);

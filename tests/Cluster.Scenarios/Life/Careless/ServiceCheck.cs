@@ -71,14 +71,15 @@ internal sealed class ServiceCheck(World world, Desk desk, Terminal terminal)
         {
             // An earlier one may be in a new archive's first snapshot, which shows no changes.
             string key = desk.NewName("marker:key");
+            var since = DateTime.UtcNow;
             await world.Fleet.OrderAsync("SET", key, key);
-            var written = DateTime.UtcNow;
+            var until = DateTime.UtcNow;
             int wanted = desk.Store.Uploads + UploadsAhead;
             if (await Limited.WaitAsync(2 * Limited.Pause, () => Task.FromResult(desk.Store.Uploads < wanted ? "" : null)) is not null)
                 return $"the nodes upload nothing: {(await world.Fleet.StatusAsync()).Warnings}";
             failure = await FindAsync(key);
             if (failure is not null) continue;
-            desk.Marker = (key, written);
+            desk.Marker = (key, since, until);
             return null;
         }
 

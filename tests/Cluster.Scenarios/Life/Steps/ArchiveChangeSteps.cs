@@ -24,8 +24,8 @@ internal static class ArchiveChangeSteps
         string cluster = Regex.Match((await world.Fleet.RunAsync("archive", "list", "--from", next)).Output, "[0-9a-f-]{36}").Value;
         await world.Fleet.RunAsync("archive", "remove", "--from", old, "--cluster", cluster);
 
-        // Objects lie in their cluster's folder. Only the store's lock file lies above.
-        if (Directory.GetDirectories(old) is [var left, ..])
+        // Objects lie in their cluster's folder. Only the store's lock file and its empty folder for uploads lie above.
+        if (Directory.GetDirectories(old).FirstOrDefault(folder => Directory.EnumerateFileSystemEntries(folder).Any()) is { } left)
             world.Report.Found("restore", $"after the removal of the old archive, it still has {left}");
     }
 }

@@ -2,8 +2,8 @@ namespace Cluster.Archive.Restore;
 
 /// <summary>
 /// Dates timestamps that froze after being raised to a future value, in a log without clock records. Side objects cannot show this once
-/// real time has caught up and one segment holds all such records. The meta shard can: it commits a time record after ten idle seconds of
-/// the monotonic clock, and shares its timestamp counter with the data shards. Pure.
+/// real time has caught up and one segment holds all such records. The meta shard of a release without rests can: it commits a time record
+/// only after ten idle seconds of the monotonic clock, and shares its timestamp counter with the data shards. Pure.
 /// </summary>
 internal static class FrozenStamps
 {

@@ -49,14 +49,17 @@ internal sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IRea
     internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation) =>
         FrozenStamps.At(await StampsAsync(meta, cancellation).ConfigureAwait(false), time);
 
-    /// <summary>Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>.</summary>
+    /// <summary>
+    /// Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>. Steady ranges are left
+    /// out: their jumps are idle time, and their time records come on request, so two close ones prove nothing.
+    /// </summary>
     internal async Task<List<(long Stamp, bool IsTime)>> StampsAsync(ShardChains meta, CancellationToken cancellation)
     {
         var records = new List<(long Stamp, bool IsTime)>();
         var last = Lsn.None;
         var steps = meta.Chains.SelectMany(static chain => chain.Steps).ToList();
         var end = steps.SelectMany(static step => step.Range.ExpiryOffsets).Min(static change => (Lsn?)(change.Lsn - 1));
-        foreach (var step in steps.Where(step => step.Range.Jumps is not [] || HasJumpAtEdge(step)))
+        foreach (var step in steps.Where(step => !step.Range.IsSteady && (step.Range.Jumps is not [] || HasJumpAtEdge(step))))
         {
             try
             {

@@ -145,6 +145,40 @@ public sealed class ClockIncidentTests
         Assert.False(await new RestorePlanSession(store, catalog, [], retries).HasFrozenStampsAsync(life.Moments[0].Time, default));
     }
 
+    /// <summary>A stop, a snapshot and a write to another shard each ask for a time record, however new the last record is.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Time_records_in_quick_succession_after_an_idle_time_shift_no_moment(bool asTail)
+    {
+        using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Plain, -1, 0) { IsSteady = true };
+        var moments = new List<(long Time, Lsn Last)>();
+        archive.Tick();
+        archive.Pass(30);
+        for (var round = 0; round < 12; round++)
+        {
+            archive.Put(0, "k", $"{round}");
+            archive.Pass(1);
+            moments.Add((archive.Now, archive.LastOf(0)));
+            archive.Pass(round % 5 == 4 ? 25 : 2);
+            archive.Tick();
+            archive.Pass(0.1);
+            archive.Tick();
+        }
+
+        archive.Upload(asTail);
+        archive.Finish();
+        var catalog = await ArchiveCatalog.ReadAsync(archive.Store, RealArchive.Root, ArchiveBench.Retries);
+        var planning = new RestorePlanSession(archive.Store, catalog, [], archive.Options("").Retries);
+        foreach (var (time, last) in moments)
+        {
+            var plan = await planning.PlanAsync(RestoreRequest.AtTime(time));
+            Assert.Empty(plan.Problems);
+            Assert.Equal(last, plan.Shards.Single(static shard => shard.Shard == 0).Through);
+            Assert.False(await planning.HasFrozenStampsAsync(time, default));
+        }
+    }
+
     [Fact]
     public async Task A_clock_that_is_still_ahead_is_not_taken_for_downtime()
     {

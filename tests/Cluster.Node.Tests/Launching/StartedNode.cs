@@ -89,6 +89,16 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
         verb.Send(Signal.Kill);
     }
 
+    /// <summary>Sends SIGINT once the verb has printed that line.</summary>
+    public async Task<(int Code, string Errors)> PressCtrlCAsync(string line, params string[] words)
+    {
+        using var verb = LaunchVerb(words);
+        Assert.Equal(line, await verb.LineAsync());
+        verb.Send(Signal.Interrupt);
+        await verb.RestAsync();
+        return (await verb.ExitCodeAsync(), verb.ErrorText);
+    }
+
     /// <summary>They override the others in the environment of each verb.</summary>
     public (string, string)[] VerbVariables { get; set; } = [];
 

@@ -21,11 +21,10 @@ internal sealed class ArchiveArguments
         HelpName = "URL",
         Required = true,
     };
-    private readonly Option<Guid?> _cluster = new("--cluster")
+    private readonly ClusterIdOption _cluster = new()
     {
         Description = "Cluster id, if the location holds archives of several clusters. "
             + "After a restore, the default is the one whose cluster.archive.replaces lists the others.",
-        HelpName = "ID",
     };
     private readonly Option<long?> _generation = new("--generation")
     {

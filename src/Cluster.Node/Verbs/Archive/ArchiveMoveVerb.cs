@@ -33,17 +33,31 @@ internal sealed class ArchiveMoveVerb(string address, InvocationConfiguration co
         };
         var command = new Command("move", "Copies the archive to another store, and restarts the nodes one at a time to continue it "
             + "there. It deletes nothing. Repeat it if it is interrupted.") { to, config, timeout, http };
-        command.SetAction((parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellation) =>
         {
+            using var signals = new StopSignals(cancellation);
             var keys = parsed.GetValue(config) is { } file ? RotateVerb.CredentialsIn(file) : null;
             var request = new ArchiveMoveRequest(parsed.GetValue(to)!, keys?.AccessKey, keys?.SecretKey);
-            var verb = new ArchiveMoveVerb(parsed.GetValue(http)!, parsed.InvocationConfiguration, timeout.Read(parsed), cancellation);
-            return verb.RunAsync(request);
+            var verb = new ArchiveMoveVerb(parsed.GetValue(http)!, parsed.InvocationConfiguration, timeout.Read(parsed), signals.Token);
+            return await verb.RunAsync(request).ConfigureAwait(false);
         });
         return command;
     }
 
     private async Task<int> RunAsync(ArchiveMoveRequest request)
+    {
+        try
+        {
+            return await MoveAsync(request).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            console.Error.WriteLine("cluster: interrupted; the move is not finished, so keep both stores, and repeat this command");
+            return ExitCode.Interrupted;
+        }
+    }
+
+    private async Task<int> MoveAsync(ArchiveMoveRequest request)
     {
         var step = await StepAsync(request).ConfigureAwait(false);
         string? failure;

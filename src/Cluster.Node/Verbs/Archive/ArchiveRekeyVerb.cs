@@ -21,6 +21,11 @@ internal sealed class ArchiveRekeyVerb(
 
     private static readonly TimeSpan RequestPatience = TimeSpan.FromSeconds(60), Poll = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>What an interruption at this point leaves, and how to go on.</summary>
+    private string _progress = "nothing was changed";
+
+    private string HowToGoOn => $"With --identity {ShellWord.Of(file.FileName)} it goes on with this key, and makes no further one";
+
     public static Command Create()
     {
         var http = SharedOptions.Http();
@@ -42,13 +47,15 @@ internal sealed class ArchiveRekeyVerb(
         };
         var command = new Command("rekey", "Encrypts the archive with a new key from now on. It restarts the nodes one at a time, and "
             + "waits for a snapshot of each shard. Repeat it if it is interrupted.") { folder, own, isLost, drop, timeout, http };
-        command.SetAction((parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellation) =>
         {
+            using var signals = new StopSignals(cancellation);
             var file = new ArchiveKeyFile(new KeepFolder(parsed.GetValue(folder)!));
             var console = parsed.InvocationConfiguration;
-            var verb = new ArchiveRekeyVerb(parsed.GetValue(http)!, file, console, timeout.Read(parsed), cancellation);
+            var verb = new ArchiveRekeyVerb(parsed.GetValue(http)!, file, console, timeout.Read(parsed), signals.Token);
             var given = parsed.GetValue(own) is { } path ? ArchiveArguments.Identities([path])[0] : null;
-            return verb.RunAsync(given, parsed.GetValue(isLost), [.. parsed.GetValue(drop)!.Select(Dropped)]);
+            string[] dropped = [.. parsed.GetValue(drop)!.Select(Dropped)];
+            return await verb.RunAsync(given, parsed.GetValue(isLost), dropped).ConfigureAwait(false);
         });
         return command;
     }
@@ -75,6 +82,19 @@ internal sealed class ArchiveRekeyVerb(
 
     private async Task<int> RunAsync(AgeIdentity? given, bool isOldKeyLost, string[] dropped)
     {
+        try
+        {
+            return await RekeyAsync(given, isOldKeyLost, dropped).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            console.Error.WriteLine($"cluster: interrupted; {_progress}");
+            return ExitCode.Interrupted;
+        }
+    }
+
+    private async Task<int> RekeyAsync(AgeIdentity? given, bool isOldKeyLost, string[] dropped)
+    {
         var config = await ConfigVerb.ReadAsync(address, cancellation).ConfigureAwait(false);
         if (config.Silent is [var silent, ..])
             throw new NodeRefusedException($"nothing was changed, because {silent} does not answer. Start it, or drain and forget it");
@@ -92,7 +112,7 @@ internal sealed class ArchiveRekeyVerb(
         if (await FinishAsync().ConfigureAwait(false) is { } cause)
         {
             console.Error.WriteLine($"cluster: the new key is stored, and is in {file.FileName}, but {cause}. Repeat this command then. "
-                + $"With --identity {ShellWord.Of(file.FileName)} it goes on with this key, and makes no further one");
+                + HowToGoOn);
             return ExitCode.Failed;
         }
 
@@ -125,6 +145,8 @@ internal sealed class ArchiveRekeyVerb(
         var request = new ArchiveKeyRequest($"{key.Recipient}", Others: others);
         string? challenge = await AskAsync(request).ConfigureAwait(false);
         file.Add(key);
+        _progress = $"{file.FileName} has the new key, and the nodes may use it already, so replace every copy of that file. "
+            + $"Repeat this command. {HowToGoOn}";
         for (int answers = 0; challenge is not null; answers++)
         {
             if (answers == AnswersMax) throw new NodeRefusedException("no node takes the proof of the key: name one node with --at");

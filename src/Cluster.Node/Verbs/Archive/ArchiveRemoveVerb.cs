@@ -14,17 +14,16 @@ internal static class ArchiveRemoveVerb
     public static Command Create()
     {
         var from = new Option<string>("--from") { Description = "A folder, or the URL of a store.", HelpName = "URL", Required = true };
-        var cluster = new Option<Guid>("--cluster")
+        var cluster = new ClusterIdOption
         {
             Description = "The cluster's id, as `cluster archive list` shows it.",
-            HelpName = "ID",
             Required = true,
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows and watches the objects, and deletes nothing." };
         var command = new Command("remove", "Deletes all objects of one cluster from a store, for good. It first watches them for 30 s, "
             + "and refuses if that cluster still writes there. Repeat it if it is interrupted.") { from, cluster, dryRun };
         command.SetAction((parsed, cancellation) => RunAsync(
-            StoreAddress.Parse(parsed.GetValue(from)!), parsed.GetValue(cluster), parsed.GetValue(dryRun),
+            StoreAddress.Parse(parsed.GetValue(from)!), parsed.GetValue(cluster)!.Value, parsed.GetValue(dryRun),
             parsed.InvocationConfiguration.Output, cancellation));
         return command;
     }
@@ -41,7 +40,9 @@ internal static class ArchiveRemoveVerb
         {
             var roots = await ArchiveRoots.FindAsync(reading, address.Prefix, cancellation).ConfigureAwait(false);
             string others = string.Join(", ", roots.Select(root => root.Cluster).Distinct().Where(other => other != cluster));
-            output.WriteLine($"{address.Text} has no object of cluster {cluster}{(others.Length == 0 ? "" : $", only of {others}")}");
+            string finding = $"{address.Text} has no object of cluster {cluster}";
+            if (others.Length > 0) throw new NodeRefusedException($"nothing was deleted, because {finding}, only of {others}");
+            output.WriteLine(finding);
             return ExitCode.Ok;
         }
 

@@ -1,5 +1,6 @@
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Archive;
 using Cluster.ObjectStores.Age;
@@ -7,6 +8,8 @@ using Cluster.ObjectStores.Stores;
 using Cluster.Platform.Files;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Administration;
+using Cluster.Server.Control;
+using Cluster.Server.Control.Status;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http.Documents;
 using Cluster.Server.Start;
@@ -106,6 +109,7 @@ internal sealed class KeepCheck(KeepFolder keep, string address, string? from, C
     {
         var identities = AgeKeyFile.ParseIdentities(TextFile.Read(keep.ArchiveKeyFile));
         string? url = from;
+        string? clusterReach = null;
         if (url is null || _administrator is not null)
         {
             var client = AsAdministrator("its address is unknown (--from gives it)");
@@ -114,16 +118,24 @@ internal sealed class KeepCheck(KeepFolder keep, string address, string? from, C
             string recipients = ValueOf(KeepFolder.RecipientsKey);
             if (recipients != "[]" && !identities.Any(key => recipients.Contains($"{key.Recipient}", StringComparison.Ordinal)))
                 throw new NodeRefusedException($"the cluster encrypts its archive for another key than {keep.ArchiveKeyFile}");
+            if (from is not null) clusterReach = await RestorableToAsync(client).ConfigureAwait(false);
             url ??= ValueOf(Protection.ArchiveKey);
             if (url.Length == 0) throw new NodeRefusedException("the cluster has none, so nothing can be restored");
         }
 
         var place = StoreAddress.Parse(url);
-        await ReadNewestAsync(place, identities).ConfigureAwait(false);
-        return $"{keep.ArchiveKeyFile} opens the newest state in {place.Text}";
+        string reach = await ReadNewestAsync(place, identities).ConfigureAwait(false);
+        if (string.CompareOrdinal(reach, clusterReach) < 0)
+            throw new NodeRefusedException($"{place.Text} ends at {reach}, but the cluster's backup reaches {clusterReach}",
+                "It is an old copy, or a store that the cluster has left: `cluster config get archive.url` names the present one");
+        return $"{keep.ArchiveKeyFile} opens {place.Text}, which reaches {reach}";
     }
 
-    private async Task ReadNewestAsync(StoreAddress place, IReadOnlyList<AgeIdentity> identities)
+    private static async Task<string?> RestorableToAsync(KeysClient client) =>
+        (await client.AskAsync<ClusterStatus>(HttpMethod.Get, ControlPaths.Status).ConfigureAwait(false)).Backup?.RestorableTo;
+
+    /// <returns>The last moment that it can restore, in the form that sorts by time.</returns>
+    private async Task<string> ReadNewestAsync(StoreAddress place, IReadOnlyList<AgeIdentity> identities)
     {
         var retries = new RetryPolicy { Attempts = 2 };
         var store = place.OpenForReading(retries);
@@ -132,6 +144,11 @@ internal sealed class KeepCheck(KeepFolder keep, string address, string? from, C
             var roots = await ArchiveRoots.FindAsync(store, place.Prefix, cancellation).ConfigureAwait(false);
             var archive = new OpenArchive(store, place, ArchiveRoots.Choose(roots, place.Text, _cluster, null), identities, retries);
             await RestoredPast.ReadNewestAsync(archive, cancellation).ConfigureAwait(false);
+            var planning = await archive.PlanningAsync(cancellation).ConfigureAwait(false);
+            var plan = await planning.PlanAsync(RestoreRequest.Latest, exact: false, cancellation).ConfigureAwait(false);
+            return plan.Possible is { } moments
+                ? RestorePlanner.Moment(moments.Through)
+                : throw new RestoreRefusedException(plan.Problems, planning.Damage);
         }
     }
 

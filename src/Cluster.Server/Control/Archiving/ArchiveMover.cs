@@ -55,7 +55,12 @@ internal sealed class ArchiveMover(
         new(stage, view.Topology.ClusterId, move.From, detail);
 
     /// <summary>As the cluster stores it.</summary>
-    private static string Spelled(string url) => StoreAddress.Parse(url.Trim()).Folder ?? url.Trim();
+    private static string Spelled(string url)
+    {
+        var address = StoreAddress.Parse(url.Trim());
+        if (ArchiveTrial.WhyAmbiguous(address) is { } cause) throw Invalid($"nothing was changed: {cause}");
+        return address.Folder ?? url.Trim();
+    }
 
     private static StoreKeys KeysIn(ArchiveMoveRequest request) =>
         new(request.AccessKey is "" ? null : request.AccessKey, request.SecretKey);

@@ -1,4 +1,5 @@
 using Cluster.Archive.Upload;
+using Cluster.ObjectStores.Stores;
 using Cluster.Server.Resources;
 using Cluster.Server.Settings;
 using Cluster.Storage;
@@ -35,6 +36,12 @@ internal sealed class ArchiveTrial(NodeSettings settings, Func<Guid?> cluster) :
             return $"it cannot archive to {archive.Address.Text}: no answer within {SettingTrials.Limit.TotalSeconds} s";
         }
     }
+
+    /// <summary>Null unless it is a relative folder. The node that is asked would resolve that, and not the operator's shell.</summary>
+    public static string? WhyAmbiguous(StoreAddress address) =>
+        address.Text.Contains("://", StringComparison.Ordinal) || Path.IsPathFullyQualified(address.Text)
+            ? null
+            : $"{address.Text} is a relative folder, and each node has its own working folder. Give the full path at which all reach it";
 
     /// <summary>Null unless the cluster would begin to archive beside another. A long listing may exceed the limit of a trial.</summary>
     public static async Task<string?> WhyNotBesideAsync(

@@ -51,7 +51,11 @@ internal sealed class SettingFindings(NodeValues own)
         string text = $"its configuration has {key} = {Shown(inFile)}, which has no effect: the cluster has {Shown(ofCluster)}";
         string command = SettingScopes.OtherCommandFor(key)
             ?? $"cluster config set {key[SettingScopes.Prefix.Length..]} {ShellWord.Of(inFile)}";
-        string remedy = $"Change the cluster with `{command}`, or remove the setting from {own.Name} and restart it.";
+
+        // The file may name a store that the cluster has left, and setting that URL would leave the newer backup behind.
+        string remedy = key == Protection.ArchiveKey && ofCluster.Length > 0
+            ? $"Remove the setting from {own.Name} or give it the cluster's URL, and restart it."
+            : $"Change the cluster with `{command}`, or remove the setting from {own.Name} and restart it.";
         bool isLacked = own.Values.ContainsKey(key) && Protection.LackedBy(own, key, inFile) is not null;
         if (isLacked) Alarms.Add(Alarm.Of(AlarmKind.Settings, text, remedy));
         else Advice.Add(new($"{own.Name} ignores a setting", text, remedy));

@@ -85,6 +85,8 @@ internal static class StoredSettingCommands
 
         var values = typed.Keys.ToDictionary(key => key, next.ValueOf);
         string? refusal = isKeyProven ? null : ArchiveKeyChange.RefusalWithoutProof(SettingValues.OfCluster(services, settings), values);
+        if (typed.ContainsKey(Protection.ArchiveKey) && next.Settings.Archive is { } archive)
+            refusal ??= ArchiveTrial.WhyAmbiguous(archive.Address);
         if (services.Config.Trials is { } trials) refusal ??= await trials.RefusalAsync(values).ConfigureAwait(false);
         if (refusal is not null) return ($"ERR CONFIG SET failed - nothing was changed: {refusal.ReplaceLineEndings(" ")}", 0);
         var change = new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) };

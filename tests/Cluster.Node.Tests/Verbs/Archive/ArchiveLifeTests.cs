@@ -33,7 +33,17 @@ public sealed class ArchiveLifeTests : IDisposable
         await first.VerbRefusesAsync("parent folder does not exist", "config", "set", "archive.url", In("typo/archive"), "--restart");
         await first.VerbRefusesAsync($"has the archive of cluster {other}", "config", "set", "archive.url", In("taken"));
         Assert.Contains($"{other}", await second.CallAsync("CONFIG", "SET", "cluster.archive.url", In("taken")));
+        await first.VerbRefusesAsync("is a relative folder", "config", "set", "archive.url", "archive");
         Assert.Equal("", await first.VerbAsync("config", "get", "archive.url"));
+        await first.VerbRefusesAsync("is a relative folder", "archive", "move", "--to", "archive");
+
+        var absent = await OfflineAsync(["archive", "remove", "--from", In("taken"), "--cluster", $"{Guid.NewGuid()}"]);
+        Assert.True(absent.Code == 2 && absent.Errors.Contains($"only of {other}"), absent.Errors);
+        foreach (string verb in (string[])["remove", "list"])
+        {
+            var shortened = await OfflineAsync(["archive", verb, "--from", In("taken"), "--cluster", $"{other}"[..8]]);
+            Assert.True(shortened.Code == 2 && shortened.Errors.Contains("expected a whole cluster id"), shortened.Errors);
+        }
 
         await first.VerbAsync("config", "set", "archive.url", In("taken"), "archive.replaces", $"[\"{other}\"]");
         Assert.Empty(Directory.GetFiles(In("taken"), "probe-*"));
@@ -84,6 +94,10 @@ public sealed class ArchiveLifeTests : IDisposable
         await node.VerbAsync(goOn);
         Assert.Equal([Assert.Single(KeptKeys()).Recipient], await RecipientsAsync(node));
         await node.VerbRefusesAsync("use that key already", goOn);
+
+        var (code, advice) = await node.PressCtrlCAsync("one: restarting", rekey);
+        Assert.True(code == 130 && advice.Contains($"With --identity {In("keep/archive.key")} it goes on"), $"code {code}: {advice}");
+        await RestoresAsync(In("archive"), "--identity", In("keep/archive.key"), "--time", Now());
 
         await InterruptAsync();
         var interrupted = KeptKeys()[0].Recipient;
@@ -169,7 +183,9 @@ public sealed class ArchiveLifeTests : IDisposable
         await RestoresAsync(In("new"), "--latest");
         Assert.Equal(0, (await OfflineAsync(["archive", "verify", "--from", In("new")])).Code);
         Assert.Contains("already", await first.VerbAsync("archive", "move", "--to", In("new")));
-        await first.StatusAsync(status => status.Advice?.Any(line => line.Contains("archive move")) != true);
+        var after = await first.StatusAsync(status => status.Advice?.Any(line => line.Contains("archive move")) == false);
+        Assert.Contains(after.Advice!, line => line.Contains($"its configuration has cluster.archive.url = {In("old")}"));
+        Assert.DoesNotContain(after.Advice!, line => line.Contains("config set archive.url"));
         var (code, refusal) = await OfflineAsync(["archive", "remove", "--from", In("new"), "--cluster", id]);
         Assert.True(code == 2 && refusal.Contains("still writes"), refusal);
     }

@@ -121,6 +121,18 @@ public sealed class AuthorityMistakeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_store_that_the_cluster_has_left_fails_the_check_of_keep()
+    {
+        await FoundAsync("--archive", In("archive"));
+        await ArchivedMomentAsync();
+        await _first.VerbAsync("config", "set", "archive.url", In("next"), "--restart");
+        await _first.StatusAsync(status => status.Backup?.RestorableTo is not null);
+
+        await FailsCheckAsync(Keep, "archive: FAILED: .* ends at .* but the cluster's backup reaches", "--from", In("archive"));
+        Assert.Contains("archive: ok", await _first.VerbAsync("keep", "check", "--keep", Keep.Folder, "--from", In("next")));
+    }
+
+    [Fact]
     public async Task A_copy_of_keep_from_before_a_rotation_fails_its_check_and_serves_no_restored_cluster()
     {
         await FoundAsync("--archive", In("archive"));

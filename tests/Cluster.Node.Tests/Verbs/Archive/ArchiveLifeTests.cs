@@ -95,16 +95,16 @@ public sealed class ArchiveLifeTests : IDisposable
         Assert.Equal([Assert.Single(KeptKeys()).Recipient], await RecipientsAsync(node));
         await node.VerbRefusesAsync("use that key already", goOn);
 
-        var (code, advice) = await node.PressCtrlCAsync("one: restarting", rekey);
-        Assert.True(code == 130 && advice.Contains($"With --identity {In("keep/archive.key")} it goes on"), $"code {code}: {advice}");
-        await RestoresAsync(In("archive"), "--identity", In("keep/archive.key"), "--time", Now());
-
         await InterruptAsync();
         var interrupted = KeptKeys()[0].Recipient;
         await node.VerbAsync("restart");
         await node.VerbAsync(rekey);
         Assert.NotEqual(interrupted, Assert.Single(await RecipientsAsync(node)));
         await RestoresAsync(In("archive"), "--identity", In("keep/archive.key"), "--time", Now());
+
+        // Last, because it leaves the node in the middle of a restart.
+        var (code, advice) = await node.PressCtrlCAsync("one: restarting", rekey);
+        Assert.True(code == 130 && advice.Contains($"With --identity {In("keep/archive.key")} it goes on"), $"code {code}: {advice}");
 
         // The key is stored, and no node has been restarted.
         async Task InterruptAsync()

@@ -72,7 +72,9 @@ public sealed class ClusterSqliteBatch : DbBatch
     private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation)
     {
         var connection = Execution.CheckReady(_connection, Transaction);
-        var parts = _commands.Items.ConvertAll(command => (command, statements: Execution.Bind(command.CommandText, command.Parameters)));
+        var decimals = connection.Access.Decimals;
+        var parts = _commands.Items.ConvertAll(command =>
+            (command, statements: Execution.Bind(decimals.MakeExact(command.CommandText, command.Parameters), command.Parameters)));
         Count([]);
         try
         {

@@ -24,6 +24,7 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
     private static readonly ConcurrentDictionary<string, DatabaseAccess> Known = new();
 
     private readonly ConcurrentStack<Session> _pool = new();
+    private readonly Lock _lock = new();
 
     /// <summary>The hashes of queries under whose readers other commands have run. A collision costs only a request.</summary>
     private readonly int[] _outerQueries = new int[4096];
@@ -31,6 +32,9 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
     public ConnectionSettings Settings => settings;
 
     public SchemaChanges SchemaChanges { get; } = new();
+
+    /// <summary>From the models of EF Core that have used this connection string.</summary>
+    public DecimalColumns Decimals { get; private set; } = DecimalColumns.None;
 
     /// <summary>Null if requests need no thread but their caller's.</summary>
     public virtual WriteLanes? Lanes => null;
@@ -46,6 +50,12 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
     public bool IsOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] == hash;
 
     public void AddOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] = hash;
+
+    /// <summary>Replaces what is known of those tables.</summary>
+    public void SetDecimals(IEnumerable<string> tables, DecimalColumns columns)
+    {
+        lock (_lock) Decimals = new(Decimals.Tables.RemoveRange(tables).SetItems(columns.Tables));
+    }
 
     public Session TakeSession() => _pool.TryPop(out var session) ? session : new(this);
 

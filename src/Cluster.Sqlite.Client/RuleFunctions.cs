@@ -6,11 +6,12 @@ using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.Client;
 
-/// <summary>The functions in the queries of models that follow another server's rules. No schema uses them.</summary>
+/// <summary>The functions in the queries of models that follow another server's rules. Their results must not change.</summary>
 internal static class RuleFunctions
 {
     public const string Lower = "ef_lower", Upper = "ef_upper", Glob = "ef_glob", Round = "ef_round", Divisor = "ef_divisor";
     public const string Ticks = "ef_ticks", AddTicks = "ef_add_ticks", AddMonths = "ef_add_months", RoundTime = "ef_round_time";
+    public const string RowCount = "ef_row_count";
 
     private const int DateLength = 10, ScaleMax = 28;
 
@@ -22,6 +23,7 @@ internal static class RuleFunctions
         Scalar(db, Glob, 3, values => GlobOf(Text(values[0]), Text(values[1]), hasSets: sqlite3_value_int(values[2]) != 0));
         Scalar(db, Round, 3, values => Rounded(Number(values[0]), sqlite3_value_int(values[1]), sqlite3_value_int(values[2])));
         Scalar(db, Divisor, 1, values => NotZero(values[0]));
+        Scalar(db, RowCount, 1, values => NotNegative(sqlite3_value_int64(values[0])));
         Scalar(db, Ticks, 1, values => Time(Text(values[0])).UtcTicks);
         Scalar(db, AddTicks, 2, values => Moved(Text(values[0]), time => time.AddTicks(sqlite3_value_int64(values[1]))));
         Scalar(db, RoundTime, 2, values =>
@@ -47,6 +49,8 @@ internal static class RuleFunctions
     private static string Rounded(decimal number, int scale, int mode) => scale < 0
         ? throw new ArgumentException("the number of decimal places is negative")
         : WithScale(number, scale, (MidpointRounding)mode).ToString(CultureInfo.InvariantCulture);
+
+    private static long NotNegative(long rows) => rows >= 0 ? rows : throw new ArgumentException("Take and Skip must not be negative");
 
     private static object NotZero(sqlite3_value value) => sqlite3_value_type(value) switch
     {

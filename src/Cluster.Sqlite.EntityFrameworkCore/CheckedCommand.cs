@@ -34,20 +34,30 @@ internal class CheckedCommand(
         return await CheckAgainAsync(reader, parameterObject.Connection, isAsync: true, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>EF Core maps the parameters of raw SQL without asking the model, so they get their stored form here.</summary>
+    /// <summary>EF Core passes raw SQL on without asking the model, so the rules reach its parameters and decimals here.</summary>
     public override DbCommand CreateDbCommand(
         RelationalCommandParameterObject parameterObject, Guid commandId, DbCommandMethod commandMethod)
     {
         var command = base.CreateDbCommand(parameterObject, commandId, commandMethod);
-        if (ServerRules.Of(parameterObject.Connection.Context.Model) is not { } server) return command;
+        if (command is ClusterSqliteCommand ours) ours.IsExact = true;
+        var model = parameterObject.Connection.Context.Model;
+        if (ServerRules.Of(model) is not { } server) return command;
         foreach (DbParameter parameter in command.Parameters)
-        {
-            if (parameter.Value is TimeSpan duration) parameter.Value = duration.Ticks;
-            else if (parameter.Value is DateTimeOffset time && server == DatabaseServer.PostgreSql) parameter.Value = time.UtcDateTime;
-        }
-
+            if (parameter.Value is TimeSpan or DateTime or DateTimeOffset) parameter.Value = Stored(parameter.Value, server);
+        bool hasRawSql = parameterObject.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery
+            || command.CommandText.Contains(QueryWriter.RawMark, StringComparison.Ordinal);
+        if (hasRawSql) command.CommandText = ServerRules.DecimalsOf(model).MakeExact(command.CommandText, command.Parameters);
         return command;
     }
+
+    private static object Stored(object value, DatabaseServer server) => (value, server) switch
+    {
+        (TimeSpan duration, DatabaseServer.PostgreSql) => Converters.Cut(duration.Ticks),
+        (DateTime time, DatabaseServer.PostgreSql) => Converters.Cut(time),
+        (DateTimeOffset time, DatabaseServer.PostgreSql) => Converters.Cut(time.UtcDateTime),
+        (TimeSpan duration, _) => duration.Ticks,
+        _ => value,
+    };
 
     private static T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
         SchemaCheck.Before(given.Connection, given.CommandSource, () => execute(given));

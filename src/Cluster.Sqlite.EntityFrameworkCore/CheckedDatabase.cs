@@ -1,3 +1,4 @@
+using Cluster.Sqlite.EntityFrameworkCore.Rules;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Update;
 
@@ -9,13 +10,28 @@ internal sealed class CheckedDatabase(DatabaseDependencies dependencies, Relatio
 {
     private IRelationalConnection Connection => RelationalDependencies.Connection;
 
-    public override int SaveChanges(IList<IUpdateEntry> entries) => RowVersion.IsIn(Connection.Context.Model)
-        ? SchemaCheck.Before(Connection, CommandSource.SaveChanges, () => base.SaveChanges(entries))
-        : base.SaveChanges(entries);
+    public override int SaveChanges(IList<IUpdateEntry> entries)
+    {
+        var succeeded = WatchKeys(entries);
+        int rows = RowVersion.IsIn(Connection.Context.Model)
+            ? SchemaCheck.Before(Connection, CommandSource.SaveChanges, () => base.SaveChanges(entries))
+            : base.SaveChanges(entries);
+        succeeded?.Invoke();
+        return rows;
+    }
 
-    public override Task<int> SaveChangesAsync(IList<IUpdateEntry> entries, CancellationToken cancellationToken = default) =>
-        RowVersion.IsIn(Connection.Context.Model)
+    public override async Task<int> SaveChangesAsync(IList<IUpdateEntry> entries, CancellationToken cancellationToken = default)
+    {
+        var succeeded = WatchKeys(entries);
+        var save = RowVersion.IsIn(Connection.Context.Model)
             ? SchemaCheck.BeforeAsync(
                 Connection, CommandSource.SaveChanges, () => base.SaveChangesAsync(entries, cancellationToken), cancellationToken)
             : base.SaveChangesAsync(entries, cancellationToken);
+        int rows = await save.ConfigureAwait(false);
+        succeeded?.Invoke();
+        return rows;
+    }
+
+    private Action? WatchKeys(IList<IUpdateEntry> entries) =>
+        ServerRules.Of(Connection.Context.Model) is null ? null : KeyedTransaction.Watch(entries, Connection);
 }

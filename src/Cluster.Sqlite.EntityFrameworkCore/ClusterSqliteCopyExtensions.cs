@@ -10,10 +10,11 @@ public static class ClusterSqliteCopyExtensions
     /// it again: it skips the rows that have arrived.
     /// </summary>
     /// <param name="source">The same entities on any relational provider. Its query filters do not apply.</param>
+    /// <param name="leaveBehind">The source's tables and columns that its model lacks, such as "audit" and "Orders.Legacy".</param>
     /// <returns>The number of rows in all tables.</returns>
     /// <exception cref="InvalidOperationException">The models or the rows differ. The message names the table.</exception>
     public static Task<long> CopyFromAsync(
-        this DatabaseFacade database, DbContext source, IProgress<CopyProgress>? progress = null,
+        this DatabaseFacade database, DbContext source, IProgress<CopyProgress>? progress = null, IEnumerable<string>? leaveBehind = null,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
@@ -22,6 +23,7 @@ public static class ClusterSqliteCopyExtensions
         if (!source.Database.IsRelational()) throw new ArgumentException("The source needs a relational provider.", nameof(source));
         if (database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null)
             throw new InvalidOperationException("CopyFromAsync commits in steps, so call it outside a transaction.");
-        return new DatabaseCopy(source, ((IDatabaseFacadeDependenciesAccessor)database).Context, progress, cancellationToken).RunAsync();
+        var target = ((IDatabaseFacadeDependenciesAccessor)database).Context;
+        return new DatabaseCopy(source, target, progress, cancellationToken).RunAsync(leaveBehind ?? []);
     }
 }

@@ -40,9 +40,13 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
         (typeof(IAdHocMapper), typeof(RawQueryMapper)),
     ];
 
-    /// <summary>The same, for row versions alone.</summary>
+    /// <summary>The same, for row versions and generated keys. The application may replace these.</summary>
     private static readonly (Type Service, Type Ours)[] VersionExtensions =
-        [(typeof(IDatabase), typeof(CheckedDatabase)), (typeof(IMigrationsModelDiffer), typeof(ModelDiffer))];
+    [
+        (typeof(IDatabase), typeof(CheckedDatabase)),
+        (typeof(IMigrationsModelDiffer), typeof(ModelDiffer)),
+        (typeof(IRelationalTransactionFactory), typeof(KeyedTransaction.Factory)),
+    ];
 
     public DbContextOptionsExtensionInfo Info => field ??= new Description(this);
 

@@ -20,7 +20,7 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         MigrationsSqlGenerationOptions options = MigrationsSqlGenerationOptions.Default)
     {
         _created.Clear();
-        var commands = base.Generate(operations, model, options);
+        var commands = base.Generate([.. operations.SelectMany(AfterRounding)], model, options);
         MigrationOperation[] triggers =
         [
             .. from version in model?.GetRelationalModel().Tables.SelectMany(RowVersion.In) ?? []
@@ -35,11 +35,8 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
     protected override void Generate(
         CreateTableOperation operation, IModel? model, MigrationCommandListBuilder builder, bool terminate = true)
     {
-        string name = operation.Name.StartsWith(RebuildPrefix, StringComparison.Ordinal)
-            ? operation.Name[RebuildPrefix.Length..]
-            : operation.Name;
-        _created.Add(name);
-        var table = model?.GetRelationalModel().FindTable(name, operation.Schema);
+        _created.Add(FinalName(operation.Name));
+        var table = TableOf(model, operation.Name, operation.Schema);
         foreach (var column in operation.Columns)
             if (RowVersion.Of(table?.FindColumn(column.Name)) is { MayBeOurs: true } version) column.DefaultValueSql = version.NextSql;
         base.Generate(operation, model, builder, terminate);
@@ -49,6 +46,29 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
     {
         base.CreateTableConstraints(operation, model, builder);
         if (RulesOf(model) is { } server) builder.AppendLine(",").Append(ServerRules.MarkOf(server));
+    }
+
+    protected override void Generate(
+        CreateIndexOperation operation, IModel? model, MigrationCommandListBuilder builder, bool terminate = true)
+    {
+        if (RulesOf(model) is { } server && operation.Filter is { } sql)
+        {
+            var table = TableOf(model, operation.Table, operation.Schema);
+            SchemaSql.RequireSameMeaning(sql, $"The filter of the index {operation.Name}", table, result: null, server);
+        }
+
+        base.Generate(operation, model, builder, terminate);
+    }
+
+    protected override void CheckConstraint(AddCheckConstraintOperation operation, IModel? model, MigrationCommandListBuilder builder)
+    {
+        if (RulesOf(model) is { } server)
+        {
+            var table = TableOf(model, operation.Table, operation.Schema);
+            SchemaSql.RequireSameMeaning(operation.Sql, $"The check {operation.Name}", table, result: null, server);
+        }
+
+        base.CheckConstraint(operation, model, builder);
     }
 
     protected override void ColumnDefinition(
@@ -62,15 +82,40 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
 
         var type = StoredType.Named(operation.ColumnType ?? GetColumnType(schema, table, name, operation, model));
         if (type is not null) operation.Collation = type.Collation == "BINARY" ? null : type.Collation;
-        if (operation.DefaultValueSql is { } sql) operation.DefaultValueSql = DefaultSql.For(sql, $"{table}.{name}", type, server);
+        var owner = TableOf(model, table, schema);
+        string column = $"{FinalName(table)}.{name}";
+        bool isList = owner?.FindColumn(name)?.PropertyMappings.Any(mapping => mapping.Property.IsPrimitiveCollection) == true;
+        if (operation.DefaultValueSql is { } sql) operation.DefaultValueSql = DefaultSql.For(sql, column, type, isList, server);
+        if (operation.ComputedColumnSql is { } formula) SchemaSql.RequireSameMeaning(formula, $"The column {column}", owner, type, server);
 
         // EF Core fills a new required column with the default of the provider's type.
         if (operation.DefaultValue is "" && type?.Kind == ValueKind.OffsetTime) operation.DefaultValue = Converters.TextOf(default);
-        if (operation.DefaultValue is "" && type?.Kind == ValueKind.Json) operation.DefaultValue = "{}";
+        if (operation.DefaultValue is "" && type?.Kind == ValueKind.Json) operation.DefaultValue = isList ? "[]" : "{}";
         if (operation.DefaultValue is { } value && type is { Rounds: true }) operation.DefaultValue = type.Round(value);
         base.ColumnDefinition(schema, table, name, operation, model, builder);
         if (operation.ComputedColumnSql is null && type?.Check(SqlText.Quote(name)) is { } check)
-            builder.Append($" CONSTRAINT {SqlText.Quote($"{name} is {type.Name}")} CHECK ({check})");
+            builder.Append($" CONSTRAINT {SqlText.Quote($"{name} is {type.Name}{type.Hint}")} CHECK ({check})");
+    }
+
+    private static string FinalName(string table) =>
+        table.StartsWith(RebuildPrefix, StringComparison.Ordinal) ? table[RebuildPrefix.Length..] : table;
+
+    private static ITable? TableOf(IModel? model, string? name, string? schema) =>
+        name is null ? null : model?.GetRelationalModel().FindTable(FinalName(name), schema);
+
+    /// <summary>A rebuild copies values as they are, so a decimal that loses places is rounded first.</summary>
+    private static MigrationOperation[] AfterRounding(MigrationOperation operation)
+    {
+        if (operation is not AlterColumnOperation { ComputedColumnSql: null, OldColumn.ComputedColumnSql: null } alter
+            || StoredType.Named(alter.ColumnType) is not { Kind: ValueKind.Decimal, Scale: { } scale }
+            || StoredType.Named(alter.OldColumn.ColumnType) is not { Kind: ValueKind.Decimal } former || former.Scale <= scale)
+        {
+            return [operation];
+        }
+
+        string column = SqlText.Quote(alter.Name);
+        string rounded = $"{RuleFunctions.Round}({column}, {scale}, {(int)MidpointRounding.AwayFromZero})";
+        return [new SqlOperation { Sql = $"UPDATE {SqlText.Quote(alter.Table)} SET {column} = {rounded};" }, operation];
     }
 
     private static bool Adds(MigrationOperation operation, RowVersion version) =>

@@ -13,9 +13,12 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
 {
     private const int BatchValuesMax = 20_000, StatementValuesMax = 1000, BytesMax = 1 << 20, PageRows = 2000;
 
-    public async Task<long> RunAsync()
+    public async Task<long> RunAsync(IEnumerable<string> leaveBehind)
     {
+        var schema = new SourceSchema(source, cancellation);
+        schema.RequireRulesIn(target);
         var tables = TablePair.All(source.Model, target.Model);
+        await schema.RequireAllInModelAsync(leaveBehind).ConfigureAwait(false);
         int? timeout = source.Database.GetCommandTimeout();
         await target.Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         try
@@ -87,7 +90,7 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
 
         throw new InvalidOperationException(
             $"Nothing was copied. The target's table {table.Name} has {unmatched} rows that the source lacks or has with other values. "
-            + "Copy into a new database. If they come from HasData or a seeder, delete them first.");
+            + "Copy into a new database. If they come from HasData or a seeder, delete them from the target first.");
     }
 
     private async Task FillAsync(TablePair table, bool hasRows)
@@ -190,6 +193,7 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
     {
         var command = target.Database.GetDbConnection().CreateCommand();
         command.CommandText = sql;
+        if (command is ClusterSqliteCommand ours) ours.IsExact = true;
         if (target.Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
         return command;
     }

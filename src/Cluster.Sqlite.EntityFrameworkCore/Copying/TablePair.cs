@@ -70,10 +70,12 @@ internal sealed class TablePair
             try
             {
                 row[i] = reader.IsDBNull(i) ? null : Columns[i].ReadSource(reader, i);
+                if (row[i] is double.NaN or float.NaN) throw new FormatException("SQLite cannot store NaN.");
             }
             catch (Exception error) when (error is ArgumentException or InvalidCastException or OverflowException or FormatException)
             {
-                throw new InvalidOperationException($"A value of {Name}.{Columns[i].Name} cannot be copied: {error.Message}", error);
+                throw new InvalidOperationException(
+                    $"A value of {Name}.{Columns[i].Name} cannot be copied{PlaceOf(reader)}: {error.Message}", error);
             }
         }
 
@@ -93,4 +95,12 @@ internal sealed class TablePair
 
     private static InvalidOperationException Lacking(string side, string what) =>
         new($"Nothing was copied, because the {side}'s model lacks {what}. Both contexts need the same entities and properties.");
+
+    /// <summary>Names the present row by its key.</summary>
+    private string PlaceOf(DbDataReader reader)
+    {
+        var key = Columns.Index().Where(column => _source.PrimaryKey?.Columns.Contains(column.Item.Source) == true)
+            .Select(column => FormattableString.Invariant($"{column.Item.Source.Name} = {reader.GetValue(column.Index)}")).ToList();
+        return key is [] ? "" : $" from the row with {string.Join(" and ", key)}";
+    }
 }

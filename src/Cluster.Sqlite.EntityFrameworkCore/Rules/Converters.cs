@@ -7,15 +7,28 @@ namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
 internal static class Converters
 {
     public static readonly ValueConverter Utc =
-        new ValueConverter<DateTime, DateTime>(time => RequireUtc(time), time => DateTime.SpecifyKind(time, DateTimeKind.Utc));
+        new ValueConverter<DateTime, DateTime>(time => Cut(RequireUtc(time)), time => DateTime.SpecifyKind(time, DateTimeKind.Utc));
 
     public static readonly ValueConverter OffsetToUtc =
-        new ValueConverter<DateTimeOffset, DateTime>(time => RequireUtc(time), time => new DateTimeOffset(time.Ticks, TimeSpan.Zero));
+        new ValueConverter<DateTimeOffset, DateTime>(time => Cut(RequireUtc(time)), time => new DateTimeOffset(time.Ticks, TimeSpan.Zero));
 
     public static readonly ValueConverter OffsetToText =
         new ValueConverter<DateTimeOffset, string>(time => TextOf(time), text => Parse(text));
 
     public static readonly ValueConverter Ticks = new TimeSpanToTicksConverter();
+
+    public static readonly ValueConverter CutTicks =
+        new ValueConverter<TimeSpan, long>(duration => Cut(duration.Ticks), ticks => new TimeSpan(ticks));
+
+    public static readonly ValueConverter CutTime = new ValueConverter<DateTime, DateTime>(time => Cut(time), time => time);
+
+    public static readonly ValueConverter CutTimeOfDay =
+        new ValueConverter<TimeOnly, TimeOnly>(time => new TimeOnly(Cut(time.Ticks)), time => time);
+
+    /// <summary>PostgreSQL has whole microseconds.</summary>
+    public static long Cut(long ticks) => ticks - (ticks % TimeSpan.TicksPerMicrosecond);
+
+    public static DateTime Cut(DateTime time) => time == DateTime.MaxValue ? time : new(Cut(time.Ticks), time.Kind);
 
     public static string TextOf(DateTimeOffset time) => time.ToString("yyyy-MM-dd HH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture);
 
@@ -32,5 +45,6 @@ internal static class Converters
 
     private static DateTime RequireUtc(DateTimeOffset time) => time.Offset == TimeSpan.Zero
         ? time.UtcDateTime
-        : throw new ArgumentException("As on PostgreSQL, a DateTimeOffset must have the offset 0. Call ToUniversalTime first.");
+        : throw new ArgumentException(
+            "PostgreSQL's rules store a DateTimeOffset as UTC, also in JSON, so its offset must be 0. Call ToUniversalTime first.");
 }

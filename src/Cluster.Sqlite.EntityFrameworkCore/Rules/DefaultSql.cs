@@ -1,15 +1,16 @@
 namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
 
-/// <summary>Translates the usual defaults of columns: the present time and a new GUID.</summary>
+/// <summary>Translates the usual defaults of columns: the present time, a new GUID and an empty list.</summary>
 internal static class DefaultSql
 {
     private const string NewGuid = "hex(randomblob(4)) || '-' || hex(randomblob(2)) || '-4' || substr(hex(randomblob(2)), 2) || '-' "
         + "|| substr('89AB', 1 + (random() & 3), 1) || substr(hex(randomblob(2)), 2) || '-' || hex(randomblob(6))";
 
     /// <summary>Any other SQL stays as it is.</summary>
-    public static string For(string sql, string column, StoredType? type, DatabaseServer server)
+    public static string For(string sql, string column, StoredType? type, bool isList, DatabaseServer server)
     {
         string word = string.Concat(sql.Where(letter => letter is not (' ' or '(' or ')'))).ToLowerInvariant();
+        if (isList && word.Split("::")[0] is "'{}'" or "array[]") return "'[]'";
         bool isLocal = word is "getdate" or "sysdatetime" || (word == "current_timestamp" && server == DatabaseServer.SqlServer)
             || (word == "sysdatetimeoffset" && type?.Kind != ValueKind.OffsetTime);
         if (isLocal)

@@ -11,6 +11,9 @@ namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
 /// <summary>Writes a translated query so that SQLite compares, sorts, divides and rounds as another server does.</summary>
 internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, DatabaseServer server) : SqliteQuerySqlGenerator(dependencies)
 {
+    /// <summary>It marks a query that has SQL of the application in it.</summary>
+    public const string RawMark = "/* raw */ ";
+
     private bool IsPostgreSql => server == DatabaseServer.PostgreSql;
 
     /// <summary>SQLite gives a computed value no collation, or that of any part which names one. So each names its own.</summary>
@@ -24,6 +27,23 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
         base.Visit(node);
         Sql.Append($") COLLATE {collation}");
         return node;
+    }
+
+    protected override Expression VisitFromSql(FromSqlExpression fromSqlExpression)
+    {
+        Sql.Append(RawMark);
+        return base.VisitFromSql(fromSqlExpression);
+    }
+
+    /// <summary>SQLite takes a negative limit for none, and a negative offset for zero.</summary>
+    protected override void GenerateLimitOffset(SelectExpression selectExpression)
+    {
+        if (selectExpression is { Limit: null, Offset: null }) return;
+        Sql.AppendLine().Append("LIMIT ");
+        Visit(selectExpression.Limit is { } limit ? RowCount(limit) : new SqlFragmentExpression("-1"));
+        if (selectExpression.Offset is not { } offset) return;
+        Sql.Append(" OFFSET ");
+        Visit(RowCount(offset));
     }
 
     protected override Expression VisitCollate(CollateExpression collateExpression)
@@ -126,6 +146,9 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     /// <summary>SQLite's division by zero gives null.</summary>
     private static SqlExpression Divisor(SqlExpression number) =>
         number is SqlConstantExpression { Value: not (0 or 0L or 0f or 0d or 0m) } ? number : Call(RuleFunctions.Divisor, number);
+
+    private static SqlExpression RowCount(SqlExpression number) =>
+        number is SqlConstantExpression { Value: >= 0 } ? number : Call(RuleFunctions.RowCount, number);
 
     private static bool IsCaseless(SqlExpression text) => StoredType.Of(text.TypeMapping)?.Kind == ValueKind.CaselessText;
 

@@ -38,6 +38,7 @@ internal sealed class ServerMappings(
         // Another server's name of a type would give the column a wrong affinity.
         var plain = base.FindMapping(new RelationalTypeMappingInfo(clr, mappingInfo.ElementTypeMapping));
         if (plain is null) return null;
+        if (clr == typeof(TimeOnly) && IsPostgreSql) return (RelationalTypeMapping)plain.WithComposedConverter(Converters.CutTimeOfDay);
         if ((StoredType.Named(mappingInfo.StoreTypeName) ?? TypeOf(clr, mappingInfo)) is not { } type) return plain;
         var (provided, converter) = type.Kind switch
         {
@@ -45,7 +46,8 @@ internal sealed class ServerMappings(
             ValueKind.UtcTime when clr == typeof(DateTime) => (plain, Converters.Utc),
             ValueKind.UtcTime when clr == typeof(DateTimeOffset) => (SqliteDateTimeTypeMapping.Default, Converters.OffsetToUtc),
             ValueKind.OffsetTime when clr == typeof(DateTimeOffset) => (SqliteStringTypeMapping.Default, Converters.OffsetToText),
-            ValueKind.Duration when clr == typeof(TimeSpan) => (LongTypeMapping.Default, Converters.Ticks),
+            ValueKind.Duration when clr == typeof(TimeSpan) => (LongTypeMapping.Default, IsPostgreSql ? Converters.CutTicks : Converters.Ticks),
+            ValueKind.LocalTime when clr == typeof(DateTime) && IsPostgreSql => (plain, Converters.CutTime),
             _ => (plain, null),
         };
         var mapping = Renamed(provided, type);
@@ -75,6 +77,7 @@ internal sealed class ServerMappings(
         int? precision = info.Precision ?? info.Size;
         if (clr == typeof(decimal)) return DecimalOf(name, precision, info.Scale);
         if (clr == typeof(TimeSpan)) return new(ValueKind.Duration);
+        if (clr == typeof(Guid)) return new(ValueKind.Guid);
         if (clr == typeof(byte[])) return length is null ? null : new(ValueKind.Blob, length);
         if (clr == typeof(DateTimeOffset)) return new(IsPostgreSql ? ValueKind.UtcTime : ValueKind.OffsetTime, precision);
         if (clr == typeof(DateTime))
@@ -101,7 +104,7 @@ internal sealed class ServerMappings(
     private sealed class DecimalMapping : SqliteDecimalTypeMapping
     {
         public DecimalMapping(string storeType)
-            : base(storeType)
+            : base(storeType, System.Data.DbType.Decimal)
         {
         }
 

@@ -27,6 +27,7 @@ internal enum ValueKind
     Duration,
     Int16,
     Int32,
+    Guid,
 }
 
 /// <summary>
@@ -42,7 +43,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
     private static readonly string[] Names =
     [
         "DICTIONARY_TEXT", "NOCASE_TEXT", "BINARY_TEXT", "RTRIM_TEXT", "RTRIM_BINARY_TEXT", "JSON_TEXT", "SIZED_BLOB", "DECIMAL_TEXT",
-        "UTC_TEXT", "DATETIME_TEXT", "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32",
+        "UTC_TEXT", "DATETIME_TEXT", "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32", "GUID_TEXT",
     ];
 
     private static readonly ConcurrentDictionary<string, StoredType?> Parsed = new();
@@ -61,12 +62,21 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
         ValueKind.CaselessText => RuleCollations.Caseless,
         ValueKind.Decimal => RuleCollations.Decimal,
         ValueKind.OffsetTime => RuleCollations.Instant,
+        ValueKind.Guid => "NOCASE",
         _ when IsTrimmed => "RTRIM",
         _ => IsText || IsTime ? "BINARY" : null,
     };
 
     /// <summary>Whether a write rounds its value.</summary>
     public bool Rounds => Kind == ValueKind.Date || (Size is not null && (IsTime || Kind == ValueKind.Decimal));
+
+    /// <summary>It ends the name of the check, which is all that SQLite's error says.</summary>
+    public string Hint => Kind switch
+    {
+        _ when IsText => ", and the text is too long or has a NUL",
+        ValueKind.Decimal when Size is not null => ", and the value is too large, needs round(), or is no number",
+        _ => "",
+    };
 
     public static StoredType? Of(RelationalTypeMapping? mapping) => Named(mapping?.StoreType);
 
@@ -85,6 +95,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
         ValueKind.UtcTime or ValueKind.LocalTime => $"{column} GLOB '{TimePattern}' "
             + $"OR ({column} GLOB '{TimePattern}.*[1-9]' AND substr({column}, 21) NOT GLOB '*[^0-9]*')",
         ValueKind.OffsetTime => $"{column} GLOB '{TimePattern}*[-+][01][0-9]:[0-5][0-9]'",
+        ValueKind.Guid => $"{column} GLOB '????????-????-????-????-????????????' AND {column} NOT GLOB '*[^-0-9A-Fa-f]*'",
         ValueKind.Int16 => $"{column} BETWEEN -32768 AND 32767",
         ValueKind.Int32 => $"{column} BETWEEN -2147483648 AND 2147483647",
         _ => $"typeof({column}) IN ('integer', 'null')",

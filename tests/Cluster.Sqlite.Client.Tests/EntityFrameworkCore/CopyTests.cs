@@ -54,6 +54,14 @@ public sealed class CopyTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public async Task What_the_model_lacks_stays_behind_only_if_it_is_named()
+    {
+        _source.Database.ExecuteSqlRaw("CREATE TABLE audit (x); ALTER TABLE Payments ADD legacy");
+        await RefusedAsync("leaveBehind: [\"Payments.legacy\", \"audit\"]");
+        Assert.Equal(Rows, await _target.Database.CopyFromAsync(_source, leaveBehind: ["Payments.legacy", "audit"]));
+    }
+
+    [Fact]
     public async Task A_computed_column_must_get_the_values_of_the_source()
     {
         using var source = Labelled(null, "Payer || '!'").With(new Payment { Payer = "Ada" });

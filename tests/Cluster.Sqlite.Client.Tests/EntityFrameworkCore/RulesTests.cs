@@ -20,7 +20,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
     [InlineData(SqlServer, true)]
     public void Dates_durations_and_decimals_compare_by_value_also_in_raw_SQL(DatabaseServer server, bool isFile)
     {
-        var (day, late) = (TimeSpan.FromDays(1), new DateTimeOffset(Noon.AddTicks(1)));
+        var (day, late) = (TimeSpan.FromDays(1), new DateTimeOffset(Noon.AddTicks(10)));
         using var db = new Ledger(isFile ? File : _database, server).With(
             new() { Amount = 100, Due = late, Term = 10 * day, Parts = [10, 9], Receipt = new() { Fee = 10, Took = 10 * day, At = late } },
             new() { Amount = 9.495m, Term = 2 * day, Parts = [9], Receipt = new() { Fee = 9, Took = 2 * day, At = Noon } });
@@ -189,6 +189,92 @@ public sealed class RulesTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void The_SQL_that_the_refusal_of_a_computed_decimal_names_is_exact()
+    {
+        using var refused = Computing("\"Amount\" * \"Count\"");
+        string advice = Assert.Throws<NotSupportedException>(() => refused.Database.EnsureCreated()).Message;
+        using var db = Computing(advice.Split("place: ")[1].Split(Environment.NewLine)[0]).With(new Payment { Amount = 0.1m, Count = 3 });
+        Assert.Equal("0.30", FormattableString.Invariant($"{db.Payments.Select(p => EF.Property<decimal>(p, "Sum")).Single()}"));
+
+        Ledger Computing(string sql) => new(_database, PostgreSql, model => model.Entity<Payment>(payment =>
+        {
+            payment.Property<decimal>("Sum").HasPrecision(8, 2).HasComputedColumnSql(sql, stored: true);
+            payment.ToTable(table => table.HasCheckConstraint("c", "Amount >= -1 AND Count * 2 < 9 AND Payer LIKE '%@%'"));
+        }));
+    }
+
+    [Fact]
+    public void A_migration_to_fewer_decimal_places_rounds()
+    {
+        using var first = new Ledger(_database, PostgreSql).With(new Payment { Amount = 1.25m });
+        using var next = new Ledger(
+            _database, PostgreSql, static model => model.Entity<Payment>().Property(p => p.Amount).HasColumnType("numeric(6,1)"));
+        next.MigrateFrom(first);
+        Assert.Equal(1.3m, next.Payments.Single().Amount);
+    }
+
+    [Fact]
+    public void Lists_GUIDs_ticks_and_pages_follow_PostgreSQL()
+    {
+        var (fine, token) = (Noon.AddTicks(17), new Guid("abcdef00-0000-0000-0000-000000000001"));
+        using var db = new Ledger(_database, PostgreSql, static model => model.Entity<Payment>(payment =>
+        {
+            payment.Property<List<string>?>("Tags").HasDefaultValueSql("'{}'");
+            payment.Property<Guid?>("Token");
+        })).With(new Payment { At = fine, Due = fine, Term = new(17) });
+        var row = db.Entry(db.Payments.Single(p => p.At == Noon.AddTicks(12)));
+        Assert.Equal((Noon.AddTicks(10), Noon.AddTicks(10), 10L), (row.Entity.At, row.Entity.Due.UtcDateTime, row.Entity.Term.Ticks));
+        Assert.Empty(row.Property<List<string>>("Tags").CurrentValue);
+
+        db.Database.ExecuteSqlRaw("UPDATE Payments SET Token = 'abcdef00-0000-0000-0000-000000000001'");
+        Assert.Single(db.Payments.Where(p => EF.Property<Guid?>(p, "Token") == token));
+        Assert.Equal(1, db.Payments.ExecuteUpdate(set => set.SetProperty(p => EF.Property<Guid?>(p, "Token"), token)));
+        Assert.Single(db.Payments.FromSqlRaw("SELECT * FROM Payments WHERE Token = 'abcdef00-0000-0000-0000-000000000001'"));
+
+        var ordered = db.Payments.OrderBy(p => p.Id);
+        Assert.Single(ordered.Skip(0).Take(1));
+        Assert.Contains("negative", Assert.ThrowsAny<SqliteException>(() => ordered.Take(-1).ToList()).Message);
+        Assert.Contains("negative", Assert.ThrowsAny<SqliteException>(() => ordered.Skip(-1).ToList()).Message);
+        int[] ids = [.. Enumerable.Range(1, 40_000)];
+        Assert.Equal(1, db.Payments.Count(p => EF.Parameter(ids).Contains(p.Id)));
+        var error = Assert.Throws<DbUpdateException>(() => db.With(new Payment { Payer = "123456789" }));
+        Assert.Contains("too long", error.InnerException!.Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_entity_whose_insert_was_rolled_back_cannot_change_the_row_of_another(bool isFile)
+    {
+        using var db = new Ledger(isFile ? File : _database, PostgreSql).With();
+        Payment undone = new(), kept = new(), lost = new();
+        await using (var transaction = await db.Database.BeginTransactionAsync())
+        {
+            await transaction.CreateSavepointAsync("a");
+            db.Add(undone);
+            await db.SaveChangesAsync();
+            await transaction.RollbackToSavepointAsync("a");
+            db.Add(kept);
+            await db.SaveChangesAsync();
+            await transaction.CommitAsync();
+        }
+
+        using (db.Database.BeginTransaction())
+        {
+            db.Add(lost);
+            db.SaveChanges();
+        }
+
+        using var other = new Ledger(isFile ? File : _database, PostgreSql).With(new Payment { Payer = "other" });
+        kept.Payer = "kept";
+        db.SaveChanges();
+        lost.Payer = "lost";
+        Assert.Same(lost, Assert.Throws<DbUpdateConcurrencyException>(() => db.SaveChanges()).Entries.Single().Entity);
+        Assert.Equal((1, 2), (undone.Id, kept.Id));
+        Assert.Equal(["kept", "other"], other.Payments.OrderBy(p => p.Id).Select(p => p.Payer));
+    }
+
+    [Fact]
     public void What_would_hold_only_in_part_is_refused()
     {
         Action<ModelBuilder>[] changes =
@@ -196,6 +282,14 @@ public sealed class RulesTests(TestNode node) : IDisposable
             static model => model.Entity<Payment>().HasAnnotation("SqlServer:IsTemporal", true),
             static model => model.Entity<Payment>().HasIndex(p => p.Payer).IsUnique().HasAnnotation("Npgsql:NullsDistinct", false),
             static model => model.Entity<Payment>().Property(p => p.Payer).UseCollation("my_own"),
+            static model => model.Entity<Payment>().Property(p => p.Count).ValueGeneratedOnAdd(),
+            static model => model.Entity<Payment>().Property(p => p.Count).HasAnnotation("Npgsql:ValueGenerationStrategy", "SerialColumn"),
+            static model => model.Entity<Payment>().Property(p => p.Id).HasAnnotation("Npgsql:IdentitySequenceOptions", "'10000', '1'"),
+            static model => model.Entity<Payment>().Property(p => p.Id).HasAnnotation("SqlServer:IdentitySeed", 10000L),
+            static model => model.Entity<Payment>().Property<string>("Small").HasComputedColumnSql("lower(Payer)"),
+            static model => model.Entity<Payment>().ToTable(table => table.HasCheckConstraint("c", "Payer LIKE 'INV%'")),
+            static model => model.Entity<Payment>().ToTable(table => table.HasCheckConstraint("c", "Amount * 3 <= 0.3")),
+            static model => model.Entity<Payment>().HasIndex(p => p.Payer).HasFilter("coalesce(Amount, 0) > 1"),
         ];
         Assert.All(changes, change =>
         {

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Data.Common;
 using System.Globalization;
 using System.Linq.Expressions;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.EntityFrameworkCore;
@@ -75,7 +76,7 @@ internal sealed partial class RulesProgram(Run run)
         reference.AddRange(names.Select((name, i) => new Seller { Id = i + 1, Name = name }));
         await reference.SaveChangesAsync();
         while (_sales < CopiedSales) Outcome(reference, Add().Run);
-        await subject.Database.CopyFromAsync(reference);
+        await CopyAsync(reference, subject);
         for (int number = 0; number < Steps; number++)
         {
             bool isWrite = number % 5 == 4;
@@ -98,6 +99,39 @@ internal sealed partial class RulesProgram(Run run)
             var (expected, cause) = Outcome(reference, work.Run);
             bool isOpen = cause is InvalidOperationException or NotSupportedException or InvalidCastException && tally == "queries";
             return run.Compare(work.Text, isOpen ? null : expected, actual, (error ?? cause)?.GetBaseException().Message, tally);
+        }
+    }
+
+    /// <summary>First it makes the mistakes that a copy must name.</summary>
+    private async Task CopyAsync(Store reference, Store subject)
+    {
+        await using var plain = new DbContext(_subject);
+        await RefusedAsync(plain, "lacks UseRulesOf(DatabaseServer.PostgreSql)");
+        await reference.Database.ExecuteSqlRawAsync("CREATE TABLE store.audit (x int)");
+        await RefusedAsync(subject, "leaveBehind: [\"audit\"]");
+        await reference.Database.ExecuteSqlRawAsync("DROP TABLE store.audit");
+        await using (await reference.Database.BeginTransactionAsync())
+        {
+            int id = await reference.Sales.MinAsync(s => s.Id);
+            await reference.Sales.ExecuteUpdateAsync(set => set.SetProperty(s => s.Weight, double.NaN));
+            await RefusedAsync(subject, $"Sales.Weight cannot be copied from the row with Id = {id}:");
+        }
+
+        await subject.Database.CopyFromAsync(reference);
+
+        async Task RefusedAsync(DbContext target, string cause)
+        {
+            string outcome = "copied";
+            try
+            {
+                await target.Database.CopyFromAsync(reference);
+            }
+            catch (InvalidOperationException error)
+            {
+                outcome = error.Message.Contains(cause, StringComparison.Ordinal) ? cause : error.Message;
+            }
+
+            run.Compare("a copy with a mistake", cause, outcome, tally: "saves");
         }
     }
 
@@ -154,6 +188,7 @@ internal sealed partial class RulesProgram(Run run)
                 .OrderBy(g => g.Key).Select(g => new { g.Key, Sum = g.Sum(s => s.Price), Mean = Math.Round(g.Average(s => s.Price), 4) })),
             9 => _random.Pick<Work>(
                 new($"raw price above {money}", store => store.Sales.FromSql(Above(store, money)).Count()),
+                new($"raw totals above {money}", store => store.Database.SqlQuery<int>(TotalsAbove(store, money)).ToList()),
                 new($"division by the count less {count}", store => store.Sales.Sum(s => 100 / (s.Count - count))),
                 new("the two dearest sales of each seller", store => store.Sellers.OrderBy(s => s.Name)
                     .Select(s => s.Sales.OrderByDescending(one => one.Price).ThenBy(one => one.Id).Take(2).Select(one => one.Id).ToList())),
@@ -164,6 +199,11 @@ internal sealed partial class RulesProgram(Run run)
                 .Select(s => s.Id)),
             _ => new($"where {condition}", store => store.Sales.Where(condition).OrderBy(s => s.Id).Select(s => s.Id)),
         };
+
+        static FormattableString TotalsAbove(Store store, decimal total) => FormattableStringFactory.Create(
+            $"SELECT \"SellerId\" FROM {(store.Database.IsSqlite() ? "" : "store.")}\"Sales\" GROUP BY 1 "
+            + "HAVING sum(\"Price\" * \"Count\") - 0.1 > {0} ORDER BY max(coalesce(\"Rate\", 0)), 1",
+            total);
 
         static FormattableString Above(Store store, decimal price) => store.Database.IsSqlite()
             ? (FormattableString)$"""SELECT * FROM "Sales" WHERE "Price" > {price}"""

@@ -46,7 +46,8 @@ internal sealed class ServerMappings(
             ValueKind.UtcTime when clr == typeof(DateTime) => (plain, Converters.Utc),
             ValueKind.UtcTime when clr == typeof(DateTimeOffset) => (SqliteDateTimeTypeMapping.Default, Converters.OffsetToUtc),
             ValueKind.OffsetTime when clr == typeof(DateTimeOffset) => (SqliteStringTypeMapping.Default, Converters.OffsetToText),
-            ValueKind.Duration when clr == typeof(TimeSpan) => (LongTypeMapping.Default, IsPostgreSql ? Converters.CutTicks : Converters.Ticks),
+            ValueKind.Duration when clr == typeof(TimeSpan) =>
+                (LongTypeMapping.Default, IsPostgreSql ? Converters.CutTicks : Converters.Ticks),
             ValueKind.LocalTime when clr == typeof(DateTime) && IsPostgreSql => (plain, Converters.CutTime),
             _ => (plain, null),
         };

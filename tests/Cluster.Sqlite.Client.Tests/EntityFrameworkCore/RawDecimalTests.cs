@@ -60,7 +60,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     [Fact]
     public void SQL_stays_as_it_is_without_the_rules()
     {
-        using var db = new Ledger(node.NewDatabase(), null).With(new Payment { Amount = 1 });
+        using var db = new Ledger(node.NewDatabase(), null).With(new Payment { Amount = 1.25m });
         Assert.Equal("real", db.Database.GetDbConnection().ExecuteScalar<string>("SELECT typeof(Amount * 2) FROM Payments"));
     }
 

@@ -23,7 +23,8 @@ internal sealed class Values(Random random)
 
     public TimeSpan Duration() => TimeSpan.FromSeconds(random.Pick(0, 1, 0.5, -90, 3600, 86399, 86400, 2 * 86400, 10 * 86400, -3 * 86400));
 
-    public DateTime Time() => Start.AddDays(random.Pick(0, 0, 1, 29, 335, -365)).AddTicks(random.Pick(0, 0, 17, 5000, 5_000_000, 9_999_999));
+    public DateTime Time() =>
+        Start.AddDays(random.Pick(0, 0, 1, 29, 335, -365)).AddTicks(random.Pick(0, 0, 17, 5000, 5_000_000, 9_999_999));
 
     public Guid Token() => new(random.Pick(1, -1, 0xABC, 0x7F000000), 0, 0, 0, 0, 0, 0, 0, 0, 0, (byte)random.Pick(1, 0xFE));
 

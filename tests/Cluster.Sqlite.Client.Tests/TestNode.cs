@@ -32,7 +32,7 @@ public sealed class TestNode : IAsyncLifetime
     public string NewDatabase() => $"Nodes={Address};Database=test{Interlocked.Increment(ref _databases)};Default Timeout=90";
 
     public async Task InitializeAsync() =>
-        _node = await ClusterNode.StartAsync(options => options.Settings["cluster.sqlite.limits.databases"] = "200");
+        _node = await ClusterNode.StartAsync(options => options.Settings["cluster.sqlite.limits.databases"] = "400");
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 }

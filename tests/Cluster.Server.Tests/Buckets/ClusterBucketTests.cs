@@ -222,15 +222,22 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     {
         await using var a = Node("a");
         await InsertAsync(a, 1);
-        FailWrite(1, arrives: false);
-        await a.VacuumAsync(await HeadAsync(), (_, _) => [[]], default);
+        FailWrite(2, arrives: false);
+        await a.VacuumAsync(await HeadAsync(), Commit, default);
         Assert.Contains("writing a snapshot failed", a.Problem);
 
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
         using var patience = new CancellationTokenSource(Patience);
         while (a.Problem is not null && await timer.WaitForNextTickAsync(patience.Token)) await a.TendAsync(await HeadAsync());
-        await InsertAsync(a, 2);
-        Assert.Equal("1 2", await IdsAsync(a));
+        await InsertAsync(a, 3);
+        Assert.Equal("1 2 3", await IdsAsync(a));
+
+        // A vacuum that commits nothing confirms its lease, which would race with the snapshot's failure.
+        static byte[][] Commit(Bucket open, CancellationToken cancellation)
+        {
+            open.Insert(new BsonDocument { ["_id"] = 2 });
+            return [[]];
+        }
     }
 
     [Fact]

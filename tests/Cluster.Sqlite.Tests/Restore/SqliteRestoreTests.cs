@@ -202,7 +202,7 @@ public sealed class SqliteRestoreTests
         Assert.Contains("cannot run", Assert.Single(warnings));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "2")]
     public async Task A_broken_index_is_found_without_its_collations()
     {
         using var replica = new ReplicaFolder();

@@ -14,14 +14,15 @@ public sealed class ClusterSqliteException : SqliteException
     /// <summary>A key in the Data of EF Core's exception: the failed save was rolled back as a whole.</summary>
     internal const string UndoneSave = "Cluster.UndoneSave";
 
-    internal ClusterSqliteException(string message, int extendedCode, bool isTransient = false)
+    /// <summary>A test of your error handling can throw one.</summary>
+    public ClusterSqliteException(string message, int extendedCode, bool isTransient = false)
         : base(message, extendedCode & 0xff, extendedCode) => IsTransient = isTransient;
 
     /// <summary>Nothing was committed, and the cause may pass. Repeat the command, or its whole transaction.</summary>
     public override bool IsTransient { get; }
 
     /// <summary>The work, or a part of it, may have been committed. Repeating it could apply it twice.</summary>
-    public bool IsOutcomeUnknown { get; private init; }
+    public bool IsOutcomeUnknown { get; init; }
 
     internal bool IsMissingDatabase { get; private init; }
 

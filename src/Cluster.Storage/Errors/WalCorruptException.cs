@@ -5,8 +5,8 @@ internal sealed class WalCorruptException : StorageException
 {
     public WalCorruptException(string path, long offset, Lsn lsn, string reason)
         : base(
-            $"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed. A running node mends a shard "
-            + "from its other replicas; `cluster repair` is the last resort.")
+            $"{path} is damaged at offset {offset}, LSN {lsn}: {reason}. Nothing was changed. In a cluster, a running node mends "
+            + "a shard from its other replicas, and `cluster repair` is the last resort.")
     {
         Path = path;
         Offset = offset;

@@ -57,7 +57,8 @@ internal static class KeyAdvice
 
     private static Advice OnArchiveKeyAt(string place) => new(
         "nothing can be restored if one disk is lost", $"{place} off that machine",
-        "If that disk is lost already, and you have no copy, `cluster archive rekey --old-key-lost` makes a new key. "
+        "Store the folder keep in a safe place elsewhere. "
+        + "Only if that disk is lost already, and you have no copy, `cluster archive rekey --old-key-lost` makes a new key. "
         + $"`cluster dismiss {KeyState.ArchiveKey}` then ends this advice.");
 
     private static Advice OnLeftArchiveKey() => new(

@@ -18,6 +18,7 @@ internal sealed class FileConnection : IDisposable
     private readonly FileRules _rules = new();
     private readonly SqliteConnection _connection;
     private readonly sqlite3 _db;
+    private readonly SeenKeys _keys;
     private volatile bool _isClosed;
 
     /// <summary>An unfinished statement that stands in for the session's open reader, and the name of its state.</summary>
@@ -30,6 +31,7 @@ internal sealed class FileConnection : IDisposable
         Path = path;
         _connection = connection;
         _db = connection.Handle!;
+        _keys = SeenKeys.OfFile(_db);
         sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _);
         EntityFunctions.Register(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
@@ -172,7 +174,10 @@ internal sealed class FileConnection : IDisposable
                 // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
                 if (fields.Holds && _held is null && statement.Kind != StatementKind.Setting) Hold(fields.Snapshot);
                 bool changesRows = writes && statement.Verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH";
-                var result = Step(handle, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
+                var result = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase
+                    ? TryWrite(handle, changesRows, SeenKeys.ChangesSchema(statement.Verb), rows)
+                    : Step(handle, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
+                if (result is null) return null;
                 _hasLock |= writes;
                 _isReadOnlyTransaction |= statement.BeginsReadOnly;
                 return result;
@@ -221,6 +226,27 @@ internal sealed class FileConnection : IDisposable
         if (switchesKeys && _rules.Pragma is ("foreign_keys", { } value))
             sqlite3_db_config(_db, SQLITE_DBCONFIG_ENABLE_FKEY, IdlePragmas.Parse(value) > 0 ? 1 : 0, out _);
         return handle;
+    }
+
+    /// <summary>Null if the file is locked. No other connection of the process generates a key between its three steps.</summary>
+    private StatementResult? TryWrite(sqlite3_stmt handle, bool changesRows, bool changesSchema, RowBuffer rows)
+    {
+        if (!Monitor.TryEnter(_keys)) return null;
+        try
+        {
+            _rules.IsOwnSql = true;
+            if (!_keys.TryRaise(_db, _hasLock)) return null;
+            _rules.EndOwnCommit();
+            var result = Step(handle, changesRows, stopsAtRow: false, rows);
+            _rules.IsOwnSql = true;
+            _keys.Note(_db, changesSchema);
+            return result;
+        }
+        finally
+        {
+            _rules.IsOwnSql = false;
+            Monitor.Exit(_keys);
+        }
     }
 
     private StatementResult Step(sqlite3_stmt handle, bool changesRows, bool stopsAtRow, RowBuffer rows)

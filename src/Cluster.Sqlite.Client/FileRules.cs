@@ -22,7 +22,7 @@ internal sealed class FileRules
 
     public bool HasUsedTemporary { get; private set; }
 
-    // The next four describe the last statement.
+    // The next five describe the last statement.
     public string? Refusal { get; private set; }
 
     public (string Name, string? Value)? Pragma { get; private set; }
@@ -32,6 +32,9 @@ internal sealed class FileRules
 
     /// <summary>It reads a table that is not temporary.</summary>
     public bool ReadsTable { get; private set; }
+
+    /// <summary>It writes a table that is not temporary.</summary>
+    public bool WritesDatabase { get; private set; }
 
     /// <summary>Null while statements may run.</summary>
     public string? Interruption => _isClosing ? "the connection has ended"
@@ -52,8 +55,11 @@ internal sealed class FileRules
     {
         _verb = verb;
         (Refusal, Pragma, Answer) = (null, null, null);
-        IsRunning = ReadsTable = _isCommitting = false;
+        IsRunning = ReadsTable = WritesDatabase = _isCommitting = false;
     }
+
+    /// <summary>The statement that follows can be interrupted.</summary>
+    public void EndOwnCommit() => IsOwnSql = _isCommitting = false;
 
     /// <summary>SQLite may call this once more after a commit. An interruption would then report a committed write as failed.</summary>
     public int Progress(object state) => IsOwnSql || _isCommitting || Interruption is null ? 0 : 1;
@@ -77,6 +83,7 @@ internal sealed class FileRules
         }
 
         ReadsTable |= action == SQLITE_READ && !isTemporary;
+        WritesDatabase |= action is SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE && !isTemporary;
         HasUsedTemporary |= isTemporary && action != SQLITE_READ;
         string? refusal = SqlRules.Refusal(action, first, second, isVacuum: IsRunning && _verb == "VACUUM");
         Refusal = refusal ?? Refusal;

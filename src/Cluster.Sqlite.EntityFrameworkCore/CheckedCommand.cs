@@ -59,13 +59,29 @@ internal class CheckedCommand(
         _ => value,
     };
 
-    private static T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
-        SchemaCheck.Before(given.Connection, given.CommandSource, () => execute(given));
+    private T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
+        SchemaCheck.Before(given.Connection, given.CommandSource, () =>
+        {
+            var noteKeys = FileKeys.Raise(given, CommandText);
+            var result = execute(given);
+            noteKeys?.Invoke();
+            return result;
+        });
 
-    private static Task<T> RunAsync<T>(
+    private Task<T> RunAsync<T>(
         RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, CancellationToken, Task<T>> execute,
-        CancellationToken cancellation) =>
-        SchemaCheck.BeforeAsync(given.Connection, given.CommandSource, () => execute(given, cancellation), cancellation);
+        CancellationToken cancellation)
+    {
+        return SchemaCheck.BeforeAsync(given.Connection, given.CommandSource, WithKeysAsync, cancellation);
+
+        async Task<T> WithKeysAsync()
+        {
+            var noteKeys = FileKeys.Raise(given, CommandText);
+            var result = await execute(given, cancellation).ConfigureAwait(false);
+            noteKeys?.Invoke();
+            return result;
+        }
+    }
 
     /// <summary>The rows may have come with the news of another schema. No error may follow a write, which may have committed.</summary>
     private async Task<RelationalDataReader> CheckAgainAsync(

@@ -10,28 +10,46 @@ internal sealed class CheckedDatabase(DatabaseDependencies dependencies, Relatio
 {
     private IRelationalConnection Connection => RelationalDependencies.Connection;
 
+    private DatabaseFacade Facade => Connection.Context.Database;
+
     public override int SaveChanges(IList<IUpdateEntry> entries)
     {
-        var succeeded = WatchKeys(entries);
-        int rows = RowVersion.IsIn(Connection.Context.Model)
-            ? SchemaCheck.Before(Connection, CommandSource.SaveChanges, () => base.SaveChanges(entries))
-            : base.SaveChanges(entries);
-        succeeded?.Invoke();
-        return rows;
+        var behavior = LockFileForKeys();
+        try
+        {
+            return RowVersion.IsIn(Connection.Context.Model)
+                ? SchemaCheck.Before(Connection, CommandSource.SaveChanges, () => base.SaveChanges(entries))
+                : base.SaveChanges(entries);
+        }
+        finally
+        {
+            Facade.AutoTransactionBehavior = behavior;
+        }
     }
 
     public override async Task<int> SaveChangesAsync(IList<IUpdateEntry> entries, CancellationToken cancellationToken = default)
     {
-        var succeeded = WatchKeys(entries);
-        var save = RowVersion.IsIn(Connection.Context.Model)
-            ? SchemaCheck.BeforeAsync(
-                Connection, CommandSource.SaveChanges, () => base.SaveChangesAsync(entries, cancellationToken), cancellationToken)
-            : base.SaveChangesAsync(entries, cancellationToken);
-        int rows = await save.ConfigureAwait(false);
-        succeeded?.Invoke();
-        return rows;
+        var behavior = LockFileForKeys();
+        try
+        {
+            var save = RowVersion.IsIn(Connection.Context.Model)
+                ? SchemaCheck.BeforeAsync(
+                    Connection, CommandSource.SaveChanges, () => base.SaveChangesAsync(entries, cancellationToken), cancellationToken)
+                : base.SaveChangesAsync(entries, cancellationToken);
+            return await save.ConfigureAwait(false);
+        }
+        finally
+        {
+            Facade.AutoTransactionBehavior = behavior;
+        }
     }
 
-    private Action? WatchKeys(IList<IUpdateEntry> entries) =>
-        ServerRules.Of(Connection.Context.Model) is null ? null : KeyedTransaction.Watch(entries, Connection);
+    /// <summary>A single insert needs a transaction too, or a rollback could follow <see cref="FileKeys"/>. Returns the setting.</summary>
+    private AutoTransactionBehavior LockFileForKeys()
+    {
+        var behavior = Facade.AutoTransactionBehavior;
+        if (behavior == AutoTransactionBehavior.WhenNeeded && FileKeys.FileOf(Connection) is not null)
+            Facade.AutoTransactionBehavior = AutoTransactionBehavior.Always;
+        return behavior;
+    }
 }

@@ -45,7 +45,6 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
     [
         (typeof(IDatabase), typeof(CheckedDatabase)),
         (typeof(IMigrationsModelDiffer), typeof(ModelDiffer)),
-        (typeof(IRelationalTransactionFactory), typeof(KeyedTransaction.Factory)),
     ];
 
     public DbContextOptionsExtensionInfo Info => field ??= new Description(this);

@@ -24,7 +24,11 @@ internal sealed class RowChange : SqliteModificationCommand
         {
             var owner = SchemaCheck.OwnerOf(version, entry.Context.GetService<IRelationalConnection>());
             if (owner.Refusal is { } refusal) throw new NotSupportedException(refusal);
-            if (owner.IsOurs && given.IsRead) return new NewVersion(given, version.Next());
+            if (owner.IsOurs && given.IsRead)
+            {
+                var (next, proposal) = version.Next();
+                return new NewVersion(given, next, owner.IsIdle ? next : proposal);
+            }
         }
 
         return given.IsWrite && StoredType.Of(given.TypeMapping) is { Rounds: true } type
@@ -42,13 +46,18 @@ internal sealed class RowChange : SqliteModificationCommand
     }
 
     /// <summary>It is read back too, so the entity gets it only if the save succeeds.</summary>
-    private sealed class NewVersion(ColumnModificationParameters parameters, object stored) : ColumnModification(parameters)
+    private sealed class NewVersion(ColumnModificationParameters parameters, object next, object written) : ColumnModification(parameters)
     {
         private bool _isSharing;
 
         public override bool IsWrite => !_isSharing;
 
-        public override object? Value => TypeMapping?.Converter is { } converter ? converter.ConvertFromProvider(stored) : stored;
+        /// <summary>RETURNING shows the proposal, from before the trigger.</summary>
+        public override object? Value
+        {
+            get => OfModel(written);
+            set => base.Value = OfModel(next);
+        }
 
         /// <summary>EF Core would refuse two entities that write different values to a column that they share.</summary>
         public override void AddSharedColumnModification(IColumnModification modification)
@@ -57,6 +66,8 @@ internal sealed class RowChange : SqliteModificationCommand
             base.AddSharedColumnModification(modification);
             _isSharing = false;
         }
+
+        private object? OfModel(object stored) => TypeMapping?.Converter is { } converter ? converter.ConvertFromProvider(stored) : stored;
     }
 
     private sealed class Rounded(ColumnModificationParameters parameters, StoredType type) : ColumnModification(parameters)

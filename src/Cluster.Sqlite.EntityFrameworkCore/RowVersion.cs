@@ -6,15 +6,19 @@ namespace Cluster.Sqlite.EntityFrameworkCore;
 
 /// <summary>Who changes a row version in one database. Without a refusal, that is either this package or the application.</summary>
 /// <param name="Refusal">Why saves of its table are refused.</param>
-internal sealed record VersionOwner(bool IsOurs, string? Refusal = null);
+/// <param name="IsIdle">A placeholder has the name of our trigger, so a value is stored as it is written.</param>
+internal sealed record VersionOwner(bool IsOurs, string? Refusal = null, bool IsIdle = false);
 
 /// <summary>
-/// A concurrency token that EF Core expects the database to change. A save writes a new random value, because RETURNING would not show
-/// a trigger's. Two triggers serve all other writers.
+/// A concurrency token that EF Core expects the database to change. Two triggers give it a random value after every insert and update.
+/// RETURNING would not show that, so a save proposes the value, with a mark that no stored version has.
 /// </summary>
 internal sealed class RowVersion
 {
     private const string InsertSuffix = "_insert";
+
+    /// <summary>The bit that marks a proposed number. Proposed bytes begin with FF FF in place of two zeros.</summary>
+    private const int Mark = 1 << 30;
 
     private readonly IColumn _column;
 
@@ -31,12 +35,18 @@ internal sealed class RowVersion
 
     public string TriggerName => TriggerNameOf(Table, Column);
 
-    public string NextSql => Stored == typeof(byte[]) ? "randomblob(8)" : "random() & 2147483647";
+    public string ProposalSql => IsBytes ? "CAST(x'FFFF' || randomblob(6) AS BLOB)" : $"(random() & {Mark - 1}) | {Mark}";
 
-    /// <summary>A column that a migration has added has null, zero or no bytes as its default.</summary>
-    public string CreateTriggers =>
-        Create(TriggerName + InsertSuffix, "INSERT", $"coalesce(new.{Quote(Column)}, 0) IN (0, x'')")
-        + Create(TriggerName, "UPDATE", $"new.{Quote(Column)} IS old.{Quote(Column)}");
+    /// <summary>The update that removes a mark is the only one that needs no new version. So the triggers end if they recurse.</summary>
+    public string CreateTriggers
+    {
+        get
+        {
+            string before = $"old.{Quote(Column)}", after = $"new.{Quote(Column)}";
+            return Create(TriggerName + InsertSuffix, "INSERT", condition: "")
+                + Create(TriggerName, "UPDATE", $"WHEN NOT ({IsProposalSql(before)} AND {after} IS {UnmarkedSql(before)}) ");
+        }
+    }
 
     public string DropTriggers => DropTriggersOf(Table, Column);
 
@@ -46,6 +56,8 @@ internal sealed class RowVersion
     private IProperty Property => _column.PropertyMappings[0].Property;
 
     private Type Stored => Nullable.GetUnderlyingType(_column.ProviderClrType) ?? _column.ProviderClrType;
+
+    private bool IsBytes => Stored == typeof(byte[]);
 
     public static RowVersion? Of(IColumnBase? column) =>
         column is IColumn { PropertyMappings: [{ Property: var property }, ..] } stored
@@ -64,10 +76,18 @@ internal sealed class RowVersion
         return $"DROP TRIGGER IF EXISTS {Quote(name)};\nDROP TRIGGER IF EXISTS {Quote(name + InsertSuffix)};\n";
     }
 
-    /// <summary>A value of the provider's type.</summary>
-    public object Next() => Stored == typeof(byte[])
-        ? RandomNumberGenerator.GetBytes(8)
-        : Convert.ChangeType(RandomNumberGenerator.GetInt32(1, int.MaxValue), Stored, provider: null);
+    /// <summary>A new version, and what a save writes to get it. Both have the provider's type.</summary>
+    public (object Value, object Proposal) Next()
+    {
+        if (IsBytes)
+        {
+            byte[] random = RandomNumberGenerator.GetBytes(6);
+            return ((byte[])[0, 0, .. random], (byte[])[0xFF, 0xFF, .. random]);
+        }
+
+        int number = RandomNumberGenerator.GetInt32(1, Mark);
+        return (Convert.ChangeType(number, Stored, provider: null), Convert.ChangeType(number | Mark, Stored, provider: null));
+    }
 
     public bool HasTrigger(Trigger trigger) => trigger.Name.Equals(TriggerName, StringComparison.OrdinalIgnoreCase);
 
@@ -83,18 +103,25 @@ internal sealed class RowVersion
                 + "or a uint without a default value, or give the table an update trigger that sets it.");
         }
 
-        if (foreign.Find(trigger => trigger.FiresOnUpdateOf(Column)) is not { } other) return new(IsOurs: true);
+        if (foreign.Find(trigger => trigger.FiresOnUpdateOf(Column)) is not { } other)
+            return new(IsOurs: true, IsIdle: triggers.Any(trigger => HasTrigger(trigger) && !trigger.FiresOnUpdateOf(Column)));
         return new(IsOurs: false, $"The row version {Table}.{Column} is changed by a second UPDATE, so the trigger {other.Name} would run "
             + $"twice. Create that trigger with UPDATE OF and a list of columns that leaves out {Column}.");
     }
 
     private static string TriggerNameOf(string table, string column) => $"{table}_{column}_row_version";
 
+    private string IsProposalSql(string value) => IsBytes ? $"substr({value}, 1, 2) IS x'FFFF'" : $"({value} >> 30) IS 1";
+
+    private string UnmarkedSql(string value) => IsBytes ? $"CAST(x'0000' || substr({value}, 3) AS BLOB)" : $"({value} & {Mark - 1})";
+
     private string Create(string name, string verb, string condition)
     {
         var key = _column.Table.PrimaryKey?.Columns.Select(column => Quote(column.Name)) ?? ["rowid"];
         string sameRow = string.Join(" AND ", key.Select(column => $"{column} = new.{column}"));
-        return $"CREATE TRIGGER IF NOT EXISTS {Quote(name)} AFTER {verb} ON {Quote(Table)} WHEN {condition} "
-            + $"BEGIN UPDATE {Quote(Table)} SET {Quote(Column)} = {NextSql} WHERE {sameRow}; END;\n";
+        string version = Quote(Column), update = $"UPDATE {Quote(Table)} SET {version} =";
+        return $"CREATE TRIGGER IF NOT EXISTS {Quote(name)} AFTER {verb} ON {Quote(Table)} {condition}BEGIN "
+            + $"{update} {ProposalSql} WHERE {sameRow} AND NOT ({IsProposalSql(version)}); "
+            + $"{update} {UnmarkedSql(version)} WHERE {sameRow} AND {IsProposalSql(version)}; END;\n";
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         _created.Add(FinalName(operation.Name));
         var table = TableOf(model, operation.Name, operation.Schema);
         foreach (var column in operation.Columns)
-            if (RowVersion.Of(table?.FindColumn(column.Name)) is { MayBeOurs: true } version) column.DefaultValueSql = version.NextSql;
+            if (RowVersion.Of(table?.FindColumn(column.Name)) is { MayBeOurs: true } version) column.DefaultValueSql = version.ProposalSql;
         base.Generate(operation, model, builder, terminate);
     }
 
@@ -87,6 +87,13 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         bool isList = owner?.FindColumn(name)?.PropertyMappings.Any(mapping => mapping.Property.IsPrimitiveCollection) == true;
         if (operation.DefaultValueSql is { } sql) operation.DefaultValueSql = DefaultSql.For(sql, column, type, isList, server);
         if (operation.ComputedColumnSql is { } formula) SchemaSql.RequireSameMeaning(formula, $"The column {column}", owner, type, server);
+
+        // The provider leaves out a key with a converter, which SQLite would then generate again after a delete or a rollback.
+        if (operation["Sqlite:InlinePrimaryKey"] is true && operation is { ColumnType: "INTEGER", DefaultValueSql: null }
+            && owner?.FindColumn(name)?.PropertyMappings.Any(mapping => mapping.Property.ValueGenerated == ValueGenerated.OnAdd) == true)
+        {
+            operation["Sqlite:Autoincrement"] = true;
+        }
 
         // EF Core fills a new required column with the default of the provider's type.
         if (operation.DefaultValue is "" && type?.Kind == ValueKind.OffsetTime) operation.DefaultValue = Converters.TextOf(default);

@@ -17,7 +17,7 @@ internal sealed record DatabaseContext(
     /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
     public Func<bool> KeepsSteps { get; init; } = () => true;
 
-    /// <summary>Whether the log has the batons with which transactions have begun.</summary>
+    /// <summary>Whether the log has the batons with which transactions have begun, and reserved keys.</summary>
     public Func<bool> KeepsBatons { get; init; } = () => true;
 
     /// <summary>It outlasts the leases.</summary>

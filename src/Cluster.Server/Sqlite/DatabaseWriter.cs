@@ -42,6 +42,7 @@ internal sealed class DatabaseWriter : IDisposable
     public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
     {
         (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
+        Keys = new ReservedKeys(lease, database.Log.ReadReservedKeysAsync(lifetime.Token).Await());
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder)
@@ -73,6 +74,8 @@ internal sealed class DatabaseWriter : IDisposable
     public string Path { get; }
 
     public SqlService Sql { get; }
+
+    public ReservedKeys Keys { get; }
 
     public Receipts Receipts => _shipper.Receipts;
 
@@ -131,6 +134,7 @@ internal sealed class DatabaseWriter : IDisposable
         Task.WaitAll(_syncing.StopAsync(), _compacting.StopAsync());
         Sql.Dispose();
         _shipper.Dispose();
+        Keys.Dispose();
         _lease.Dispose();
         _lifetime.Dispose();
     }
@@ -155,7 +159,8 @@ internal sealed class DatabaseWriter : IDisposable
     private void Step()
     {
         // A commit that still follows the last sync is never acknowledged, and ends with the file.
-        _isFinishing = IsReleasing && (Sql.IsQuiet || Environment.TickCount64 >= Volatile.Read(ref _releaseBy));
+        bool endsQuietly = IsReleasing && Sql.IsQuiet;
+        _isFinishing = endsQuietly || Environment.TickCount64 >= Volatile.Read(ref _releaseBy);
         try
         {
             Sync();
@@ -172,6 +177,7 @@ internal sealed class DatabaseWriter : IDisposable
         if (_isFinishing)
         {
             HasSyncedLast = true;
+            if (endsQuietly) Keys.ReturnUnusedAsync().Await();
             _lease.ReleaseAsync().Await();
             return;
         }

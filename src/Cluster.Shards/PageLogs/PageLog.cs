@@ -71,6 +71,10 @@ internal sealed class PageLog : IPageLogReader
     internal async Task<long[]> ReadBatonsAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadBatons(await GetAsync(PageLogFormat.BatonsKey(Name), cancellation).ConfigureAwait(false));
 
+    /// <summary>What a writer has stored last with <see cref="PageLogWriter.ReserveKeysAsync"/>.</summary>
+    internal async Task<Dictionary<long, long>> ReadReservedKeysAsync(CancellationToken cancellation) =>
+        PageLogFormat.ReadReservedKeys(await GetAsync(PageLogFormat.ReservedKeysKey(Name), cancellation).ConfigureAwait(false));
+
     /// <summary>For each of some logs of this one's shard, the stored head and release request. Any change of a log changes them.</summary>
     internal async Task<byte[]?[][]> ReadRootsAsync(IEnumerable<PageLog> logs)
     {

@@ -32,9 +32,10 @@ internal static class PageLogFormat
 
     public static bool IsKey(ReadOnlySpan<byte> key) => key.StartsWith(LogPrefix) || key.SequenceEqual(CatalogKey);
 
-    /// <summary>Whether such a key is a head, a release request, a list of batons or the catalog. None grows with the data.</summary>
+    /// <summary>Whether such a key is a head, a release request, a list of batons or of keys, or the catalog. All stay small.</summary>
     public static bool IsControlKey(ReadOnlySpan<byte> key) =>
-        key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.EndsWith("/batons"u8) || key.SequenceEqual(CatalogKey);
+        key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.EndsWith("/batons"u8) || key.EndsWith("/keys"u8)
+        || key.SequenceEqual(CatalogKey);
 
     /// <summary>Whether it is the entry of a SQLite database at level 0.</summary>
     public static bool IsSyncKey(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.IndexOf("/e/0/"u8) >= 0;
@@ -44,6 +45,20 @@ internal static class PageLogFormat
     public static byte[] WriteBatons(long[] ids) => Pack(ids);
 
     public static long[] ReadBatons(byte[]? value) => value is null ? [] : Unpack(value);
+
+    public static byte[] ReservedKeysKey(string log) => Key($"{log}/keys");
+
+    public static byte[] WriteReservedKeys(IReadOnlyDictionary<long, long> keys) =>
+        Pack([.. keys.OrderBy(table => table.Key).SelectMany(table => (long[])[table.Key, table.Value])]);
+
+    public static Dictionary<long, long> ReadReservedKeys(byte[]? value)
+    {
+        Dictionary<long, long> keys = [];
+        if (value is null) return keys;
+        foreach (long[] pair in Unpack(value).Chunk(2))
+            if (pair is not [var table, var key] || !keys.TryAdd(table, key)) throw Damaged();
+        return keys;
+    }
 
     public static byte[] Write(PageLogHead head)
     {

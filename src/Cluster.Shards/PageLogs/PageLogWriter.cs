@@ -107,6 +107,7 @@ internal sealed class PageLogWriter : IDisposable
         {
             for (int level = 0; level < PageLogHead.LevelCount; level++) DropStaged(head, level, changes);
             changes.Add(new(PageLogFormat.BatonsKey(_log.Name)));
+            changes.Add(new(PageLogFormat.ReservedKeysKey(_log.Name)));
             return head with { ClearedIn = head.Generation, Levels = PageLogHead.Empty.Levels };
         }).ConfigureAwait(false);
     }
@@ -118,6 +119,13 @@ internal sealed class PageLogWriter : IDisposable
     internal Task StoreBatonsAsync(Func<long[]> ids) => _lease.CommitAsync((head, changes) =>
     {
         changes.Add(new(PageLogFormat.BatonsKey(_log.Name), PageLogFormat.WriteBatons(ids())));
+        return head;
+    });
+
+    /// <summary>Replaces the keys, by the id of each table, up to which later writers must generate none.</summary>
+    internal Task ReserveKeysAsync(IReadOnlyDictionary<long, long> keys) => _lease.CommitAsync((head, changes) =>
+    {
+        changes.Add(new(PageLogFormat.ReservedKeysKey(_log.Name), PageLogFormat.WriteReservedKeys(keys)));
         return head;
     });
 

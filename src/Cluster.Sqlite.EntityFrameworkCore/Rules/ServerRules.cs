@@ -13,7 +13,7 @@ internal static class ServerRules
     public static DatabaseServer? Of(IReadOnlyModel model) => model[Annotation] is string name ? Enum.Parse<DatabaseServer>(name) : null;
 
     /// <summary>A constraint in the definition of each table.</summary>
-    public static string MarkOf(DatabaseServer server) => $"CONSTRAINT \"Rules of {server}\" CHECK (1)";
+    public static string MarkOf(DatabaseServer server) => $"{SeenKeys.RulesMark}{server}\" CHECK (1)";
 
     /// <summary>Empty for SQLite's own rules. Schemas are ignored.</summary>
     public static DecimalColumns DecimalsOf(IModel model) => Of(model) is null

@@ -78,10 +78,12 @@ public sealed class RowVersionTests(TestNode node)
         if (hadOurTriggers) bank.Database.EnsureCreated();
         raw.Execute(hadOurTriggers ? "INSERT INTO Accounts(Id, Balance, Version) VALUES(1, 0, 0)" : TableFromBefore);
         raw.Execute("UPDATE Accounts SET Version = 7; " + Count);
-        bank.Accounts.Single().Balance = 1;
+        var account = bank.Accounts.Single();
+        long before = account.Version;
+        account.Balance = 1;
         await bank.SaveChangesAsync();
         raw.Execute("UPDATE Accounts SET Balance = 2");
-        Assert.Equal(9, bank.Accounts.AsNoTracking().Single().Version);
+        Assert.Equal(before + 2, bank.Accounts.AsNoTracking().Single().Version);
     }
 
     [Fact]
@@ -109,7 +111,10 @@ public sealed class RowVersionTests(TestNode node)
         without.MigrateFrom(with);
 
         // An instance with the former model still saves.
-        with.With(new Payment());
+        var payment = with.Add(new Payment()).Entity;
+        with.SaveChanges();
+        payment.Count++;
+        with.SaveChanges();
         Assert.False(ChangesVersion());
         with.MigrateFrom(without);
         Assert.True(ChangesVersion());
@@ -118,7 +123,7 @@ public sealed class RowVersionTests(TestNode node)
 
         bool ChangesVersion()
         {
-            var version = without.Payments.Where(payment => payment.Id == 1).Select(payment => EF.Property<uint>(payment, "Version"));
+            var version = without.Payments.Where(one => one.Id == 1).Select(one => EF.Property<uint>(one, "Version"));
             uint before = version.Single();
             without.Database.ExecuteSqlRaw("UPDATE Payments SET Payer = 'Ada'");
             return version.Single() != before;
@@ -192,6 +197,9 @@ public sealed class RowVersionTests(TestNode node)
             () => other.Accounts.ExecuteUpdate(set => set.SetProperty(one => one.Balance, 7)),
             () => raw.Execute("PRAGMA recursive_triggers = ON; UPDATE Accounts SET Balance = Balance"),
             () => raw.Execute("REPLACE INTO Accounts(Id, Balance, Owner_Name) VALUES(1, 0, 'Cy')"),
+            () => raw.Execute("REPLACE INTO Accounts SELECT * FROM Accounts"),
+            () => WriteBack("OFF"),
+            () => WriteBack("ON"),
         ];
         foreach (var write in writers)
         {
@@ -208,6 +216,12 @@ public sealed class RowVersionTests(TestNode node)
             Assert.Throws<DbUpdateConcurrencyException>(() => bank.SaveChanges());
             bank.ChangeTracker.Clear();
             account = bank.Accounts.Single();
+        }
+
+        void WriteBack(string recursion)
+        {
+            raw.Execute($"PRAGMA recursive_triggers = {recursion}; CREATE TABLE Earlier AS SELECT Version FROM Accounts");
+            raw.Execute("UPDATE Accounts SET Balance = 3; UPDATE Accounts SET Version = (SELECT Version FROM Earlier); DROP TABLE Earlier");
         }
     }
 

@@ -241,39 +241,6 @@ public sealed class RulesTests(TestNode node) : IDisposable
         Assert.Contains("too long", error.InnerException!.Message);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_entity_whose_insert_was_rolled_back_cannot_change_the_row_of_another(bool isFile)
-    {
-        using var db = new Ledger(isFile ? File : _database, PostgreSql).With();
-        Payment undone = new(), kept = new(), lost = new();
-        await using (var transaction = await db.Database.BeginTransactionAsync())
-        {
-            await transaction.CreateSavepointAsync("a");
-            db.Add(undone);
-            await db.SaveChangesAsync();
-            await transaction.RollbackToSavepointAsync("a");
-            db.Add(kept);
-            await db.SaveChangesAsync();
-            await transaction.CommitAsync();
-        }
-
-        using (db.Database.BeginTransaction())
-        {
-            db.Add(lost);
-            db.SaveChanges();
-        }
-
-        using var other = new Ledger(isFile ? File : _database, PostgreSql).With(new Payment { Payer = "other" });
-        kept.Payer = "kept";
-        db.SaveChanges();
-        lost.Payer = "lost";
-        Assert.Same(lost, Assert.Throws<DbUpdateConcurrencyException>(() => db.SaveChanges()).Entries.Single().Entity);
-        Assert.Equal((1, 2), (undone.Id, kept.Id));
-        Assert.Equal(["kept", "other"], other.Payments.OrderBy(p => p.Id).Select(p => p.Payer));
-    }
-
     [Fact]
     public void What_would_hold_only_in_part_is_refused()
     {

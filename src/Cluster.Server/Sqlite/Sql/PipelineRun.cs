@@ -21,6 +21,7 @@ internal sealed class PipelineRun(
     private string? _snapshot = session.Snapshot;
     private bool _hasReader;
     private bool _isCommitting;
+    private bool _mayHaveRolledBack;
     private LockNews _waits;
 
     /// <summary>Why the statement under way was not allowed to commit.</summary>
@@ -31,6 +32,9 @@ internal sealed class PipelineRun(
 
     /// <summary>It has outcomes from outside a write transaction that is still open.</summary>
     public bool NeedsSync { get; private set; }
+
+    /// <summary>Its outcomes may show generated keys that no commit covers.</summary>
+    public bool HasUncommittedKeys { get; private set; }
 
     public HranaSession Session => session;
 
@@ -175,15 +179,20 @@ internal sealed class PipelineRun(
             if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);
             stream.HasWritten |= writes && !statement.IsTemporary && statement.Keyword != "BEGIN";
             if (writes && !statement.IsTemporary && statement.Keyword is "CREATE" or "ALTER" or "DROP") stream.BeginSchemaChange();
+            bool movesKeys = writes && !statement.IsTemporary && SeenKeys.Concerns(statement.Keyword);
+            if (movesKeys && writer.Keys.Seen.Highest.Count > 0) await UntilUnlockedAsync(TryRaiseKeys).ConfigureAwait(false);
             StatementResult? result = null;
-            bool TryRun() => (result = TryRunInSnapshot(statement, request.WantRows != false)) is not null;
-            await UntilUnlockedAsync(TryRun).ConfigureAwait(false);
+            StatementResult? Run() => result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this);
+            await UntilUnlockedAsync(() => InSnapshot(statement.IsSetting, Run) is not null).ConfigureAwait(false);
+            _hasReader |= result is { HasSnapshot: true };
+            FollowKeys(statement, movesKeys);
             stream.IsReadOnlyTransaction |= beginsReadOnly;
             return result!;
         }
         catch (StatementException e)
         {
             await SqlThreads.Enter();
+            _mayHaveRolledBack = true;
             if (e.PrimaryCode is SQLITE_BUSY or SQLITE_READONLY && !hadTurn) stream.ReleaseTurn();
 
             // Such a statement may have stayed in its transaction, or ended it. What the client sends next must not commit on its own.
@@ -200,20 +209,29 @@ internal sealed class PipelineRun(
         }
     }
 
-    private StatementResult? TryRunInSnapshot(SqlStatement statement, bool wantsRows)
+    private bool TryRaiseKeys() => InSnapshot(isSetting: false, () => stream.Connection.TryRaiseKeys(writer.Keys.Seen, this));
+
+    /// <summary>Call after each statement that has succeeded.</summary>
+    private void FollowKeys(SqlStatement statement, bool movesKeys)
+    {
+        if (movesKeys) stream.Connection.NoteKeys(writer.Keys.Seen, SeenKeys.ChangesSchema(statement.Keyword));
+        _mayHaveRolledBack |= statement.Keyword == "ROLLBACK";
+        if (stream.IsInTransaction) HasUncommittedKeys |= movesKeys;
+        else HasUncommittedKeys &= _mayHaveRolledBack;
+    }
+
+    private T InSnapshot<T>(bool isSetting, Func<T> run)
     {
         var (snapshot, before) = (stream.Connection.Snapshot, States.Current);
         if (!snapshot.IsReading && !_hasReader) snapshot.State = before;
 
         // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
-        if (session.Holds && !snapshot.IsHeld && !statement.IsSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
+        if (session.Holds && !snapshot.IsHeld && !isSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
             throw StatementException.SnapshotLost();
         (_isCommitting, _refusal) = (false, null);
         try
         {
-            var result = stream.Connection.TryRun(statement, wantsRows, budget, this);
-            _hasReader |= result is { HasSnapshot: true };
-            return result;
+            return run();
         }
         catch (StatementException) when (_refusal is { } cause)
         {

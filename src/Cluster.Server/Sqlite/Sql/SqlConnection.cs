@@ -168,6 +168,44 @@ internal sealed class SqlConnection : IDisposable
         return TryRunOnce(statement, wantsRows, budget, run);
     }
 
+    /// <inheritdoc cref="SeenKeys.TryRaise"/>
+    public bool TryRaiseKeys(SeenKeys keys, PipelineRun run)
+    {
+        _committer = run;
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            return keys.TryRaise(_db, hasLock: true);
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(e.SqliteExtendedErrorCode, sqlite3_errstr(e.SqliteExtendedErrorCode).utf8_to_string());
+        }
+        finally
+        {
+            _committer = null;
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
+    /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
+    public void NoteKeys(SeenKeys keys, bool changesSchema)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            keys.Note(_db, changesSchema);
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
     /// <summary>Preparing alone does not notice what other connections have changed.</summary>
     public void RefreshSchema()
     {

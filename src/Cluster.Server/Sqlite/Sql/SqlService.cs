@@ -149,6 +149,8 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             run = start(stream, results, once);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
             run.Seat.Dispose();
+            if (run.HasUncommittedKeys && database.KeepsBatons())
+                await AwaitStoredAsync(writer.Keys.CoverAsync(lifetime), ended).ConfigureAwait(false);
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
@@ -201,9 +203,14 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         if (!stream.User.MayWrite || !database.KeepsBatons()) return;
         stream.BegunWith = baton;
         _used.AddBegun(baton);
+        await AwaitStoredAsync(writer.StoreBatonsAsync(_used.ListBegun), ended).ConfigureAwait(false);
+    }
+
+    private async Task AwaitStoredAsync(Task change, CancellationToken ended)
+    {
         try
         {
-            await writer.StoreBatonsAsync(_used.ListBegun).WaitAsync(_limits.Wait, ended).ConfigureAwait(false);
+            await change.WaitAsync(_limits.Wait, ended).ConfigureAwait(false);
         }
         catch (PageLogException e) when (e.Problem == PageLogProblem.LeaseLost)
         {

@@ -280,6 +280,34 @@ public sealed class SqlServiceTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("0", (await CallAsync(Body(baton, Count))).Summary());
     }
 
+    [Fact]
+    public async Task Later_writers_generate_no_key_again_that_a_client_has_seen()
+    {
+        const string Add = "INSERT INTO k DEFAULT VALUES RETURNING id";
+        await StartAsync(Patient);
+        await RunAsync("CREATE TABLE k(id INTEGER PRIMARY KEY AUTOINCREMENT, CONSTRAINT \"Rules of PostgreSql\" CHECK (1))");
+        Assert.Equal("1", (await CallAsync(Body(null, "BEGIN", Add, "ROLLBACK", Close))).Summary());
+        _writer.Release(Patience);
+        await _node!.DisposeAsync();
+        _node = null;
+
+        // A release leaves no gap.
+        await using TestDatabase second = new(Log), third = new(Log), fourth = new(Log);
+        _writer = await second.TakeOverAsync();
+        const string Many = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 500) INSERT INTO k SELECT NULL FROM n";
+        Assert.Equal("2 502", (await CallAsync(Body(null, "BEGIN", Add, Many, "SELECT max(id) FROM k"))).Summary());
+
+        // Both writers are replaced in the middle of a transaction.
+        _writer = await third.TakeOverAsync();
+        Assert.Equal($"{503 + ReservedKeys.BlockKeys}", (await CallAsync(Body(null, "BEGIN", Add))).Summary());
+        _writer = await fourth.TakeOverAsync();
+        Assert.Equal($"{504 + (2 * ReservedKeys.BlockKeys)}", await RunAsync(Add));
+
+        // Raising a counter does not change last_insert_rowid().
+        const string Refer = "INSERT INTO t VALUES(last_insert_rowid()) RETURNING v";
+        Assert.Equal("705 705", (await CallAsync(Body(null, "BEGIN", Add, "ROLLBACK", Refer, Close))).Summary());
+    }
+
     [Theory]
     [InlineData(false, "2")]
     [InlineData(true, "SNAPSHOT_LOST")]

@@ -1,0 +1,137 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Collections.ObjectModel;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
+using SQLitePCL;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// Keeps SQLite from generating a key again after a rollback, in the tables of one database that follow another server's rules
+/// (docs/design/server-rules.md#generated-keys). Any thread.
+/// Invariant: no key that a statement has returned is above both its table's committed counter and <see cref="Highest"/>.
+/// </summary>
+internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
+{
+    /// <summary>Begins the constraint with which a table names its rules.</summary>
+    public const string RulesMark = "CONSTRAINT \"Rules of ";
+
+    private const string TablesSql =
+        $"SELECT name, 0 FROM main.sqlite_master WHERE type = 'table' AND instr(sql, '{RulesMark}') AND instr(sql, 'AUTOINCREMENT')";
+
+    private static readonly IReadOnlyDictionary<long, long> None = ReadOnlyDictionary<long, long>.Empty;
+    private static readonly ConcurrentDictionary<string, SeenKeys> Files = new();
+    private static readonly ConditionalWeakTable<sqlite3, SeenKeys> InMemory = [];
+
+    private IReadOnlyDictionary<long, long> _highest = highest;
+    private volatile Tables? _tables;
+
+    /// <summary>The counters after the last write in a transaction, by the id of each table. That may have been rolled back.</summary>
+    public IReadOnlyDictionary<long, long> Highest => Volatile.Read(ref _highest);
+
+    /// <summary>All connections of the process to that file share them.</summary>
+    public static SeenKeys OfFile(sqlite3 db) => sqlite3_db_filename(db, "main").utf8_to_string() is [_, ..] path
+        ? Files.GetOrAdd(path, static _ => new(None))
+        : InMemory.GetValue(db, static _ => new(None));
+
+    /// <summary>Whether a write that begins with this word can change a counter.</summary>
+    public static bool Concerns(string verb) => verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH" || ChangesSchema(verb);
+
+    public static bool ChangesSchema(string verb) => verb is "CREATE" or "ALTER" or "DROP";
+
+    /// <summary>Call before a write. It raises the counters that a rollback has lowered. False if the file is locked.</summary>
+    /// <param name="hasLock">False if the connection's transaction may still have to wait for the write lock.</param>
+    /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
+    public bool TryRaise(sqlite3 db, bool hasLock)
+    {
+        var seen = Highest;
+        if (seen.Count == 0) return true;
+        bool commits = sqlite3_get_autocommit(db) != 0;
+
+        // A transaction that has read cannot wait for the lock. Any other failure of this step recurs below, or is a missing table.
+        if (!commits && !hasLock && (sqlite3_exec(db, "DELETE FROM main.sqlite_sequence WHERE 0") & 0xff) == SQLITE_BUSY
+            && sqlite3_extended_errcode(db) != SQLITE_BUSY_SNAPSHOT)
+        {
+            return false;
+        }
+
+        try
+        {
+            var tables = TablesOf(db);
+            var counters = CountersOf(db, tables);
+            string sql = string.Concat(
+                from table in tables
+                where seen.GetValueOrDefault(table.Value) > counters.GetValueOrDefault(table.Value)
+                select RaiseSql(table.Key.Replace("'", "''"), seen[table.Value]));
+            if (sql != "" && sqlite3_exec(db, commits ? $"BEGIN IMMEDIATE; {sql} COMMIT" : sql) != SQLITE_OK) throw Error(db);
+        }
+        catch (ClusterSqliteException error)
+        {
+            if (commits && sqlite3_get_autocommit(db) == 0 && sqlite3_exec(db, "ROLLBACK") != SQLITE_OK) throw Error(db);
+            if (error is { SqliteErrorCode: SQLITE_BUSY, SqliteExtendedErrorCode: not SQLITE_BUSY_SNAPSHOT }) return false;
+            throw;
+        }
+
+        if (commits) Interlocked.CompareExchange(ref _highest, None, seen);
+        return true;
+    }
+
+    /// <summary>Call after a write that has succeeded, before its rows leave. A write that lowers a counter is obeyed.</summary>
+    /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
+    public void Note(sqlite3 db, bool changesSchema)
+    {
+        // After a rollback, another schema can get the same version.
+        if (changesSchema) _tables = null;
+        if (sqlite3_get_autocommit(db) == 0) Volatile.Write(ref _highest, CountersOf(db, TablesOf(db)));
+    }
+
+    /// <summary>A table's first committed row adds its counter. This one gets the rowid that keeps last_insert_rowid() as it is.</summary>
+    private static string RaiseSql(string table, long key) => FormattableString.Invariant($"""
+        DELETE FROM main.sqlite_sequence WHERE name = '{table}' AND seq < {key};
+        UPDATE main.sqlite_sequence SET rowid = (SELECT max(rowid) + 1 FROM main.sqlite_sequence) WHERE rowid = last_insert_rowid();
+        INSERT INTO main.sqlite_sequence(rowid, name, seq) SELECT last_insert_rowid(), '{table}', {key}
+        WHERE NOT EXISTS (SELECT 1 FROM main.sqlite_sequence WHERE name = '{table}');
+        """);
+
+    /// <summary>It is stored in a page log (docs/formats/page-log.md).</summary>
+    private static long IdOf(string table) => BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(table)));
+
+    private static IReadOnlyDictionary<long, long> CountersOf(sqlite3 db, Dictionary<string, long> tables)
+    {
+        if (tables.Count == 0) return None;
+        Dictionary<long, long> counters = [];
+        foreach (var (name, key) in Query(db, "SELECT name, seq FROM main.sqlite_sequence"))
+            if (tables.TryGetValue(name, out long id)) counters.TryAdd(id, key);
+        return counters;
+    }
+
+    private static List<(string Text, long Number)> Query(sqlite3 db, string sql)
+    {
+        int code = sqlite3_prepare_v2(db, sql, out var statement);
+        using (statement)
+        {
+            if (code != SQLITE_OK) throw Error(db);
+            List<(string, long)> rows = [];
+            for (code = sqlite3_step(statement); code == SQLITE_ROW; code = sqlite3_step(statement))
+                rows.Add((sqlite3_column_text(statement, 0).utf8_to_string() ?? "", sqlite3_column_int64(statement, 1)));
+            return code == SQLITE_DONE ? rows : throw Error(db);
+        }
+    }
+
+    private static ClusterSqliteException Error(sqlite3 db) =>
+        ClusterSqliteException.OfStatement(sqlite3_extended_errcode(db), sqlite3_errmsg(db).utf8_to_string());
+
+    private Dictionary<string, long> TablesOf(sqlite3 db)
+    {
+        long version = SchemaChanges.VersionOf(db);
+        if (_tables is { } known && known.SchemaVersion == version) return known.Ids;
+        var ids = Query(db, TablesSql).ToDictionary(row => row.Text, row => IdOf(row.Text));
+        _tables = new(version, ids);
+        return ids;
+    }
+
+    private sealed record Tables(long SchemaVersion, Dictionary<string, long> Ids);
+}

@@ -1,0 +1,101 @@
+using Cluster.Client;
+using Cluster.TestSupport;
+using Microsoft.Data.Sqlite;
+using Microsoft.EntityFrameworkCore;
+using static Microsoft.EntityFrameworkCore.DatabaseServer;
+
+namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
+
+[Collection(nameof(TestNode))]
+public sealed class GeneratedKeyTests(TestNode node) : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+    private ClusterClient? _client;
+
+    public static TheoryData<string> Places => ["node", "client", "file"];
+
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [MemberData(nameof(Places))]
+    public async Task No_rollback_frees_a_key(string place)
+    {
+        string database = DatabaseIn(place);
+        using Ledger db = new Ledger(database, PostgreSql).With(), other = new(database, PostgreSql);
+        using (db.Database.BeginTransaction()) Assert.Equal(1, Add(db));
+        await using (var transaction = await other.Database.BeginTransactionAsync())
+        {
+            await transaction.CreateSavepointAsync("a");
+            Assert.Equal(2, Add(other));
+            await transaction.RollbackToSavepointAsync("a");
+            Assert.Equal(3, Add(other));
+            await transaction.RollbackToSavepointAsync("a");
+            await transaction.CommitAsync();
+        }
+
+        Assert.Equal(4, Add(db));
+        db.Database.ExecuteSqlRaw("CREATE TABLE Notes(Payment REFERENCES Payments DEFERRABLE INITIALLY DEFERRED)");
+        using (var failing = db.Database.BeginTransaction())
+        {
+            Assert.Equal(5, Add(db));
+            db.Database.ExecuteSqlRaw("INSERT INTO Notes VALUES(99)");
+            Assert.ThrowsAny<SqliteException>(failing.Commit);
+        }
+
+        using (var dropped = new Ledger(database, PostgreSql))
+        {
+            dropped.Database.OpenConnection();
+            dropped.Database.UseTransaction(dropped.Database.GetDbConnection().BeginTransaction());
+            Assert.Equal(6, Add(dropped));
+        }
+
+        Assert.Equal(7, Add(other));
+        Assert.Equal([4, 7], db.Payments.OrderBy(payment => payment.Id).Select(payment => payment.Id));
+    }
+
+    [Theory]
+    [MemberData(nameof(Places))]
+    public void A_counter_that_the_application_resets_begins_again(string place)
+    {
+        using var db = new Ledger(DatabaseIn(place), SqlServer).With(new Payment(), new Payment());
+        using (db.Database.BeginTransaction()) Add(db);
+        db.Database.ExecuteSqlRaw("DELETE FROM Payments; DELETE FROM sqlite_sequence");
+        Assert.Equal(1, Add(db));
+    }
+
+    [Fact]
+    public void A_key_with_a_converter_is_not_generated_again()
+    {
+        using var db = new Ledger(node.NewDatabase(), PostgreSql, static model =>
+            model.Entity<Payment>().Property(payment => payment.Id).HasConversion(id => (long)id, id => (int)id).ValueGeneratedOnAdd());
+        db.With();
+        using (db.Database.BeginTransaction()) Assert.Equal(1, Add(db));
+        Assert.Equal(2, Add(db));
+    }
+
+    [Fact]
+    public void Without_the_rules_keys_are_those_of_SQLite()
+    {
+        using var db = new Ledger(node.NewDatabase(), server: null).With();
+        using (db.Database.BeginTransaction()) Add(db);
+        Assert.Equal(1, Add(db));
+    }
+
+    private static int Add(Ledger db)
+    {
+        var payment = db.Add(new Payment()).Entity;
+        db.SaveChanges();
+        return payment.Id;
+    }
+
+    private string DatabaseIn(string place) => place switch
+    {
+        "node" => node.NewDatabase(),
+        "client" => (_client = new($"Data Source={_folder.Path}")).GetDatabase("ledger").ConnectionString,
+        _ => $"Data Source={_folder.Path}/ledger.db;Pooling=false",
+    };
+}

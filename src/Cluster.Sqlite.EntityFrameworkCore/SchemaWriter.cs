@@ -11,6 +11,9 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
     /// <summary>The provider rebuilds a table under this prefix.</summary>
     private const string RebuildPrefix = "ef_temp_";
 
+    /// <summary>The provider's annotations of a key column.</summary>
+    private const string InlinePrimaryKey = "Sqlite:InlinePrimaryKey", Autoincrement = "Sqlite:Autoincrement";
+
     /// <summary>The tables that the migration under way has created or rebuilt.</summary>
     private readonly HashSet<string> _created = [];
 
@@ -40,6 +43,14 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         foreach (var column in operation.Columns)
             if (RowVersion.Of(table?.FindColumn(column.Name)) is { MayBeOurs: true } version) column.DefaultValueSql = version.ProposalSql;
         base.Generate(operation, model, builder, terminate);
+
+        // A rebuilt table would count on from its highest row, and so generate the keys of deleted rows again.
+        bool isCounted = operation.Columns.Exists(column => column[Autoincrement] is true);
+        if (!terminate || !isCounted || RulesOf(model) is null || FinalName(operation.Name) == operation.Name) return;
+        string former = FinalName(operation.Name).Replace("'", "''");
+        builder.AppendLine(
+            $"INSERT INTO sqlite_sequence SELECT '{RebuildPrefix}' || name, seq FROM sqlite_sequence WHERE name = '{former}';");
+        EndStatement(builder);
     }
 
     protected override void CreateTableConstraints(CreateTableOperation operation, IModel? model, MigrationCommandListBuilder builder)
@@ -89,10 +100,10 @@ internal sealed class SchemaWriter(MigrationsSqlGeneratorDependencies dependenci
         if (operation.ComputedColumnSql is { } formula) SchemaSql.RequireSameMeaning(formula, $"The column {column}", owner, type, server);
 
         // The provider leaves out a key with a converter, which SQLite would then generate again after a delete or a rollback.
-        if (operation["Sqlite:InlinePrimaryKey"] is true && operation is { ColumnType: "INTEGER", DefaultValueSql: null }
+        if (operation[InlinePrimaryKey] is true && operation is { ColumnType: "INTEGER", DefaultValueSql: null }
             && owner?.FindColumn(name)?.PropertyMappings.Any(mapping => mapping.Property.ValueGenerated == ValueGenerated.OnAdd) == true)
         {
-            operation["Sqlite:Autoincrement"] = true;
+            operation[Autoincrement] = true;
         }
 
         // EF Core fills a new required column with the default of the provider's type.

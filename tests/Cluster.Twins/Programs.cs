@@ -32,6 +32,7 @@ internal static class Programs
         new("ef.local", 2, RequestsProgram.RunLocalAsync),
         new("ef.costs", 1, EntityFrameworkCosts.RunAsync),
         new("ef.rules", 2, RulesProgram.RunAsync, "postgres") { IsInRelease = false },
+        new("ef.tenants", 1, TenantsProgram.RunAsync) { IsInRelease = false },
         new("journal.events", 1, EventsProgram.RunAsync),
         new("journal.costs", 1, JournalCosts.RunAsync),
         new("documents.costs", 2, DocumentCosts.RunAsync),

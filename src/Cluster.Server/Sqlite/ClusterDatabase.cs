@@ -324,9 +324,12 @@ internal sealed class ClusterDatabase : IAsyncDisposable
             using (_stop.Token.Register(lifetime.Cancel))
                 lease = PageLogWriter.TryAcquireAsync(_database.Log, _node.Id, head.Generation, lifetime.Token).Await();
             if (lease is null) return;
+
+            // In this order, because a failure after the promotion costs the standby copy.
+            var reservedKeys = _database.Log.ReadReservedKeysAsync(_stop.Token).Await();
             PromoteStandby(lease.Head);
             long position = lease.Head.Position;
-            _writer = new DatabaseWriter(_database, _checksums!, lease, lifetime);
+            _writer = new DatabaseWriter(_database, _checksums!, lease, reservedKeys, lifetime);
             _writer.Ended.ContinueWith(_ => _leaseStep.Wake(), TaskScheduler.Default);
             _failedTakeovers = default;
             _database.Logger.LogInformation("this node is the writer after transaction {Position}", position);

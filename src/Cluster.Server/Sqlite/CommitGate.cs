@@ -14,6 +14,9 @@ internal sealed class CommitGate(Func<ShardCell> findShard)
     public string? Refusal =>
         WriteRefusal.Of(findShard()) ?? (_last is { } last && Environment.TickCount64 < last.Until ? last.Cause : null);
 
+    /// <summary>The shard does not hold the writer's syncs then, so a write must wait before SQLite runs it.</summary>
+    public bool IsThrottled => findShard() is { State: ShardState.Leading } shard && double.IsFinite(shard.Resyncs.WritersLimit);
+
     /// <summary>The shard has refused a sync. Only its leader knows when that ends.</summary>
     public void Remember(string cause)
     {

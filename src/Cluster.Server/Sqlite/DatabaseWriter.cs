@@ -39,10 +39,13 @@ internal sealed class DatabaseWriter : IDisposable
     private long? _refusedAt;
 
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
-    public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
+    public DatabaseWriter(
+        DatabaseContext database, PageChecksums checksums, PageLogWriter lease, IReadOnlyDictionary<long, long> reservedKeys,
+        CancellationTokenSource lifetime)
     {
         (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
-        Keys = new ReservedKeys(lease, database.Log.ReadReservedKeysAsync(lifetime.Token).Await());
+        Keys = new ReservedKeys(lease, reservedKeys);
+        lease.IsThrottled = () => IsThrottled;
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder)
@@ -86,6 +89,9 @@ internal sealed class DatabaseWriter : IDisposable
     /// <inheritdoc cref="CommitGate.Refusal"/>
     public string? Refusal => _database.Gate.Refusal;
 
+    /// <inheritdoc cref="CommitGate.IsThrottled"/>
+    public bool IsThrottled => _database.Gate.IsThrottled;
+
     public bool IsReleasing => Volatile.Read(ref _releaseBy) != long.MaxValue;
 
     public bool IsEnding => _isFinishing || _lifetime.IsCancellationRequested;
@@ -105,6 +111,9 @@ internal sealed class DatabaseWriter : IDisposable
 
     /// <inheritdoc cref="PageLogWriter.StoreBatonsAsync"/>
     public Task StoreBatonsAsync(Func<long[]> ids) => _lease.StoreBatonsAsync(ids);
+
+    /// <inheritdoc cref="PageLog.AwaitAdmissionAsync"/>
+    public Task AwaitAdmissionAsync(CancellationToken cancellation) => _database.Log.AwaitAdmissionAsync(cancellation);
 
     /// <summary>A sync notices files that were deleted or overwritten.</summary>
     public void LookAtFiles() => _syncing.Wake();

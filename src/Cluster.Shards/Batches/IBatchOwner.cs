@@ -8,6 +8,9 @@ internal interface IBatchOwner
     /// </summary>
     object Lane => this;
 
+    /// <summary>It waits for a throttled shard before it begins its work, so its batches are not held again.</summary>
+    bool IsAdmitted => false;
+
     /// <summary>
     /// Called once per submitted batch, on any thread, when every command has its reply. Must not block. The owner reads the
     /// replies and then calls <see cref="CommandBatch.Release"/>.

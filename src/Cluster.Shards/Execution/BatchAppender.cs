@@ -300,7 +300,7 @@ internal sealed class BatchAppender
     private bool KeepsReadsGoing(CommandBatch batch, int index) => PageLogWrites.PurposeOf(batch, index) switch
     {
         WritePurpose.Upkeep => true,
-        WritePurpose.EndOfSync => _store.Appender.HasHeadroom,
+        WritePurpose.Sync => _store.Appender.HasHeadroom,
         _ => false,
     };
 

@@ -69,7 +69,7 @@ internal sealed class BatchScheduler(
             return;
         }
 
-        if (RunsAlone || move.Holds(batch) || (batch.HasWrite && !throttle.MayWrite()))
+        if (RunsAlone || move.Holds(batch) || throttle.Holds(batch))
         {
             TryHold(batch);
             return;
@@ -329,7 +329,7 @@ internal sealed class BatchScheduler(
     {
         while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch))
         {
-            bool isThrottled = held.Batch.HasWrite && !throttle.MayWrite();
+            bool isThrottled = throttle.Holds(held.Batch);
             if (isThrottled && !held.IsRetryOfPipeline) return;
 
             // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.

@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Commands.Protocol;
+using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Storage.Time;
 
@@ -12,6 +13,8 @@ namespace Cluster.Shards.PageLogs;
 internal sealed class PageLog : IPageLogReader
 {
     private const int EntriesPerRead = 256;
+
+    private static readonly TimeSpan AdmissionPause = TimeSpan.FromMilliseconds(50);
 
     private readonly bool _local;
 
@@ -66,6 +69,25 @@ internal sealed class PageLog : IPageLogReader
     /// <summary>The generation of the last request, or 0.</summary>
     public async Task<long> ReadReleaseRequestAsync(CancellationToken cancellation) =>
         PageLogFormat.ReadRequest(await GetAsync(PageLogFormat.RequestKey(Name), cancellation).ConfigureAwait(false));
+
+    /// <summary>Queues among the writes that a throttled shard holds, and changes nothing. It holds up no change of the lease.</summary>
+    internal async Task AwaitAdmissionAsync(CancellationToken cancellation)
+    {
+        byte[] key = PageLogFormat.AdmissionKey(Name);
+        while (true)
+        {
+            try
+            {
+                await Keys.ExchangeAsync(key, WatchToken.Unknown, [new(key)]).WaitAsync(cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (PageLogException e) when (e.Problem == PageLogProblem.Unavailable)
+            {
+                // The shard holds a write only for its timeout.
+                await Task.Delay(AdmissionPause, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
 
     /// <summary>What a writer has stored last with <see cref="PageLogWriter.StoreBatonsAsync"/>.</summary>
     internal async Task<long[]> ReadBatonsAsync(CancellationToken cancellation) =>

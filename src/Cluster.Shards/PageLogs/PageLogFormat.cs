@@ -37,8 +37,13 @@ internal static class PageLogFormat
         key.EndsWith("/head"u8) || key.EndsWith("/request"u8) || key.EndsWith("/batons"u8) || key.EndsWith("/keys"u8)
         || key.SequenceEqual(CatalogKey);
 
-    /// <summary>Whether it is the entry of a SQLite database at level 0.</summary>
-    public static bool IsSyncKey(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.IndexOf("/e/0/"u8) >= 0;
+    /// <summary>Whether it is a part of a SQLite database at level 0.</summary>
+    public static bool IsSyncKey(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.IndexOf("/p/0/"u8) >= 0;
+
+    public static bool IsSqliteHead(ReadOnlySpan<byte> key) => key.StartsWith(SqlitePrefix) && key.EndsWith("/head"u8);
+
+    /// <summary>It never has a value.</summary>
+    public static byte[] AdmissionKey(string log) => Key($"{log}/admission");
 
     public static byte[] BatonsKey(string log) => Key($"{log}/batons");
 

@@ -25,6 +25,9 @@ internal sealed class PageLogWriter : IDisposable
     /// <summary>Why a change is waiting; null if none has failed.</summary>
     public string? Problem => _lease.Problem;
 
+    /// <summary>While it is true, each part above level 0 waits for <see cref="PageLog.AwaitAdmissionAsync"/>.</summary>
+    public Func<bool> IsThrottled { get; set; } = static () => false;
+
     /// <summary>Begins the generation after <paramref name="generation"/>. Null if another has begun it, or the log is changing.</summary>
     /// <param name="node">Empty: the new generation is released at once.</param>
     /// <param name="lifetime">Cancels this and every later change.</param>
@@ -72,6 +75,7 @@ internal sealed class PageLogWriter : IDisposable
         {
             var bytes = buffer.AsMemory(0, (int)Math.Min(buffer.Length, entry.Bytes - part * PageLogEntry.PartBytes));
             await content.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
+            if (entry.Level > 0 && IsThrottled()) await _log.AwaitAdmissionAsync(cancellation).ConfigureAwait(false);
             await _lease.CommitAsync((head, changes) =>
             {
                 bool isLast = part + 1 == entry.Parts;

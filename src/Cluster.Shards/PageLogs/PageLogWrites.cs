@@ -11,8 +11,8 @@ internal enum WritePurpose
     /// <summary>It changes a lease or a catalog, or only deletes. Reads need it, and it adds nearly nothing.</summary>
     Upkeep,
 
-    /// <summary>It ends a sync, whose transactions SQLite has committed already. Its refusal would cost the writer's file.</summary>
-    EndOfSync,
+    /// <summary>A part of a sync, whose transactions SQLite has committed already. Its refusal would cost the writer's file.</summary>
+    Sync,
 }
 
 /// <summary>Tells the purpose of a write from its keys, which no client can name.</summary>
@@ -40,15 +40,15 @@ internal static class PageLogWrites
 
     private static WritePurpose PurposeOf(CommandBatch commands)
     {
-        bool addsData = commands.Count == 0, endsSync = false;
+        bool addsData = commands.Count == 0, isSync = false;
         for (int i = 0; i < commands.Count; i++)
         {
             var key = commands.Key(i);
             if (!PageLogFormat.IsKey(key)) return WritePurpose.Data;
             addsData |= commands[i].Kind != CommandKind.Delete && !PageLogFormat.IsControlKey(key);
-            endsSync |= commands[i].Kind == CommandKind.Set && PageLogFormat.IsSyncKey(key);
+            isSync |= commands[i].Kind == CommandKind.Set && PageLogFormat.IsSyncKey(key);
         }
 
-        return endsSync ? WritePurpose.EndOfSync : addsData ? WritePurpose.Data : WritePurpose.Upkeep;
+        return isSync ? WritePurpose.Sync : addsData ? WritePurpose.Data : WritePurpose.Upkeep;
     }
 }

@@ -32,7 +32,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
             // In this order: a change between the two invalidates the token.
             batch.Add(CommandKind.Watch, guard);
             batch.Add(CommandKind.Get, guard);
-        }).ConfigureAwait(false);
+        }, isAdmitted: PageLogFormat.IsSqliteHead(guard)).ConfigureAwait(false);
         return new WatchedValue(replies[^1], WatchToken.Read(replies[^2]), WasRefused: first == ReplyKind.Nil);
     }
 
@@ -72,11 +72,12 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
     private static PageLogException Unavailable(int shard, string cause) => new(PageLogProblem.Unavailable, $"shard {shard}: {cause}");
 
     /// <summary>Repeats the batch if the slot has moved meanwhile. Also returns the first reply of the first attempt.</summary>
-    private async Task<(byte[]?[] Replies, ReplyKind First)> SubmitAsync(Action<CommandBatch, bool> fill, bool isRead = false)
+    private async Task<(byte[]?[] Replies, ReplyKind First)> SubmitAsync(
+        Action<CommandBatch, bool> fill, bool isRead = false, bool isAdmitted = false)
     {
         for (ReplyKind? first = null; ;)
         {
-            var (batch, call, shard) = (CommandBatch.Rent(), new Call(), router.Map.ShardOf(0, slot));
+            var (batch, call, shard) = (CommandBatch.Rent(), new Call(isAdmitted), router.Map.ShardOf(0, slot));
             try
             {
                 fill(batch, first is not null);
@@ -94,9 +95,11 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
     }
 
     /// <summary>The caller's code never continues in the shard's turn.</summary>
-    private sealed class Call : TaskCompletionSource, IBatchOwner, IThreadPoolWorkItem
+    private sealed class Call(bool isAdmitted) : TaskCompletionSource, IBatchOwner, IThreadPoolWorkItem
     {
         private readonly BlockingCall? _waiting = BlockingCall.Current;
+
+        public bool IsAdmitted => isAdmitted;
 
         public void Completed(CommandBatch batch)
         {

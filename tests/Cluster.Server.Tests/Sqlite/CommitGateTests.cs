@@ -63,20 +63,56 @@ public sealed class CommitGateTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_small_commit_that_the_refusal_overtakes_is_acknowledged()
+    public async Task A_write_waits_for_a_throttled_shard_before_it_runs_and_reads_go_on()
     {
-        RefuseFromWrite(1);
-        Assert.Equal("", await RunAsync(Insert));
+        TaskCompletionSource held = new(), admitted = new();
+        _node.Cell.Resyncs.Throttled(limit: 1000, throttledMicros: 0);
+        _keys.OnConfirm = async send =>
+        {
+            if (held.TrySetResult()) await admitted.Task;
+            return await send();
+        };
+        var write = RunAsync(Insert);
+        await held.Task.WaitAsync(Patience);
+        Assert.Equal("0", await RunAsync(Count));
+        admitted.SetResult();
+        Assert.Equal("", await write);
+
+        var never = new TaskCompletionSource<WatchedValue>();
+        int exchanges = 0;
+        _keys.OnConfirm = send => ++exchanges == 1 ? never.Task : send();
+        var requests = new[] { new { type = "execute", stmt = new { sql = Insert } } };
+        var late = await CallAsync(JsonSerializer.Serialize(new { session = new { wait_ms = 1 }, requests }));
+        Assert.Contains("throttles writes", late.GetRawText());
+    }
+
+    [Theory]
+    [InlineData(Insert, 1)]
+    [InlineData(LargeInsert, 1)]
+    [InlineData(LargeInsert, 2)]
+    public async Task A_commit_that_the_refusal_overtakes_is_acknowledged(string insert, int part)
+    {
+        _keys.OnWrite = send =>
+        {
+            if (--part == 0) Refuse(true);
+            return send();
+        };
+        Assert.Equal("", await RunAsync(insert));
         Assert.Equal("WRITE_REFUSED 1", await RunAsync(Insert, Count));
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_large_commit_that_the_refusal_overtakes_is_given_up_for_certain_and_reads_go_on(int part)
+    public async Task A_commit_that_has_no_room_in_the_reserve_is_given_up_for_certain_and_reads_go_on(int part)
     {
         var (before, id) = (_node.Database.Head, Guid.NewGuid());
-        RefuseFromWrite(part);
+        _keys.OnWrite = send =>
+        {
+            if (--part != 0) return send();
+            Refuse(true);
+            throw new PageLogException(PageLogProblem.Refused, "no room");
+        };
         Assert.Null(await OutcomeOfLostAsync(CallAsync(Body(null, LargeInsert, Close), id), before, id));
         await _node.UntilAsync(() => _node.Database.Writer is { IsEnding: false } next && next.Head.Generation > before.Generation);
         Assert.Equal("WRITE_REFUSED 0", await RunAsync(Insert, Count));
@@ -103,13 +139,6 @@ public sealed class CommitGateTests : IAsyncLifetime, IAsyncDisposable
     }
 
     private void Refuse(bool isRefusing) => _shards.Backend.Directory[0].WritesStopped = _node.Cell.WritesStopped = isRefusing;
-
-    /// <summary>SQLite has committed by then.</summary>
-    private void RefuseFromWrite(int number) => _keys.OnWrite = send =>
-    {
-        if (--number == 0) Refuse(true);
-        return send();
-    };
 
     /// <summary>What the node that the client has reached finds in the log. Null if the call has committed nothing.</summary>
     private async Task<SqlReply?> OutcomeOfLostAsync(Task call, PageLogHead before, Guid id)

@@ -82,7 +82,19 @@ public sealed class GeneratedKeyTests(TestNode node) : IDisposable
     {
         using var db = new Ledger(node.NewDatabase(), server: null).With();
         using (db.Database.BeginTransaction()) Add(db);
+        db.ChangeTracker.Clear();
         Assert.Equal(1, Add(db));
+    }
+
+    [Fact]
+    public void A_rebuilt_table_keeps_its_counter()
+    {
+        string database = node.NewDatabase();
+        using var first = new Ledger(database, PostgreSql).With(new Payment());
+        using var next = new Ledger(database, PostgreSql, static model => model.Entity<Payment>().Ignore(payment => payment.Count));
+        using (first.Database.BeginTransaction()) Assert.Equal(2, Add(first));
+        next.MigrateFrom(first);
+        Assert.Equal(3, Add(next));
     }
 
     private static int Add(Ledger db)

@@ -42,7 +42,7 @@ internal sealed class LinkListener : EndPoint, IConnectionListener
 
         public Connection(RequestStream stream)
         {
-            (_stream, Input, Output) = (stream, PipeReader.Create(stream), PipeWriter.Create(stream));
+            (_stream, Input, Output) = (stream, PipeReader.Create(stream), new Replies(PipeWriter.Create(stream)));
             (Transport, ConnectionClosed) = (this, stream.Ended);
             Features.Set(stream);
         }
@@ -58,6 +58,38 @@ internal sealed class LinkListener : EndPoint, IConnectionListener
         {
             await Output.CompleteAsync(new ConnectionAbortedException()).ConfigureAwait(false);
             await base.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>As a socket's pipe does, it reports that nobody reads any more. Kestrel would log an exception as its own error.</summary>
+    private sealed class Replies(PipeWriter pipe) : PipeWriter
+    {
+        public override bool CanGetUnflushedBytes => pipe.CanGetUnflushedBytes;
+
+        public override long UnflushedBytes => pipe.UnflushedBytes;
+
+        public override Memory<byte> GetMemory(int sizeHint = 0) => pipe.GetMemory(sizeHint);
+
+        public override Span<byte> GetSpan(int sizeHint = 0) => pipe.GetSpan(sizeHint);
+
+        public override void Advance(int bytes) => pipe.Advance(bytes);
+
+        public override void CancelPendingFlush() => pipe.CancelPendingFlush();
+
+        public override void Complete(Exception? exception = null) => pipe.Complete(exception);
+
+        public override ValueTask CompleteAsync(Exception? exception = null) => pipe.CompleteAsync(exception);
+
+        public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+        {
+            try
+            {
+                return await pipe.FlushAsync(cancellationToken).ConfigureAwait(false);
+            }
+            catch (IOException)
+            {
+                return new FlushResult(isCanceled: false, isCompleted: true);
+            }
         }
     }
 }

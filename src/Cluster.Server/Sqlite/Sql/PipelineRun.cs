@@ -323,9 +323,28 @@ internal sealed class PipelineRun(
             if (!stream.HasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
         }
 
+        if (writer.IsThrottled) await AwaitAdmissionAsync().ConfigureAwait(false);
+
         // Otherwise the queue could keep a release waiting for ever.
         if (writer.IsReleasing && !MayHaveCommitted) throw new OperationCanceledException();
         if (call.IsOfSilentClient && !MayHaveCommitted) throw StatementException.SilentClient();
+    }
+
+    /// <summary>The file is not ahead of the log meanwhile, so reads go on.</summary>
+    private async ValueTask AwaitAdmissionAsync()
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Interruption);
+        either.CancelAfter(Wait);
+        try
+        {
+            await writer.AwaitAdmissionAsync(either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw Interruption.IsCancellationRequested
+                ? Interrupted()
+                : new StatementException(SQLITE_BUSY, "database is locked: its shard throttles writes for a slow replica");
+        }
     }
 
     private void StartClock()

@@ -35,6 +35,12 @@ internal sealed class WriteThrottle(ReplicaContext context, WriteCredit credit, 
 
     private bool IsQuorumBehind => credit.IsQuorumSlow || !credit.CommitsInTime(_store.PendingBytes);
 
+    private bool HasRoom => !(AwaitsEviction && context.Leadership.CanAppend) && !_store.IsCongested;
+
+    /// <summary>An admitted batch passes only a limit that the cell shows, because its owner waits only then. It is charged too.</summary>
+    public bool Holds(CommandBatch batch) =>
+        batch.HasWrite && !MayWrite() && !(batch.Owner is { IsAdmitted: true } && HasRoom && double.IsFinite(credit.BytesPerSecond));
+
     public bool MayWrite() => !(AwaitsEviction && context.Leadership.CanAppend)
         && (_store.Log is not { Failure: null, Stall: null, Shortage: null } || credit.QuorumAdmits(_store.PendingBytes))
         && !_store.IsCongested && (!credit.IsResyncSlow || credit.ResyncAdmits(_store.Log.AppendedBytes, context.Clock.Now));

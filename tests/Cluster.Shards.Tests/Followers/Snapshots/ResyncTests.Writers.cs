@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cluster.Shards.Followers.Snapshots;
+using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
 using Cluster.Shards.Tests.Support;
 using Cluster.Storage.Snapshots;
@@ -32,6 +33,19 @@ public sealed partial class ResyncTests
             Patience, TimeSpan.FromMilliseconds(20));
         // Throttled writes still succeed.
         await writer.SetUntilAcknowledged(0, "more", "1");
+
+        // The changes of a SQLite database's lease are not held. Each would otherwise wait 2 s for the one before it.
+        var leader = await LeaderOf(shards);
+        var log = new PageLog(leader.Router, "sqlite", "app");
+        using (var lease = (await PageLogWriter.TryAcquireAsync(log, leader.Id, generation: 0, default))!)
+        {
+            long start = Environment.TickCount64;
+            for (int i = 0; i < 8; i++) await lease.TouchAsync();
+            Assert.InRange(Environment.TickCount64 - start, 0, 10_000);
+            Assert.True(double.IsFinite(leader.Cell.Resyncs.WritersLimit));
+            await log.AwaitAdmissionAsync(default).WaitAsync(Patience);
+        }
+
         shards.Network.Passes = null;
         await Until(() => away.Cell.FullResyncs > 0 && shards.Nodes.All(n => double.IsPositiveInfinity(n.Cell.Resyncs.WritersLimit)));
         Assert.Contains(shards.Nodes, n => n.Cell.Resyncs.WritersThrottledMicros > 0);

@@ -1,3 +1,5 @@
+using Cluster.Storage.Archive.Age;
+
 namespace Cluster.Archive.Restore;
 
 /// <summary>
@@ -15,6 +17,20 @@ internal static class ArchiveRestore
     {
         using var folder = RestoreFolder.Open(options);
         folder.CheckSame(options.Root, request.ToString(), options.KeepExpired);
+        try
+        {
+            return await RunAsync(folder, options, request, cancellation).ConfigureAwait(false);
+        }
+        catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
+        {
+            folder.AbandonIfEmpty();
+            throw;
+        }
+    }
+
+    private static async Task<RestoreReport> RunAsync(
+        RestoreFolder folder, RestoreOptions options, RestoreRequest request, CancellationToken cancellation)
+    {
         var catalog = await ArchiveCatalog.ReadAsync(options.Store, options.Root, options.Retries, cancellation).ConfigureAwait(false);
         var planning = new RestorePlanSession(options.Store, catalog, options.Identities, options.Retries);
         if (folder.Mark is null)

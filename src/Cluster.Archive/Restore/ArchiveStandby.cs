@@ -1,3 +1,5 @@
+using Cluster.Storage.Archive.Age;
+
 namespace Cluster.Archive.Restore;
 
 /// <summary>The result of one standby round.</summary>
@@ -50,6 +52,19 @@ internal sealed class ArchiveStandby : IDisposable
 
     /// <summary>Applies all newly archived records.</summary>
     public async Task<StandbyRound> RunAsync(CancellationToken cancellation = default)
+    {
+        try
+        {
+            return await RunRoundAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
+        {
+            _folder.AbandonIfEmpty();
+            throw;
+        }
+    }
+
+    private async Task<StandbyRound> RunRoundAsync(CancellationToken cancellation)
     {
         _catalog = await ArchiveCatalog.ReadAsync(_options.Store, _options.Root, _options.Retries, _catalog, cancellation)
             .ConfigureAwait(false);

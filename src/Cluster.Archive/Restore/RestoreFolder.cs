@@ -27,12 +27,15 @@ internal sealed class RestoreFolder : IDisposable
     private readonly RestoredFolderOptions _options;
     private readonly DataFolderLock _lock;
     private readonly ConcurrentDictionary<int, ShardReplicaState> _settled = [];
+    private readonly ConcurrentQueue<ShardFeed> _feeds = [];
+    private readonly bool _wasUntouched;
 
     private RestoreFolder(RestoredFolderOptions options, DataFolderLock @lock)
     {
         _options = options;
         _lock = @lock;
         Mark = RestoreMark.Read(options.Environment.Files, options.Folder);
+        _wasUntouched = Mark is null;
     }
 
     /// <summary>Null if no restore has started.</summary>
@@ -79,9 +82,31 @@ internal sealed class RestoreFolder : IDisposable
         Mark = mark;
     }
 
-    public ShardFeed Feed(int shard, IReadOnlyList<AgeIdentity> identities, bool isLasting) =>
-        new(_options.Environment, identities, Path.Combine(_options.Folder, _options.FolderOf(shard)), shard, Mark!.Cluster.Cluster,
-            isLasting);
+    public ShardFeed Feed(int shard, IReadOnlyList<AgeIdentity> identities, bool isLasting)
+    {
+        var path = Path.Combine(_options.Folder, _options.FolderOf(shard));
+        var feed = new ShardFeed(_options.Environment, identities, path, shard, Mark!.Cluster.Cluster, isLasting);
+        _feeds.Enqueue(feed);
+        return feed;
+    }
+
+    /// <summary>
+    /// Frees the folder for any restore, unless it has got a record. An archive that no key opens may be the wrong one. No feed may be at
+    /// work, and none can be used afterwards. Blocks.
+    /// </summary>
+    public void AbandonIfEmpty()
+    {
+        if (!_wasUntouched || Mark is null || _feeds.Any(static feed => feed.HasHadRecords))
+            return;
+        foreach (var feed in _feeds)
+            feed.Dispose();
+        var files = _options.Environment.Files;
+        foreach (var made in Directory.GetDirectories(_options.Folder).Where(static path => !Harmless.Contains(Path.GetFileName(path))))
+            files.DeleteFolder(made);
+        files.SyncFolder(_options.Folder);
+        RestoreMark.Remove(files, _options.Folder); // D1
+        Mark = null;
+    }
 
     /// <summary>
     /// Assigns a fully restored shard to the new cluster and closes it. Can be repeated after a crash, and run for several shards in

@@ -19,11 +19,15 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
 {
     private readonly ShardReplacement _replacement = new(environment, folder);
     private RestoringShard? _open;
+    private bool _hadRecords;
 
     public int Shard => shard;
 
     /// <summary>The newest restored record, or None.</summary>
     public Lsn Last => _open?.Last ?? Lsn.None;
+
+    /// <summary>It stays true after the shard is closed.</summary>
+    public bool HasHadRecords => _hadRecords || !Last.IsNone;
 
     /// <summary>As a child of a move, it has all its keys.</summary>
     public bool IsFilled => _open is not null && ArchivedPhase.IsPastCopy(MoveMark.PhaseOf(_open.Store.Find(MoveMark.Key)));
@@ -82,6 +86,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     /// <summary>Durable when it returns. Blocks.</summary>
     public void Close()
     {
+        _hadRecords = HasHadRecords;
         var open = _open;
         _open = null;
         open?.Close();
@@ -90,6 +95,7 @@ internal sealed class ShardFeed(StorageEnvironment environment, IReadOnlyList<Ag
     /// <summary>Stops without a clean close. The shard can be reopened.</summary>
     public void Dispose()
     {
+        _hadRecords = HasHadRecords;
         _open?.Dispose();
         _open = null;
     }

@@ -1,5 +1,6 @@
 using Cluster.Archive.Tests.Support;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Age;
 using Cluster.TestSupport.Storage;
 using Xunit;
 
@@ -173,10 +174,27 @@ public sealed class ArchiveRestoreTests
         Assert.True(crashes > 10, $"only {crashes} points");
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task An_archive_that_no_key_opens_leaves_the_folder_free_for_another_restore(bool isStandby)
+    {
+        using var archive = new RealArchive(new MemoryObjectStore(), Both, -1, 0, 1);
+        Fill(archive, 4);
+        var options = archive.Options("folder");
+        var locked = options with { Identities = [], KeepExpired = !isStandby };
+        await Assert.ThrowsAsync<AgeException>(async () =>
+        {
+            using var standby = isStandby ? ArchiveStandby.Open(locked) : null;
+            await (standby?.RunAsync() ?? (Task)ArchiveRestore.RunAsync(locked, RestoreRequest.Latest));
+        });
+
+        Assert.Empty(Directory.GetDirectories(options.Folder));
+        Assert.Equal(archive.Model(), archive.Restored(await ArchiveRestore.RunAsync(options, RestoreRequest.Latest), "folder"));
+    }
+
     [Fact]
     public async Task Only_the_same_request_resumes_an_unfinished_restore()
     {
-        using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Lz4, -1, 0, 1);
+        using var archive = new RealArchive(new MemoryObjectStore(), Both, -1, 0, 1);
         var moments = Fill(archive, 4);
         var options = archive.Options("half");
         await Assert.ThrowsAsync<SimulatedCrashException>(() =>
@@ -185,6 +203,10 @@ public sealed class ArchiveRestoreTests
         Assert.Contains("latest",
             (await Assert.ThrowsAsync<RestoreFolderException>(() =>
                 ArchiveRestore.RunAsync(options, RestoreRequest.AtTime(moments[0].Moment)))).Message, StringComparison.Ordinal);
+
+        // A repeat without the key keeps what the first run has done.
+        await Assert.ThrowsAsync<AgeException>(() => ArchiveRestore.RunAsync(options with { Identities = [] }, RestoreRequest.Latest));
+        Assert.NotNull(RestoreMark.Read(options.Environment.Files, options.Folder));
 
         // Records archived after the restore started are not included.
         var model = archive.Model();

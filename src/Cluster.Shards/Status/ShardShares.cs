@@ -41,6 +41,13 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <inheritdoc cref="IsFull"/>
     public bool IsFullUnder(DataLimit limit) => limit.Bytes > 0 && PinnedBytes(limit.Policy) > limit.Bytes;
 
+    /// <summary>What that policy may evict, in all shards.</summary>
+    public long EvictableBytes(EvictionPolicy policy) => Math.Max(0, LiveBytes - PinnedBytes(policy));
+
+    /// <summary>What the shards would evict to meet that bound.</summary>
+    public long EvictedBytesUnder(DataLimit limit) =>
+        limit.Bytes == 0 ? 0 : Math.Clamp(LiveBytes - limit.Bytes, 0, EvictableBytes(limit.Policy));
+
     /// <summary>The highest size to which the largest can be cut so that all fit. The maximum if they fit as they are.</summary>
     /// <param name="floors">What each keeps in any case, or empty.</param>
     public static long LevelOf(ReadOnlySpan<long> sizes, long room, ReadOnlySpan<long> floors = default)

@@ -74,10 +74,34 @@ public sealed class EvictionTests() : NodeClients(new MemoryBudget(new MemoryPla
         var store = Shards.StoreOf(0);
         var own = store.Directory.AllLocations().ToList();
         await SendAsync($"SADD set {Members};SETBIT bits 900000 1;SELECT 9;SET k v");
-        await SendAsync("CONFIG SET maxmemory 1 maxmemory-policy allkeys-random");
+        long evictable = await InfoAsync("used_memory") - ShardShares.EmptyShardBytes;
+        for (long bound = evictable / 2; bound > 0; bound /= 2)
+        {
+            Assert.Equal(["+OK"], await SendAsync($"CONFIG SET maxmemory {bound} maxmemory-policy allkeys-random"));
+            Until(() => Shares.EvictedBytesUnder(Shares.Limit) == 0);
+        }
+
         Until(() => store.Count == 0 && store.MarkerCount == 0);
         Assert.Equal(own, store.Directory.AllLocations());
         Assert.All(await SendAsync($"SELECT 0;EVALSHA {hash} 0;JOURNAL.APPEND p 0 new 1 1 0 x"), reply => Assert.NotEqual('-', reply[0]));
+    }
+
+    [Theory, InlineData("allkeys-lru"), InlineData("Volatile-TTL")]
+    public async Task No_change_of_the_bound_or_the_policy_evicts_nearly_all_that_the_policy_can_evict(string policy)
+    {
+        const string Refused = "-ERR CONFIG SET failed - nothing was changed: a maxmemory of 512 bytes";
+        string value = new('v', 1000);
+        await SendAsync(string.Join(';', Enumerable.Range(0, 200).Select(key => $"SET {key} {value}{(key < 100 ? " EX 900" : "")}")));
+
+        Assert.StartsWith(Refused, (await SendAsync($"CONFIG SET maxmemory 512 maxmemory-policy {policy}"))[0]);
+        Assert.Equal(["+OK"], await SendAsync("CONFIG SET maxmemory 512"));
+        Assert.StartsWith(Refused, (await SendAsync($"CONFIG SET maxmemory-policy {policy}"))[0]);
+        Assert.Equal(["+OK"], await SendAsync($"CONFIG SET maxmemory 512mb maxmemory-policy {policy}"));
+        Assert.StartsWith(Refused, (await SendAsync("CONFIG SET maxmemory 512"))[0]);
+        Assert.Equal([":200"], await SendAsync("DBSIZE"));
+
+        Assert.Equal(["+OK"], await SendAsync("CONFIG SET maxmemory 130kb"));
+        Until(() => Shares.LiveBytes <= 130 << 10);
     }
 
     [Fact]

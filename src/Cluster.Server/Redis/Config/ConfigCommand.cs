@@ -88,6 +88,8 @@ internal static class ConfigCommand
         return null;
     }
 
+    public static string Unchanged(string cause) => $"ERR CONFIG SET failed - nothing was changed: {cause.ReplaceLineEndings(" ")}";
+
     public static string Failure(string name, string reason) =>
         $"ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}";
 }

@@ -33,7 +33,8 @@ internal static class SharedCommands
             else if (!setting.IsFixed) change.Settings[setting.Name] = value;
         }
 
-        Commit(router, change);
+        if (EvictionSettings.RefusalOf(router.Services, change.Settings) is { } refusal) router.Fail(ConfigCommand.Unchanged(refusal));
+        else Commit(router, change);
     }
 
     public static void Commit(CommandRouter router, SharedChange change) =>

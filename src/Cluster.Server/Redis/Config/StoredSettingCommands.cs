@@ -87,9 +87,11 @@ internal static class StoredSettingCommands
         string? refusal = isKeyProven ? null : ArchiveKeyChange.RefusalWithoutProof(SettingValues.OfCluster(services, settings), values);
         if (typed.ContainsKey(Protection.ArchiveKey) && next.Settings.Archive is { } archive)
             refusal ??= ArchiveTrial.WhyAmbiguous(archive.Address);
+        var forRedis = SettingValues.ForRedis(values);
+        refusal ??= EvictionSettings.RefusalOf(services, forRedis);
         if (services.Config.Trials is { } trials) refusal ??= await trials.RefusalAsync(values).ConfigureAwait(false);
-        if (refusal is not null) return ($"ERR CONFIG SET failed - nothing was changed: {refusal.ReplaceLineEndings(" ")}", 0);
-        var change = new SharedChange { Config = stored.With(values), Settings = SettingValues.ForRedis(values) };
+        if (refusal is not null) return (ConfigCommand.Unchanged(refusal), 0);
+        var change = new SharedChange { Config = stored.With(values), Settings = forRedis };
         return await services.Config.Share(change).ConfigureAwait(false);
     }
 }

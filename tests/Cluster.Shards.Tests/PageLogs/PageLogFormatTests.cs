@@ -28,6 +28,15 @@ public class PageLogFormatTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Batons_match_the_golden_files()
+    {
+        long[] ids = [1, -2, 0x0102030405060708];
+        Assert.Equal(Golden("batons"), PageLogFormat.WriteBatons(ids));
+        Assert.Equal(ids, PageLogFormat.ReadBatons(Golden("batons")));
+        Assert.Equal(Golden("batons-key"), PageLogFormat.BatonsKey("sqlite/app"));
+    }
+
+    [Fact]
     public void Keys_match_the_golden_file()
     {
         const string log = "sqlite/app";

@@ -84,6 +84,21 @@ public sealed class SharedDocumentTests
     }
 
     [Fact]
+    public void A_move_of_the_archive_has_the_form_of_the_golden_file()
+    {
+        var move = new ArchiveMove("/old", "s3://bucket/new", HoldsLog: true);
+        Assert.Equal(move, ReadBack(KeyState.None.Reminding(ArchiveMove.Topic, move.ToDetail()), "archive-move.json").Move);
+    }
+
+    [Fact]
+    public void Retired_authorities_and_a_cancellation_have_the_form_of_the_golden_file()
+    {
+        var read = ReadBack((KeyState.None with { Retired = ["first"] }).Cancelling("second", ["third"]), "retired.json");
+        Assert.Equal(["first", "third"], read.RetiredAuthorities);
+        Assert.True(read.Rotations[KeyState.Authority].IsCancellation);
+    }
+
+    [Fact]
     public void A_stage_is_refused_if_a_member_was_not_asked_or_another_change_came_first()
     {
         var first = KeyState.None.Beginning(KeyState.Secret, "first") with { Revision = 1 };
@@ -150,6 +165,15 @@ public sealed class SharedDocumentTests
         access.RecheckSignIns();
         access.IsBehind = false;
         Assert.StartsWith(reply, await node.CallAsync("GET k"));
+    }
+
+    /// <summary>Stores the state, compares it with that golden file, and returns what the file has.</summary>
+    private KeyState ReadBack(KeyState state, string file)
+    {
+        Assert.Equal("", Send(One, new() { Stamp = 1, Keys = new(state with { Revision = 1 }, [One, Two]) }));
+        string golden = Repository.Text("tests", "fixtures", "key-state-v1", file).ReplaceLineEndings("");
+        Assert.Equal(golden, _content.SharedConfig!.Json);
+        return SharedDocument.Read(new SharedConfig(golden)).Keys!;
     }
 
     private static SharedChange Set(long stamp, string words) =>

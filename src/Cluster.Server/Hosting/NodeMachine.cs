@@ -75,6 +75,7 @@ internal sealed class NodeMachine : IAsyncDisposable
         if (_settings.Tls.AreGiven) Certificate = new NodeCertificate(_settings.Tls, log, mustStart: hasData);
 
         var monitor = new MachineMonitor(Storage, Memory, Clocks, Certificate, topology) { Issuer = Issuer, Probe = _diskProbe };
+        health.AdviceSources.Enqueue(() => monitor.AdviceFor(_settings.NodeName));
         var self = Storage.State.NodeId;
         health.DiskProblem = () => topology.Current.Primary is { } leader && leader.Id != self ? DiskProblem : null;
         health.SpareDiskBytes = () => Storage.Environment.Space?.SpareBytes ?? long.MaxValue;

@@ -67,6 +67,21 @@ internal static class CertificateTrial
         return authority[0].Subject.Length == 0 ? "its subject is empty" : null;
     }
 
+    /// <summary>The same for a node's certificate, which comes first in its chain. The rules spare one that has signed itself.</summary>
+    public static string? WhyChainIsNotStrict(X509Certificate2[] chain)
+    {
+        if (WeaknessOf(chain) is { } weakness) return weakness;
+        foreach (var issued in chain.Where(certificate => certificate.Subject != certificate.Issuer))
+        {
+            if (!issued.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().Any())
+                return $"{issued.Subject} has no authority key identifier (with openssl, add authorityKeyIdentifier=keyid)";
+        }
+
+        foreach (var authority in chain.Skip(1))
+            if (WhyNotStrict([authority]) is { } flaw) return $"its authority {authority.Subject} is flawed: {flaw}";
+        return null;
+    }
+
     private static string? WeaknessOf(X509Certificate2[] chain) => chain.Select(WeaknessOf).FirstOrDefault(found => found is not null);
 
     /// <summary>Nobody checks the signature of a root.</summary>

@@ -36,6 +36,7 @@ internal sealed class NodeCertificate : IDisposable
     private X509Certificate2Collection? _roots;
     private volatile bool _isUntrusted;
     private volatile string? _handshakeFailure;
+    private volatile string? _flaw;
     private (DateTime NotAfter, bool HasExpired) _reported;
     private long _reportedAt;
     private int _checks;
@@ -53,6 +54,7 @@ internal sealed class NodeCertificate : IDisposable
         if (_handshakeFailure is { } failure)
             log.LogError("nobody can connect with the certificate {File}: {Cause}", files.Certificate, failure);
         _validity = ChainValidity.Of(_chain);
+        _flaw = CertificateTrial.WhyChainIsNotStrict(CertificatesOf(_chain));
 
         // The two files are not replaced atomically. A mismatched pair is retried when the other file changes.
         _watch = files.Key.Length > 0 ? new WatchedFile(Reload, files.Certificate, files.Key) : new WatchedFile(Reload, files.Certificate);
@@ -69,6 +71,9 @@ internal sealed class NodeCertificate : IDisposable
 
     /// <summary>Why no handshake succeeds with the certificate that the node has started with, or null.</summary>
     public string? HandshakeFailure => _handshakeFailure;
+
+    /// <summary>Why strict clients refuse it, or null. Its root counts once this node has found that among the trusted ones.</summary>
+    public string? Flaw => _flaw;
 
     /// <summary>Until then new connections to this node fail.</summary>
     public DateTime NotBefore => _validity.NotBefore;
@@ -110,6 +115,7 @@ internal sealed class NodeCertificate : IDisposable
             _chain = renewed; // handshakes in progress still use the previous one
             _validity = ChainValidity.Of(renewed);
             _handshakeFailure = null;
+            _flaw = CertificateTrial.WhyChainIsNotStrict(CertificatesOf(renewed));
             _log.LogInformation("the certificate {File} was renewed: valid until {NotAfter:u}", _files.Certificate, NotAfter);
             if (Verify && name != nameBefore)
                 _log.LogWarning("the first DNS name of the certificate {File} is now {Name}, not {Before}: new connections between nodes "
@@ -179,16 +185,18 @@ internal sealed class NodeCertificate : IDisposable
     private bool JudgeChain()
     {
         var certificate = _chain;
-        var trusted = ValidityIfTrusted(certificate, _time.GetUtcNow().UtcDateTime);
+        var path = PathIfTrusted(certificate, _time.GetUtcNow().UtcDateTime);
+        _flaw = CertificateTrial.WhyChainIsNotStrict(path ?? CertificatesOf(certificate));
+        var trusted = path is null ? null : ChainValidity.Of(path);
         // A renewed authority may be trusted beside the one that ends.
-        if (trusted?.EndingAuthority is not null && ValidityIfTrusted(certificate, trusted.NotAfter.AddSeconds(1)) is { } next
-            && next.Includes(trusted.NotAfter))
+        if (trusted?.EndingAuthority is not null && PathIfTrusted(certificate, trusted.NotAfter.AddSeconds(1)) is { } later
+            && ChainValidity.Of(later) is var next && next.Includes(trusted.NotAfter))
             trusted = next with { NotBefore = trusted.NotBefore };
         _validity = trusted ?? ChainValidity.Of(certificate);
         return trusted is not null;
     }
 
-    private ChainValidity? ValidityIfTrusted(SslStreamCertificateContext certificate, DateTime at)
+    private X509Certificate2[]? PathIfTrusted(SslStreamCertificateContext certificate, DateTime at)
     {
         using var chain = new X509Chain { ChainPolicy = RemotingTls.PolicyOf(_roots) ?? new X509ChainPolicy() };
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
@@ -199,7 +207,7 @@ internal sealed class NodeCertificate : IDisposable
         try
         {
             if (!chain.Build(certificate.TargetCertificate)) return null;
-            return ChainValidity.Of([.. chain.ChainElements.Select(element => element.Certificate)]);
+            return [.. chain.ChainElements.Select(element => element.Certificate)];
         }
         catch (CryptographicException)
         {
@@ -212,8 +220,11 @@ internal sealed class NodeCertificate : IDisposable
     internal static X509Certificate2 ForTls(X509Certificate2 pem) =>
         OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null) : pem;
 
+    private static X509Certificate2[] CertificatesOf(SslStreamCertificateContext chain) =>
+        [chain.TargetCertificate, .. chain.IntermediateCertificates];
+
     private static IEnumerable<string> ThumbprintsOf(SslStreamCertificateContext chain) =>
-        chain.IntermediateCertificates.Prepend(chain.TargetCertificate).Select(certificate => certificate.Thumbprint);
+        CertificatesOf(chain).Select(certificate => certificate.Thumbprint);
 
     private static SslStreamCertificateContext Load(TlsFiles files)
     {

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Cluster.Server.Resources;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -71,6 +72,34 @@ public sealed class CertificateTrialTests : IDisposable
         File.WriteAllText(files.Certificate, NodeAuthority.Create(Now).Issue("db1", [], Now, Now));
         Assert.Null(withData.Reload());
         Assert.Null(withData.HandshakeFailure);
+    }
+
+    [Fact]
+    public async Task An_own_certificate_is_judged_by_the_strict_rules_up_to_its_trusted_root()
+    {
+        var sound = NodeAuthority.Create(Now);
+        var files = new TlsFiles(_folder.File("node.pem", sound.Issue("db1", [], Now, Now)), "", "", Verify: true);
+        using var running = new NodeCertificate(files, NullLogger.Instance);
+        await running.ShowToPeers(sound.Roots());
+        Assert.Null(running.Flaw);
+
+        using var issuer = X509Certificate2.CreateFromPem(sound.Certificates, sound.Key);
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var bare = new CertificateRequest("CN=db1", key, HashAlgorithmName.SHA256).Create(issuer, Now, Now.AddDays(90), [1]);
+        File.WriteAllText(files.Certificate, $"{bare.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+        Assert.Null(running.Reload());
+        await running.ShowToPeers(sound.Roots());
+        Assert.Contains("CN=db1 has no authority key identifier", running.Flaw);
+
+        using var laxKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=lax", laxKey, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        using var root = request.CreateSelfSigned(Now.AddDays(-2), Now.AddYears(1));
+        var lax = new NodeAuthority(root.ExportCertificatePem() + "\n", laxKey.ExportPkcs8PrivateKeyPem() + "\n");
+        File.WriteAllText(files.Certificate, lax.Issue("db1", [], Now, Now));
+        Assert.Null(running.Reload());
+        await running.ShowToPeers(lax.Roots());
+        Assert.Contains("CN=lax is flawed: it names no key usage", running.Flaw);
     }
 
     [Fact]

@@ -51,6 +51,11 @@ internal sealed class MachineMonitor(
                 $"Replace the certificate of {node}, or restart all nodes with its authority in `SSL_CERT_FILE`.");
     }
 
+    /// <summary>It is no alarm, because an operator with certificates of its own may have no strict client.</summary>
+    public IEnumerable<Advice> AdviceFor(string node) => Issuer is null && certificate?.Flaw is { } flaw
+        ? [new($"Python and other strict clients refuse the certificate of {node}", flaw, ReplaceFileOn(node))]
+        : [];
+
     public void WriteMetrics(MetricWriter to)
     {
         var scrub = storage.Environment.Scrub;

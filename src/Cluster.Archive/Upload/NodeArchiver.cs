@@ -49,6 +49,9 @@ internal sealed class NodeArchiver : IAsyncDisposable
     /// <summary>One warning per guarantee that the store lacks. Available once the store has been reached.</summary>
     public IReadOnlyList<string> MissingProtections => _context?.Store.Protections.Missing ?? [];
 
+    /// <summary>False until the store has been reached.</summary>
+    public bool IsDeniedDeletes => _context?.Store.Protections.DeniesDeletes == true;
+
     /// <summary>The lease is held, or the store does not support leases.</summary>
     public bool MayUpload => _leaseOutcome == LeaseOutcome.NotPossible || _lease?.IsHeld == true;
 

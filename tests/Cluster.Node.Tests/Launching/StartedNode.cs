@@ -30,6 +30,9 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     /// <summary>What follows the arguments at the next start.</summary>
     public string[] More { get; set; } = [];
 
+    /// <summary>The build of the next start. Null selects the one next to the tests, which also runs the verbs.</summary>
+    public string? Program { get; set; }
+
     public static string[] Defining(params IEnumerable<string> definitions) => [.. definitions.SelectMany(text => new[] { "-D", text })];
 
     public NodeProcess Launch(params (string, string)[] variables)
@@ -38,7 +41,8 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
         string[] own = Defining(
             $"cluster.node-name={name}", $"cluster.resp.port={Port}", $"cluster.http.port={HttpPort}",
             $"akka.remote.dot-netty.tcp.port={RemotingPort}", "cluster.memory-limit=512MiB");
-        return _process = NodeProcess.Start([.. arguments, "--data", Data, .. own, .. More], [Home, .. variables]);
+        string[] line = [.. arguments, "--data", Data, .. own, .. More];
+        return _process = NodeProcess.Start(new NodeLog(line[0]), null, Program, line, [Home, .. variables]);
     }
 
     public async Task StartAsync(params (string, string)[] variables) => await Launch(variables).ReadyAsync();

@@ -64,7 +64,7 @@ internal sealed class S3Proxy : IDisposable
     public IReadOnlyCollection<string>? AccessKeys { get; set; }
 
     /// <summary>The rights of a valid key, by access key, method and path.</summary>
-    public Func<string, string, string, bool> Permits { get; init; } = static (_, _, _) => true;
+    public Func<string, string, string, bool> Permits { get; set; } = static (_, _, _) => true;
 
     /// <summary>Writes lose their conditions, as on a server that does not know them.</summary>
     public bool IgnoresConditions { get; init; }
@@ -75,6 +75,18 @@ internal sealed class S3Proxy : IDisposable
         using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         probe.Bind(new IPEndPoint(address ?? IPAddress.Loopback, 0));
         return new Uri($"http://{probe.LocalEndPoint}");
+    }
+
+    /// <summary>Completes when one of the <see cref="AccessKeys"/> puts a tail. It replaces <see cref="Permits"/>.</summary>
+    public Task NextTailAsync()
+    {
+        var put = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Permits = (_, method, path) =>
+        {
+            if (method == "PUT" && path.Contains("/tails/", StringComparison.Ordinal)) put.TrySetResult();
+            return true;
+        };
+        return put.Task;
     }
 
     public void Dispose()

@@ -37,5 +37,9 @@ internal sealed class ArchiveChangeEndpoint(NodeHandle self, ArchiveKeyChange ke
     {
         request.RequireAllRights();
         if (mover is null || self.Backend is null) throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, self.Loading);
+
+        // Such a node takes no part in a move, and does not report whether its shards still need an earlier key.
+        if (self.Topology.Current.Nodes.FirstOrDefault(node => node.Levels?.Highest < Features.LevelOf(Feature.ArchiveMoves)) is { } older)
+            throw RequestRefusedException.Invalid($"nothing was changed, because {older.Name} runs an older release. Upgrade it first");
     }
 }

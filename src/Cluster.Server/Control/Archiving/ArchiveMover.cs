@@ -127,7 +127,11 @@ internal sealed class ArchiveMover(
 
         // From here on the logs keep all that this copy does not bring, so the first leader at the new store leaves no gap.
         if (!move.HoldsLog) await RecordAsync(move with { HoldsLog = true }).ConfigureAwait(false);
-        if (Settings.StoredArchiveUrl != move.To) await AwaitMetaShardAsync(source, root, cancellation).ConfigureAwait(false);
+
+        // The reason for the move may be that the old store takes no more uploads. Only then does it go on without that record.
+        if (Settings.StoredArchiveUrl != move.To && !await TryAwaitMetaShardAsync(source, root, cancellation).ConfigureAwait(false)
+            && await TakesUploadsAsync(from, cancellation).ConfigureAwait(false))
+            return Report(view, move, Waiting, "the uploads to the old store, which are behind (see `cluster archive status`)");
         await copy.RunAsync(budget: null, cancellation).ConfigureAwait(false);
         if (Settings.StoredArchiveUrl != move.To) await commit(Protection.ArchiveKey, move.To).ConfigureAwait(false);
         return Report(view, move, Restart) with { Nodes = pending };
@@ -136,11 +140,22 @@ internal sealed class ArchiveMover(
     private ArchiveCopy CopyOf(KeysView view, ArchivePlace source, ArchivePlace target, Guid[] replaced) =>
         new(source, target, [view.Topology.ClusterId, .. replaced], spool, Retries);
 
-    /// <summary>
-    /// A restore learns of the move from the archived meta shard, so the copy should have that record. The wait is limited, because the
-    /// reason for the move may be that the old store takes no more uploads.
-    /// </summary>
-    private async Task AwaitMetaShardAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
+    private static async Task<bool> TakesUploadsAsync(ArchiveTarget archive, CancellationToken cancellation)
+    {
+        try
+        {
+            var trial = await archive.TryAsync(cancellation).ConfigureAwait(false);
+            await trial.DisposeAsync().ConfigureAwait(false);
+            return true;
+        }
+        catch (StorageException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>A restore learns of the move from the archived meta shard, so both stores need that record.</summary>
+    private async Task<bool> TryAwaitMetaShardAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)
     {
         long committed = self.Backend!.Directory[ShardId.Meta].CommitLsn;
         long begun = Retries.Time.GetTimestamp();
@@ -148,9 +163,11 @@ internal sealed class ArchiveMover(
         while (Retries.Time.GetElapsedTime(begun) < StepBudget)
         {
             catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, catalog, newestOnly: true, cancellation).ConfigureAwait(false);
-            if (catalog.KnownEnds().GetValueOrDefault(ShardId.Meta).Value >= committed) return;
+            if (catalog.KnownEnds().GetValueOrDefault(ShardId.Meta).Value >= committed) return true;
             await Task.Delay(Poll, cancellation).ConfigureAwait(false);
         }
+
+        return false;
     }
 
     private async Task<ArchiveMoveDocument> FinishAsync(KeysView view, ArchiveMove move, ArchiveCopy copy, CancellationToken cancellation)

@@ -144,6 +144,10 @@ internal sealed class SettingsWatch(
             findings.Advice.Add(new("the cluster has no archive, so nothing that is deleted can be restored", "",
                 "`cluster config set archive.url URL` gives it one."));
         if (Protection.AdviceOnEncryption(ofCluster) is { } advice) findings.Advice.Add(advice);
+        if (Settings.InForce.Settings.Archive?.Retention is not null && self.Backend?.Archive?.Archiver.IsDeniedDeletes == true)
+            findings.Advice.Add(new("the archive's store denies deletes", "retention frees nothing, so the archive grows without end",
+                "Give the nodes credentials that may delete, with `cluster rotate credentials --config FILE`. "
+                + "If the store is meant to keep everything, run `cluster config set archive.keep-for 0s --restart`."));
     }
 
     /// <summary>A value that the node started with is no contradiction: the cluster has changed since.</summary>

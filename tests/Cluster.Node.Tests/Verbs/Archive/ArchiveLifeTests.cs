@@ -227,6 +227,29 @@ public sealed class ArchiveLifeTests : IDisposable
             $"s3://{S3Server.Bucket}/{store.AccessKeys!.First()}?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";
     }
 
+    [Fact, Trait("Needs", "minio")]
+    public async Task A_move_waits_for_an_old_store_whose_uploads_are_behind_but_leaves_one_that_takes_none()
+    {
+        using var server = new S3Server();
+        using var old = new S3Proxy(server.Endpoint) { AccessKeys = ["old"] };
+        File.WriteAllText(In("old.conf"), $"cluster.archive {{ access-key = old, secret-key = {S3Server.Key} }}");
+        string url = $"s3://{S3Server.Bucket}/old?region=us-east-1&endpoint={old.Endpoint.ToString().TrimEnd('/')}";
+        using var node = new StartedNode("one", "start", "--archive", url, "--config", In("old.conf"));
+        await node.StartAsync();
+        await node.StatusAsync(status => status.Backup?.RestorableTo is not null);
+        old.Fault = static (method, path) => method == "PUT" && !path.Contains("probe-") ? S3Fault.Full : S3Fault.None;
+
+        Assert.Equal(ArchiveMoveDocument.Copying, (await StepAsync()).Stage);
+        Assert.Contains("the uploads to the old store", (await StepAsync()).Detail);
+        Assert.Equal(url, await node.VerbAsync("config", "get", "archive.url"));
+
+        old.Fault = static (method, _) => method == "PUT" ? S3Fault.Full : S3Fault.None;
+        Assert.Equal(ArchiveMoveDocument.Restart, (await StepAsync()).Stage);
+
+        Task<ArchiveMoveDocument> StepAsync() =>
+            PostAsync<ArchiveMoveDocument>(node, ArchiveChangeEndpoint.MovePath, new ArchiveMoveRequest(In("new")));
+    }
+
     private static string Now() => $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
 
     private static async Task<T> PostAsync<T>(StartedNode node, string path, object request)

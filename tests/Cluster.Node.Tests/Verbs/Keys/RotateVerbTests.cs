@@ -199,6 +199,7 @@ public sealed class RotateVerbTests : IDisposable
         await _first.VerbRefusesAsync("it denies deletes", "rotate", "credentials", "--config", In("new"));
         Assert.Contains("denies deletes", await _first.VerbAsync("rotate", "credentials", "--config", In("new"), "--allow-fewer-rights"));
         await _first.LogsAsync("lacks a protection: it denies deletes");
+        await AdviceAsync(advice => advice.Contains("the archive's store denies deletes"));
         store.Fault = static (_, _) => S3Fault.None;
         Assert.Contains("did so before this command", await _first.VerbAsync("rotate", "credentials", "--config", In("new")));
         store.AccessKeys = ["new"];
@@ -209,7 +210,7 @@ public sealed class RotateVerbTests : IDisposable
         _second.More = ["--join", await _first.VerbAsync("token"), "--config", In("old")];
         await _second.StartAsync(role);
         await _second.LogsAsync("rotation of the credentials");
-        await AdviceAsync(advice => !advice.Contains("differs"));
+        await AdviceAsync(advice => !advice.Contains("differs") && !advice.Contains("denies deletes"));
 
         await _first.VerbRefusesAsync("either --config FILE or --from-environment", "rotate", "credentials");
         await _first.VerbRefusesAsync("nothing was changed", "rotate", "credentials", "--from-environment");
@@ -236,6 +237,33 @@ public sealed class RotateVerbTests : IDisposable
                 return found.Contains("to restore the state before", StringComparison.Ordinal) ? null : found + verb.ErrorText;
             }, Poll.ByProcess);
         }
+    }
+
+    [Fact, Trait("Needs", "minio")]
+    public async Task The_keys_of_a_profile_count_as_new_only_once_they_differ_from_those_in_use()
+    {
+        using var server = new S3Server();
+        using var store = new S3Proxy(server.Endpoint) { AccessKeys = ["old", "new"] };
+        File.WriteAllText(In("old"), $"cluster.archive {{ access-key = old, secret-key = {S3Server.Key} }}");
+        WriteProfile("old");
+        string url = $"s3://{S3Server.Bucket}/shop?region=us-east-1&endpoint={store.Endpoint.ToString().TrimEnd('/')}";
+        _first.More = ["--archive", url, "--config", In("old")];
+        await _first.StartAsync(
+            ("AWS_SHARED_CREDENTIALS_FILE", In("profiles")), ("AWS_PROFILE", "backup"), ("AWS_EC2_METADATA_DISABLED", "true"),
+            ("AWS_ACCESS_KEY_ID", ""), ("AWS_SECRET_ACCESS_KEY", ""));
+        string[] rotate = ["rotate", "credentials", "--from-environment"];
+
+        Assert.Contains("did so before this command", await _first.VerbAsync(rotate));
+
+        WriteProfile("new");
+        Assert.Contains("Now revoke the old ones", await _first.VerbAsync(rotate));
+        store.AccessKeys = ["new"];
+        var uploaded = store.NextTailAsync();
+        await _first.VerbAsync("config", "set", "maxmemory", "1GiB");
+        await Poll.UntilAsync("a tail is uploaded with the new key", () => uploaded.IsCompleted);
+
+        void WriteProfile(string key) =>
+            File.WriteAllText(In("profiles"), $"[backup]\naws_access_key_id = {key}\naws_secret_access_key = {S3Server.Key}\n");
     }
 
     private static string PathOf(StartedNode node, string file) => new StartFolder(node.Data).In(file);

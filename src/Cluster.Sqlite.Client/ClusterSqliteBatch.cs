@@ -72,9 +72,7 @@ public sealed class ClusterSqliteBatch : DbBatch
     private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation)
     {
         var connection = Execution.CheckReady(_connection, Transaction);
-        var decimals = connection.Access.Decimals;
-        var parts = _commands.Items.ConvertAll(command =>
-            (command, statements: Execution.Bind(decimals.MakeExact(command.CommandText, command.Parameters), command.Parameters)));
+        var parts = _commands.Items.ConvertAll(command => (command, statements: Execution.Bind(command.CommandText, command.Parameters)));
         Count([]);
         try
         {

@@ -47,9 +47,6 @@ public sealed class ClusterSqliteCommand : DbCommand
     /// <summary>Whether the replica file on this machine answered the last execution.</summary>
     public bool WasLocal => _execution.WasLocal;
 
-    /// <summary>Its SQL already treats decimals as their columns need it.</summary>
-    internal bool IsExact { get; set; }
-
     protected override DbConnection? DbConnection { get => _connection; set => _connection = (ClusterSqliteConnection?)value; }
 
     protected override DbParameterCollection DbParameterCollection => Parameters;
@@ -93,8 +90,7 @@ public sealed class ClusterSqliteCommand : DbCommand
     private async Task<DbDataReader> RunAsync(CommandBehavior behavior, bool isAsync, CancellationToken cancellation, bool isScalar = false)
     {
         var connection = Execution.CheckReady(_connection, Transaction);
-        string sql = IsExact ? CommandText : connection.Access.Decimals.MakeExact(CommandText, Parameters);
-        var statements = Execution.Bind(sql, Parameters);
+        var statements = Execution.Bind(CommandText, Parameters);
         return await _execution.RunAsync(connection, statements, CommandTimeout, behavior, isAsync, isScalar, cancellation)
             .ConfigureAwait(false);
     }

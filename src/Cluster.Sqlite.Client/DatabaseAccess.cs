@@ -22,13 +22,8 @@ internal sealed record StreamRequest(string? Baton, Statement[] Statements, Sess
 internal abstract class DatabaseAccess(ConnectionSettings settings)
 {
     private static readonly ConcurrentDictionary<string, DatabaseAccess> Known = new();
-    private static readonly ConcurrentDictionary<string, DecimalColumns> DecimalsByPlace = new();
 
     private readonly ConcurrentStack<Session> _pool = new();
-
-    /// <summary>The same for connection strings that differ only in their options.</summary>
-    private readonly string _place =
-        $"{settings.Database} {settings.Folder} {string.Join(',', settings.Nodes.Select(node => $"{node}").Order(StringComparer.Ordinal))}";
 
     /// <summary>The hashes of queries under whose readers other commands have run. A collision costs only a request.</summary>
     private readonly int[] _outerQueries = new int[4096];
@@ -36,9 +31,6 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
     public ConnectionSettings Settings => settings;
 
     public SchemaChanges SchemaChanges { get; } = new();
-
-    /// <summary>From the models of EF Core that have used this database.</summary>
-    public DecimalColumns Decimals => DecimalsByPlace.GetValueOrDefault(_place, DecimalColumns.None);
 
     /// <summary>Null if requests need no thread but their caller's.</summary>
     public virtual WriteLanes? Lanes => null;
@@ -54,13 +46,6 @@ internal abstract class DatabaseAccess(ConnectionSettings settings)
     public bool IsOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] == hash;
 
     public void AddOuterQuery(int hash) => _outerQueries[(uint)hash % _outerQueries.Length] = hash;
-
-    /// <summary>Replaces what is known of those tables.</summary>
-    public void SetDecimals(IEnumerable<string> tables, DecimalColumns columns)
-    {
-        if (columns.Tables.IsEmpty && Decimals.Tables.IsEmpty) return;
-        DecimalsByPlace.AddOrUpdate(_place, columns, (_, known) => new(known.Tables.RemoveRange(tables).SetItems(columns.Tables)));
-    }
 
     public Session TakeSession() => _pool.TryPop(out var session) ? session : new(this);
 

@@ -67,10 +67,10 @@ internal static class EntityFunctions
         }
     }
 
-    private static void Binary(sqlite3 db, string name, Func<decimal, decimal, object?> compute) =>
+    public static void Binary(sqlite3 db, string name, Func<decimal, decimal, object?> compute) =>
         Scalar(db, name, 2, values => compute(Number(values[0]), Number(values[1])));
 
-    private static void Aggregate(sqlite3 db, string name, Func<decimal, decimal, decimal> fold, bool isMean = false) =>
+    public static void Aggregate(sqlite3 db, string name, Func<decimal, decimal, decimal> fold, bool isMean = false) =>
         Check(sqlite3_create_function(
             db, name, 1, Pure, null,
             (context, _, values) => Guard(context, name, () =>

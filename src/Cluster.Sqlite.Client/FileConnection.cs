@@ -165,6 +165,7 @@ internal sealed class FileConnection : IDisposable
             {
                 using var handle = Prepare(statement, fields.SwitchesKeys);
                 Bind(handle, statement);
+                CheckDecimals(handle, statement);
                 writes = sqlite3_stmt_readonly(handle) == 0 && sqlite3_stmt_isexplain(handle) == 0;
                 if (writes && _isReadOnlyTransaction)
                     throw ClusterSqliteException.OfStatement(SQLITE_READONLY, StatementErrors.ReadOnlyTransaction);
@@ -221,6 +222,20 @@ internal sealed class FileConnection : IDisposable
         if (switchesKeys && _rules.Pragma is ("foreign_keys", { } value))
             sqlite3_db_config(_db, SQLITE_DBCONFIG_ENABLE_FKEY, IdlePragmas.Parse(value) > 0 ? 1 : 0, out _);
         return handle;
+    }
+
+    private void CheckDecimals(sqlite3_stmt handle, Statement statement)
+    {
+        _rules.IsOwnSql = true;
+        try
+        {
+            if (_rules.Decimals.Refusal(_db, handle, (string name) => statement.Arguments.GetValueOrDefault(name)) is { } refusal)
+                throw ClusterSqliteException.OfStatement(SQLITE_AUTH, refusal);
+        }
+        finally
+        {
+            _rules.IsOwnSql = false;
+        }
     }
 
     private StatementResult Step(sqlite3_stmt handle, bool changesRows, bool stopsAtRow, RowBuffer rows)

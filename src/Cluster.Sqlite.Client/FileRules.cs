@@ -16,6 +16,8 @@ internal sealed class FileRules
     private long _startedAt;
     private string _verb = "";
 
+    public DecimalCheck Decimals { get; } = new();
+
     public bool IsOwnSql { get; set; }
 
     public bool IsRunning { get; set; }
@@ -51,6 +53,7 @@ internal sealed class FileRules
     public void BeginStatement(string verb)
     {
         _verb = verb;
+        Decimals.Begin();
         (Refusal, Pragma, Answer) = (null, null, null);
         IsRunning = ReadsTable = _isCommitting = false;
     }
@@ -66,6 +69,7 @@ internal sealed class FileRules
 
     public int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
     {
+        Decimals.Note(action, first, second, database);
         if (IsOwnSql) return SQLITE_OK;
         bool isTemporary = SqlRules.Is(database, "temp");
         if (action == SQLITE_PRAGMA) first = first!.ToLowerInvariant();

@@ -11,6 +11,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
     private const long ResultBytesMax = 1L << 30, MemoryBytesMax = 8 << 20;
     private const int StepsPerCheck = 1000;
 
+    private readonly DecimalCheck _decimals = new();
     private SqliteConnection? _connection;
     private Call? _call;
     private long _startedAt;
@@ -80,6 +81,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
     /// <summary>A view can hide a question about the session, which only the writer has.</summary>
     private int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
     {
+        _decimals.Note(action, first, second, database);
         _readsTable |= action == SQLITE_READ;
         return (action == SQLITE_FUNCTION && Statement.CounterOf(second!.ToUpperInvariant()) != Counters.None)
             || (action == SQLITE_READ && first!.StartsWith("pragma_", StringComparison.OrdinalIgnoreCase)) ? SQLITE_DENY : SQLITE_OK;
@@ -91,10 +93,13 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
         foreach (var query in queries)
         {
             _readsTable = false;
+            _decimals.Begin();
             using var command = new SqliteCommand(query.Sql, connection);
             foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
             using var reader = command.ExecuteReader();
             var (row, start) = (reader.Handle!, rows.Length);
+            if (_decimals.Refusal(connection.Handle!, row, (string name) => query.Arguments.GetValueOrDefault(name)) is not null)
+                return null;
             var columns = Enumerable.Range(0, reader.FieldCount).Select(i => new Column(
                 reader.GetName(i), sqlite3_column_decltype(row, i).utf8_to_string(),
                 sqlite3_column_table_name(row, i).utf8_to_string(), sqlite3_column_origin_name(row, i).utf8_to_string())).ToArray();

@@ -11,19 +11,23 @@ internal static class RuleFunctions
 {
     public const string Lower = "ef_lower", Upper = "ef_upper", Glob = "ef_glob", Round = "ef_round", Divisor = "ef_divisor";
     public const string Ticks = "ef_ticks", AddTicks = "ef_add_ticks", AddMonths = "ef_add_months", RoundTime = "ef_round_time";
-    public const string RowCount = "ef_row_count";
+    public const string RowCount = "ef_row_count", Utc = "ef_utc";
 
+    private const string TimeFormat = "yyyy-MM-dd HH:mm:ss.FFFFFFF";
     private const int DateLength = 10, ScaleMax = 28;
 
     public static void Register(sqlite3 db)
     {
         RuleCollations.Register(db);
+        DecimalFunctions.Register(db);
         Scalar(db, Lower, 1, values => Text(values[0]).ToLowerInvariant());
         Scalar(db, Upper, 1, values => Text(values[0]).ToUpperInvariant());
         Scalar(db, Glob, 3, values => GlobOf(Text(values[0]), Text(values[1]), hasSets: sqlite3_value_int(values[2]) != 0));
-        Scalar(db, Round, 3, values => Rounded(Number(values[0]), sqlite3_value_int(values[1]), sqlite3_value_int(values[2])));
+        Scalar(db, Round, 3, values =>
+            DecimalFunctions.Rounded(values[0], sqlite3_value_int(values[1]), (MidpointRounding)sqlite3_value_int(values[2])));
         Scalar(db, Divisor, 1, values => NotZero(values[0]));
         Scalar(db, RowCount, 1, values => NotNegative(sqlite3_value_int64(values[0])));
+        Scalar(db, Utc, 1, values => Time(Text(values[0])).UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture));
         Scalar(db, Ticks, 1, values => Time(Text(values[0])).UtcTicks);
         Scalar(db, AddTicks, 2, values => Moved(Text(values[0]), time => time.AddTicks(sqlite3_value_int64(values[1]))));
         Scalar(db, RoundTime, 2, values =>
@@ -46,10 +50,6 @@ internal static class RuleFunctions
         return 2 * rest >= unit && ticks - rest + unit <= DateTime.MaxValue.Ticks ? unit - rest : -rest;
     }
 
-    private static string Rounded(decimal number, int scale, int mode) => scale < 0
-        ? throw new ArgumentException("the number of decimal places is negative")
-        : WithScale(number, scale, (MidpointRounding)mode).ToString(CultureInfo.InvariantCulture);
-
     private static long NotNegative(long rows) => rows >= 0 ? rows : throw new ArgumentException("Take and Skip must not be negative");
 
     private static object NotZero(sqlite3_value value) => sqlite3_value_type(value) switch
@@ -69,8 +69,8 @@ internal static class RuleFunctions
         string format = text switch
         {
             { Length: DateLength } => "yyyy-MM-dd",
-            [.., '+' or '-', _, _, ':', _, _] => "yyyy-MM-dd HH:mm:ss.FFFFFFFzzz",
-            _ => "yyyy-MM-dd HH:mm:ss.FFFFFFF",
+            [.., '+' or '-', _, _, ':', _, _] => TimeFormat + "zzz",
+            _ => TimeFormat,
         };
         return move(Time(text)).ToString(format, CultureInfo.InvariantCulture);
     }

@@ -1,6 +1,8 @@
 using System.Data.Common;
 using Cluster.Sqlite.EntityFrameworkCore.Rules;
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using SQLitePCL;
 
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
@@ -34,20 +36,27 @@ internal class CheckedCommand(
         return await CheckAgainAsync(reader, parameterObject.Connection, isAsync: true, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>EF Core passes raw SQL on without asking the model, so the rules reach its parameters and decimals here.</summary>
+    /// <summary>EF Core passes raw SQL on without asking the model, so the rules reach its parameters here.</summary>
     public override DbCommand CreateDbCommand(
         RelationalCommandParameterObject parameterObject, Guid commandId, DbCommandMethod commandMethod)
     {
         var command = base.CreateDbCommand(parameterObject, commandId, commandMethod);
-        if (command is ClusterSqliteCommand ours) ours.IsExact = true;
-        var model = parameterObject.Connection.Context.Model;
-        if (ServerRules.Of(model) is not { } server) return command;
+        if (ServerRules.Of(parameterObject.Connection.Context.Model) is not { } server) return command;
         foreach (DbParameter parameter in command.Parameters)
             if (parameter.Value is TimeSpan or DateTime or DateTimeOffset) parameter.Value = Stored(parameter.Value, server);
-        bool hasRawSql = parameterObject.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery
-            || command.CommandText.Contains(QueryWriter.RawMark, StringComparison.Ordinal);
-        if (hasRawSql) command.CommandText = ServerRules.DecimalsOf(model).MakeExact(command.CommandText, command.Parameters);
+        if (command.Connection is SqliteConnection { Handle: { } file }) CheckDecimals(command, file);
         return command;
+    }
+
+    /// <summary>A node does this itself, but a file's connection is Microsoft's.</summary>
+    private static void CheckDecimals(DbCommand command, sqlite3 file)
+    {
+        var given = command.Parameters.Cast<DbParameter>().ToLookup(parameter => parameter.ParameterName.TrimStart('@', ':', '$'));
+        foreach (var statement in SqlText.Split(command.CommandText))
+        {
+            if (DecimalCheck.RefusalOf(statement.Sql, file, name => given[name[1..]].FirstOrDefault()?.Value) is { } refusal)
+                throw new SqliteException(refusal, raw.SQLITE_AUTH);
+        }
     }
 
     private static object Stored(object value, DatabaseServer server) => (value, server) switch

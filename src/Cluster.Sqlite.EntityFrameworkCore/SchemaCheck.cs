@@ -84,8 +84,6 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
         List<string[]> schema = tables.Count == 0 ? [] : await QueryAsync(SchemaSql).ConfigureAwait(false);
         var present = schema.FindAll(row => row[0] == "table" && tables.Contains(row[1]));
         if (present.Find(row => row[3] != $"{server}") is { } other) throw Disagreement(other[1], other[3], server);
-        if (connection.DbConnection is ClusterSqliteConnection cluster)
-            cluster.Access.SetDecimals(tables.Select(table => table.Key.ToUpperInvariant()), ServerRules.DecimalsOf(_model));
 
         // A database without the model's tables may still get them from a model with other rules.
         if (present is [] && tables.Count > 0) return;

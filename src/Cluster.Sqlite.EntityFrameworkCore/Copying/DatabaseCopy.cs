@@ -193,7 +193,6 @@ internal sealed class DatabaseCopy(DbContext source, DbContext target, IProgress
     {
         var command = target.Database.GetDbConnection().CreateCommand();
         command.CommandText = sql;
-        if (command is ClusterSqliteCommand ours) ours.IsExact = true;
         if (target.Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
         return command;
     }

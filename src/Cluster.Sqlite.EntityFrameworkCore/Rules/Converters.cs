@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.EntityFrameworkCore.Storage.Json;
 using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
@@ -14,6 +15,11 @@ internal static class Converters
 
     public static readonly ValueConverter OffsetToText =
         new ValueConverter<DateTimeOffset, string>(time => TextOf(time), text => Parse(text));
+
+    /// <summary>PostgreSQL's documents keep the offset. Queries read such a member as UTC.</summary>
+    public static readonly JsonValueReaderWriter OffsetInJson = new JsonConvertedValueReaderWriter<DateTimeOffset, string>(
+        JsonStringReaderWriter.Instance,
+        new ValueConverter<DateTimeOffset, string>(time => TextOf(new(Cut(time.DateTime), time.Offset)), text => Parse(text)));
 
     public static readonly ValueConverter Ticks = new TimeSpanToTicksConverter();
 
@@ -46,5 +52,5 @@ internal static class Converters
     private static DateTime RequireUtc(DateTimeOffset time) => time.Offset == TimeSpan.Zero
         ? time.UtcDateTime
         : throw new ArgumentException(
-            "PostgreSQL's rules store a DateTimeOffset as UTC, also in JSON, so its offset must be 0. Call ToUniversalTime first.");
+            "PostgreSQL's rules store a DateTimeOffset as UTC, so its offset must be 0. Call ToUniversalTime first.");
 }

@@ -11,9 +11,6 @@ namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
 /// <summary>Writes a translated query so that SQLite compares, sorts, divides and rounds as another server does.</summary>
 internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, DatabaseServer server) : SqliteQuerySqlGenerator(dependencies)
 {
-    /// <summary>It marks a query that has SQL of the application in it.</summary>
-    public const string RawMark = "/* raw */ ";
-
     private bool IsPostgreSql => server == DatabaseServer.PostgreSql;
 
     /// <summary>SQLite gives a computed value no collation, or that of any part which names one. So each names its own.</summary>
@@ -23,16 +20,22 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
         bool isComputed = node is SqlFunctionExpression or SqlBinaryExpression or SqlUnaryExpression or CaseExpression
             or ScalarSubqueryExpression or JsonScalarExpression or ColumnExpression { Name: "value" or "Value" };
         if (!isComputed || StoredType.Of(((SqlExpression)node!).TypeMapping)?.Collation is not { } collation) return base.Visit(node);
-        Sql.Append("(");
+        bool hasOffset = node is JsonScalarExpression or ColumnExpression { Column: null }
+            && ((SqlExpression)node).TypeMapping!.Converter == Converters.OffsetToUtc;
+        Sql.Append(hasOffset ? $"{RuleFunctions.Utc}(" : "(");
         base.Visit(node);
         Sql.Append($") COLLATE {collation}");
         return node;
     }
 
-    protected override Expression VisitFromSql(FromSqlExpression fromSqlExpression)
+    /// <summary>The column of a UNION has the collation of its first arm, which may be a constant.</summary>
+    protected override Expression VisitProjection(ProjectionExpression projectionExpression)
     {
-        Sql.Append(RawMark);
-        return base.VisitFromSql(fromSqlExpression);
+        var value = projectionExpression.Expression;
+        if (value is not (SqlConstantExpression or SqlParameterExpression) || StoredType.Of(value.TypeMapping)?.Kind != ValueKind.Decimal)
+            return base.VisitProjection(projectionExpression);
+        base.VisitProjection(projectionExpression.Update(new CollateExpression(value, RuleCollations.Decimal)));
+        return projectionExpression;
     }
 
     /// <summary>SQLite takes a negative limit for none, and a negative offset for zero.</summary>

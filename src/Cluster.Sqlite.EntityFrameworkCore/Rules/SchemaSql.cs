@@ -1,10 +1,12 @@
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore.Metadata;
+using static SQLitePCL.raw;
 
 namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
 
 /// <summary>
 /// Refuses a computed column, a check or an index filter that means something else in SQLite. The exact form needs functions that the
-/// sqlite3 shell lacks, so the error shows it and the application decides.
+/// sqlite3 shell may lack, so the error names them and the application decides.
 /// </summary>
 internal static class SchemaSql
 {
@@ -12,16 +14,16 @@ internal static class SchemaSql
     /// <param name="result">The type of a computed column.</param>
     public static void RequireSameMeaning(string sql, string what, ITable? table, StoredType? result, DatabaseServer server)
     {
-        var tokens = SqlToken.Of(sql);
-        foreach (var (token, next) in tokens.Zip(tokens.Skip(1)))
+        var tokens = SqlText.Split($"SELECT {sql}")[0].Tokens;
+        foreach (var (at, token) in tokens.Index())
         {
-            if (token.Word is "LOWER" or "UPPER" && next.Word == "(")
+            if (token is "LOWER" or "UPPER" && tokens.ElementAtOrDefault(at + 1) == "(")
             {
-                string function = token.Word == "LOWER" ? RuleFunctions.Lower : RuleFunctions.Upper;
-                throw Refusal(what, $"SQLite's {token.Text} changes only ASCII letters. Write {function} in its place.");
+                string function = token == "LOWER" ? RuleFunctions.Lower : RuleFunctions.Upper;
+                throw Refusal(what, $"SQLite's {token} changes only ASCII letters. Write {function} in its place.");
             }
 
-            if (token.Word == "LIKE" && !MatchesAlike(next, server))
+            if (token == "LIKE" && !MatchesAlike(string.Concat(tokens.Skip(at + 1).TakeWhile(next => next[0] == '\'')), server))
             {
                 throw new NotSupportedException(
                     $"{what} has LIKE, which in SQLite ignores the case of ASCII letters only. Write GLOB, which minds the case, with * "
@@ -29,21 +31,32 @@ internal static class SchemaSql
             }
         }
 
-        // The application has chosen the functions itself.
-        if (tokens.Exists(token => token.Word == "EF_ROUND") || sql.Contains($"COLLATE {RuleCollations.Decimal}")) return;
-        var decimals = table?.Columns.Where(column => StoredType.Named(column.StoreType)?.Kind == ValueKind.Decimal) ?? [];
-        string exact = DecimalSql.Rewrite(tokens, [.. decimals.Select(column => column.Name.ToUpperInvariant())], []);
-        if (result is { Kind: ValueKind.Decimal, Rounds: true })
-            exact = $"{RuleFunctions.Round}({exact}, {result.Scale ?? 0}, {(int)MidpointRounding.AwayFromZero})";
-        if (exact != sql) throw Refusal(what, $"SQLite would not compute its decimals exactly. Write this in its place: {exact.Trim()}");
+        if (table is not null && InexactUse(sql, table) is { } cause)
+            throw Refusal(what, $"{char.ToUpperInvariant(cause[0])}{cause[1..]}.");
+        if (result is { Kind: ValueKind.Decimal, Rounds: true } && !tokens.Contains("DECIMAL_ROUND"))
+            throw Refusal(what, $"SQLite would not round it. Write this in its place: decimal_round({sql}, {result.Scale ?? 0})");
     }
 
-    /// <summary>Whether the pattern has nothing that SQLite's LIKE reads in another way.</summary>
-    private static bool MatchesAlike(SqlToken pattern, DatabaseServer server) => pattern.IsLiteral && (server == DatabaseServer.PostgreSql
-        ? !pattern.Text.Any(letter => char.IsAsciiLetter(letter) || letter == '\\')
-        : pattern.Text.All(letter => char.IsAscii(letter) && letter != '['));
+    /// <summary>Checks the expression on an empty table with the same columns.</summary>
+    private static string? InexactUse(string sql, ITable table)
+    {
+        using var empty = new SqliteConnection("Data Source=:memory:");
+        empty.Open();
+        var db = empty.Handle!;
+        EntityFunctions.Register(db);
+        var columns = table.Columns.Select(column =>
+            $"{SqlText.Quote(column.Name)} {column.StoreType} COLLATE {StoredType.Named(column.StoreType)?.Collation ?? "BINARY"}");
+        string name = SqlText.Quote(table.Name);
+        SqliteException.ThrowExceptionForRC(sqlite3_exec(db, $"CREATE TABLE {name} ({string.Join(", ", columns)})"), db);
+        return DecimalCheck.RefusalOf($"SELECT {sql}\nFROM {name}", db, _ => null);
+    }
+
+    /// <summary>Whether the pattern is a literal, and has nothing that SQLite's LIKE reads in another way.</summary>
+    private static bool MatchesAlike(string pattern, DatabaseServer server) => pattern != "" && (server == DatabaseServer.PostgreSql
+        ? !pattern.Any(letter => char.IsAsciiLetter(letter) || letter == '\\')
+        : pattern.All(letter => char.IsAscii(letter) && letter != '['));
 
     private static NotSupportedException Refusal(string what, string advice) => new(
-        $"{what} would change its meaning. {advice}{Environment.NewLine}The sqlite3 shell lacks the functions that begin with ef_, so "
-        + "it cannot write to a table that has them. You can also leave this work to the application.");
+        $"{what} would change its meaning. {advice}{Environment.NewLine}The sqlite3 shell lacks most of these functions, and cannot write "
+        + "to a table that needs one of those. You can also leave this work to the application.");
 }

@@ -25,11 +25,19 @@ internal sealed class ServerMappings(
         if (type is { IsText: true } && collation is string name)
             return Renamed(mapping, type with { Kind = KindOfCollation(name, isTrimmed: type.IsTrimmed || !IsPostgreSql) });
 
+        if (mapping.Converter == Converters.OffsetToUtc) return WithOffsetInJson(mapping, property);
+
         // A key must have the type INTEGER to be generated.
         if (property.IsKey() || property.IsForeignKey()) return mapping;
         if (provided == typeof(int)) return Renamed(mapping, new(ValueKind.Int32));
         return provided == typeof(short) ? Renamed(mapping, new(ValueKind.Int16)) : mapping;
     }
+
+    public override CoreTypeMapping? FindMapping(IElementType elementType) => base.FindMapping(elementType) switch
+    {
+        { } mapping when mapping.Converter == Converters.OffsetToUtc => WithOffsetInJson(mapping, elementType.CollectionProperty),
+        var mapping => mapping,
+    };
 
     protected override RelationalTypeMapping? FindMapping(in RelationalTypeMappingInfo mappingInfo)
     {
@@ -54,6 +62,10 @@ internal sealed class ServerMappings(
         var mapping = Renamed(provided, type);
         return converter is null ? mapping : (RelationalTypeMapping)mapping.WithComposedConverter(converter);
     }
+
+    private static CoreTypeMapping WithOffsetInJson(CoreTypeMapping mapping, IProperty property) => property.DeclaringType.IsMappedToJson()
+        ? mapping.WithComposedConverter(converter: null, jsonValueReaderWriter: Converters.OffsetInJson)
+        : mapping;
 
     /// <summary>EF Core gives a concatenation the mapping of a part only if that is Unicode and has no size.</summary>
     private static RelationalTypeMapping Renamed(RelationalTypeMapping mapping, StoredType type) =>

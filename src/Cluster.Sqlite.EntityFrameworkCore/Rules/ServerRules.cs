@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Cluster.Sqlite.EntityFrameworkCore.Rules;
@@ -14,11 +13,6 @@ internal static class ServerRules
 
     /// <summary>A constraint in the definition of each table.</summary>
     public static string MarkOf(DatabaseServer server) => $"CONSTRAINT \"Rules of {server}\" CHECK (1)";
-
-    /// <summary>Empty for SQLite's own rules. Schemas are ignored.</summary>
-    public static DecimalColumns DecimalsOf(IModel model) => Of(model) is null
-        ? DecimalColumns.None
-        : model.GetOrAddRuntimeAnnotationValue("Cluster:Decimals", static whole => FindDecimals(whole!), model);
 
     /// <summary>Refuses guards of those servers that SQLite's provider would accept and ignore.</summary>
     public static void RefuseIdleGuards(IModel model)
@@ -40,12 +34,6 @@ internal static class ServerRules
             foreach (var mapping in column.PropertyMappings) RefuseIdleIdentity(column, mapping.Property);
         }
     }
-
-    private static DecimalColumns FindDecimals(IModel model) => new(model.GetRelationalModel().Tables
-        .GroupBy(table => table.Name.ToUpperInvariant())
-        .ToImmutableDictionary(tables => tables.Key, tables => tables.SelectMany(table => table.Columns)
-            .Where(column => StoredType.Named(column.StoreType)?.Kind == ValueKind.Decimal)
-            .Select(column => column.Name.ToUpperInvariant()).ToArray()));
 
     /// <summary>SQLite counts only a key of one column, from 1 and in steps of 1.</summary>
     private static void RefuseIdleIdentity(IColumn column, IProperty property)

@@ -42,8 +42,8 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
     /// <summary>For each kind. TEXT, BLOB and INT in a name give the column its affinity.</summary>
     private static readonly string[] Names =
     [
-        "DICTIONARY_TEXT", "NOCASE_TEXT", "BINARY_TEXT", "RTRIM_TEXT", "RTRIM_BINARY_TEXT", "JSON_TEXT", "SIZED_BLOB", "DECIMAL_TEXT",
-        "UTC_TEXT", "DATETIME_TEXT", "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32", "GUID_TEXT",
+        "DICTIONARY_TEXT", "NOCASE_TEXT", "BINARY_TEXT", "RTRIM_TEXT", "RTRIM_BINARY_TEXT", "JSON_TEXT", "SIZED_BLOB",
+        DecimalCheck.TypeName, "UTC_TEXT", "DATETIME_TEXT", "DATE_TEXT", "OFFSET_TEXT", "TICKS_INTEGER", "INT16", "INT32", "GUID_TEXT",
     ];
 
     private static readonly ConcurrentDictionary<string, StoredType?> Parsed = new();
@@ -74,7 +74,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
     public string Hint => Kind switch
     {
         _ when IsText => ", and the text is too long or has a NUL",
-        ValueKind.Decimal when Size is not null => ", and the value is too large, needs round(), or is no number",
+        ValueKind.Decimal when Size is not null => ", and the value is too large, needs decimal_round(), or is no number",
         _ => "",
     };
 
@@ -90,7 +90,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
         _ when IsText => Size is null ? null : $"length({column}) <= {Size} AND instr({column}, char(0)) = 0",
         ValueKind.Json => $"{column} IS NULL OR json_valid({column})",
         ValueKind.Blob => $"length({column}) <= {Size}",
-        ValueKind.Decimal => DecimalCheck(column),
+        ValueKind.Decimal => CheckOfDecimal(column),
         ValueKind.Date => $"{column} GLOB '{TimePattern[..TimePattern.IndexOf(' ')]} 00:00:00'",
         ValueKind.UtcTime or ValueKind.LocalTime => $"{column} GLOB '{TimePattern}' "
             + $"OR ({column} GLOB '{TimePattern}.*[1-9]' AND substr({column}, 21) NOT GLOB '*[^0-9]*')",
@@ -122,7 +122,7 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
 
     private long ToNearestUnit(long ticks) => RuleFunctions.ToNearestUnit(ticks, Size!.Value);
 
-    private string DecimalCheck(string column)
+    private string CheckOfDecimal(string column)
     {
         string form = $"{column} GLOB '*[0-9]' AND {column} NOT GLOB '*[^-0-9.]*' AND {column} NOT GLOB '?*-*' "
             + $"AND {column} NOT GLOB '*.*.*'";

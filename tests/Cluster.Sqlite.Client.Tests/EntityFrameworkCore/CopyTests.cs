@@ -110,7 +110,9 @@ public sealed class CopyTests(TestNode node) : IDisposable
             Due = new DateTimeOffset(Ledger.Noon.AddTicks(number)).ToOffset(TimeSpan.FromMinutes(number)),
             Term = TimeSpan.FromHours(number - 30),
             Parts = [number + 0.5m],
-            Receipt = number % 2 == 0 ? null : new() { At = Ledger.Noon, Took = TimeSpan.FromHours(number), Fee = 0.5m },
+            Receipt = number % 2 == 0
+                ? null
+                : new() { At = new(2024, 1, 31, 21, 0, 0, TimeSpan.FromHours(9)), Took = TimeSpan.FromHours(number), Fee = 0.5m },
         })]);
         ledger.Database.ExecuteSql($"UPDATE Payments SET Count = 0, NextId = Id % {Rows} + 1");
         return ledger;

@@ -79,6 +79,8 @@ internal sealed class Receipt
 {
     public DateTimeOffset At { get; set; }
 
+    public List<DateTimeOffset> Copies { get; set; } = [];
+
     public TimeSpan Took { get; set; }
 
     public decimal Fee { get; set; }

@@ -1,72 +1,199 @@
 using Cluster.TestSupport;
 using Dapper;
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 
 namespace Cluster.Sqlite.Client.Tests.EntityFrameworkCore;
 
-/// <summary>Decimals in hand-written SQL, with another server's rules.</summary>
+/// <summary>Decimals in hand-written SQL, with another server's rules. In each statement, @d is the decimal 9.</summary>
 [Collection(nameof(TestNode))]
 public sealed class RawDecimalTests(TestNode node) : IDisposable
 {
-    /// <summary>Each query with its result. The parameter is 9.</summary>
-    private static readonly (string Sql, int[] Result)[] Queries =
+    private const string Compare = "decimal_cmp(", Add = "decimal_add(", Multiply = "decimal_mul(", Sum = "decimal_sum(";
+
+    private const string Schema = """
+        CREATE INDEX ByPayer ON Payments (Payer, Amount);
+        CREATE TABLE Stock (Id INTEGER PRIMARY KEY, Amount INTEGER, Label TEXT);
+        INSERT INTO Stock VALUES (1, 7, '9'), (2, 8, '10');
+        CREATE TABLE Fees (Twice INT AS (Id * 2), Fee DECIMAL_TEXT COLLATE DECIMAL, Id INT PRIMARY KEY) WITHOUT ROWID;
+        INSERT INTO Fees VALUES ('0.1', 1), ('10', 2);
+        CREATE TABLE Lines (Twice INT AS (Count * 2), Price DECIMAL_TEXT COLLATE DECIMAL, Count INT);
+        CREATE TRIGGER Counted AFTER INSERT ON Lines BEGIN
+            UPDATE Payments SET Amount = decimal_add(Amount, new.Price), Count = Count + new.Count * new.Twice WHERE Id = 3; END;
+        CREATE TRIGGER Undone AFTER DELETE ON Lines BEGIN UPDATE Stock SET Label = old.Price * old.Count; END;
+        CREATE VIEW Plain AS SELECT Id, Amount AS Money FROM Payments;
+        CREATE VIEW Doubled AS SELECT Id, Amount * 2 AS Money FROM Payments;
+        CREATE TRIGGER Typed INSTEAD OF INSERT ON Plain BEGIN UPDATE Payments SET Amount = new.Money * 2; END;
+        """;
+
+    /// <summary>Each query with the first column of its rows.</summary>
+    private static readonly (string Sql, string Result)[] Exact =
     [
-        ("SELECT Id FROM Payments GROUP BY Id HAVING sum(\"Amount\") > @d", [1, 4]),
-        ("SELECT Id FROM Payments GROUP BY Id HAVING ef_sum(Amount) > 9 AND count(*) < @d", [1, 4]),
-        ("SELECT min(Id) FROM Payments GROUP BY Payer HAVING sum(Amount) FILTER (WHERE Id > 0) = 0.3 OR avg(Amount) = 55", [1, 2]),
-        ("SELECT Id FROM Payments GROUP BY Id ORDER BY ef_sum(Amount * 9.5) DESC", [4, 1, 3, 2]),
-        ("SELECT Id FROM Payments WHERE\"Amount\"-1>@d", [4]),
-        ("SELECT Id FROM Payments p WHERE p.Amount * p.[Count] < @d AND 1 - -p.Amount * 2 = 1.2", [2]),
-        ("SELECT Id FROM Payments WHERE (Amount + 0.1) * 3 BETWEEN 0.6 AND 0.9", [2, 3]),
-        ("SELECT Id FROM Payments WHERE ef_multiply(Amount, Count) > 9", [1, 4]),
-        ("SELECT Id FROM Payments WHERE coalesce(nullif(Amount, 10), 0) > 2 OR max(Amount, 9) = 10", [1, 4]),
-        ("SELECT Id FROM Payments WHERE CASE WHEN Id > 1 THEN Amount ELSE 0 END > 2", [4]),
-        ("SELECT Id FROM Payments WHERE round(Amount / 8, 2) IN (0.01, 0.03) AND abs(-Amount) < 1 AND floor(Amount) = 0", [2, 3]),
-        ("SELECT Id FROM Payments a WHERE (SELECT b.Amount FROM Payments AS b WHERE b.Id = a.Id) > 9", [1, 4]),
-        ("SELECT Id FROM (SELECT Amount * 2 AS twice, Id FROM Payments) t WHERE t.twice + 0.1 = 0.3", [2]),
-        ("WITH t AS (SELECT Amount, Id FROM Payments) SELECT Id FROM t WHERE Amount IN (SELECT Amount * 2 FROM Payments)", [3]),
-        ("SELECT Count / 2 FROM Payments WHERE EXISTS (SELECT Amount FROM Payments) AND Id = 1 -- Amount * 2", [1]),
-        ("SELECT sum(Amount > 9) / 3 FROM Payments", [0]),
-        ("SELECT Id FROM Payments WHERE 'Amount * 2''' || /* Amount + */ Amount = 'Amount * ' || '2''10.00'", [1]),
+        ("SELECT decimal_sum(Amount) FROM Payments", "110.3"),
+        ("SELECT Id FROM Payments WHERE Amount > @d AND Amount BETWEEN 9.5 AND 1e3 ORDER BY Amount DESC", "4 1"),
+        ("SELECT Id FROM Payments WHERE Payer = 'a' AND Amount > 11 OR Amount IN (0.1, 5, 6) ORDER BY 1", "2 4"),
+        ("SELECT Id FROM Payments GROUP BY Id HAVING decimal_cmp(decimal_sum(Amount), @d) > 0", "1 4"),
+        ("SELECT Payer FROM Payments GROUP BY Payer HAVING decimal_avg(Amount) COLLATE DECIMAL > @d AND count(*) * 2 > 3", "a"),
+        ("SELECT Id FROM Payments ORDER BY decimal_mul(Amount, 9.5) COLLATE DECIMAL DESC LIMIT 3", "4 1 3"),
+        ("SELECT Id FROM Payments ORDER BY coalesce(nullif(Amount, '10'), '0') COLLATE DECIMAL", "1 2 3 4"),
+        ("SELECT max(Amount, '9', @d) || min(Count, 2) FROM Payments WHERE Id < 3", "10.002 92"),
+        ("SELECT max(Amount) FROM Payments", "100.00"),
+        ("SELECT decimal_round(decimal_div(Amount, 8), 2) FROM Payments ORDER BY Id", "1.25 0.01 0.03 12.50"),
+        ("SELECT decimal_abs(decimal_sub(decimal_mod(Amount, 3), 1.3)) FROM Payments WHERE Id = 1", "0.3"),
+        ("SELECT decimal_floor('-1.5') || decimal_ceil('-1.5') || decimal_trunc('1.5') || decimal_round('2.5')", "-2-113"),
+        ("SELECT CAST(Amount AS REAL) / 4 + CAST(Amount AS INTEGER) FROM Payments WHERE Id = 1", "12.5"),
+        ("SELECT sum(CAST(Amount AS REAL)) OVER (ORDER BY Amount) || '' FROM Payments WHERE Payer = 'a'", "10.0 110.0"),
+        ("SELECT rank() OVER (PARTITION BY Payer ORDER BY Amount DESC) * 2 FROM Payments ORDER BY Id", "4 4 2 2"),
+        ("SELECT sum(Count) OVER (ORDER BY Id DESC) * 2 FROM (SELECT * FROM Payments ORDER BY Amount LIMIT 2)", "2 8"),
+        ("SELECT n * 2 FROM (SELECT Count n, max(Amount) COLLATE DECIMAL m FROM Payments GROUP BY 1 ORDER BY m LIMIT 1) WHERE m > '9'",
+            "6"),
+        ("SELECT s.Amount / 2 FROM Stock s JOIN Payments p USING (Id) WHERE p.Amount > 0 ORDER BY p.Amount", "4 3"),
+        ("SELECT Amount / 2 FROM Stock WHERE EXISTS (SELECT 1 FROM Payments WHERE Amount > 99) AND Id = 1", "3"),
+        ("SELECT Amount / 2 FROM (SELECT Count AS Amount FROM Payments WHERE Payments.Amount = 10)", "1"),
+        ("SELECT sum(Amount > 9) / 3 + (SELECT Amount > 9 FROM Payments WHERE Id = 1) / 2 FROM Payments", "0"),
+        ("SELECT CASE WHEN Amount > 1 THEN Label END FROM Payments JOIN (SELECT Label FROM Stock) WHERE Id = 1 ORDER BY 1", "10 9"),
+        ("SELECT Amount FROM Payments WHERE Id < 3 UNION SELECT decimal_add(Amount, 9) FROM Payments WHERE Id = 2 ORDER BY 1",
+            "0.10 9.1 10.00"),
+        ("SELECT Id FROM Payments WHERE (Id, Amount) = (SELECT Id, Amount FROM Payments ORDER BY Amount LIMIT 1)", "2"),
+        ("SELECT Id FROM Payments WHERE Amount IN (SELECT decimal_mul(Amount, 2) FROM Payments)", "3"),
+        ("SELECT p.Id FROM Payments p JOIN Fees ON Fee = Amount WHERE Twice * 2 > 0 ORDER BY 1", "1 2"),
+        ("SELECT Id FROM Payments WHERE Amount > Count AND Count < @d ORDER BY 1", "1 4"),
+        ("SELECT typeof(coalesce(nullif(Amount, '10'), 0)) FROM Payments WHERE Id = 1", "integer"),
+        ("SELECT DISTINCT Money FROM Plain WHERE Money > 9 ORDER BY 1", "10.00 100.00"),
+        ("SELECT Id FROM Doubled WHERE Id = 1", "1"),
+    ];
+
+    /// <summary>Each statement with a part of its refusal.</summary>
+    private static readonly (string Sql, string Advice)[] Refused =
+    [
+        ("SELECT Amount + 1 FROM Payments", "from Payments.Amount in floating point. Write decimal_add(a, b)"),
+        ("SELECT -Amount FROM Payments WHERE Payer = 'a'", "from Payments.Amount in floating point. Write decimal_sub("),
+        ("SELECT Count / Amount FROM Payments", "decimal_div("),
+        ("SELECT Amount % 2 FROM Payments", "decimal_mod("),
+        ("SELECT round(Amount, 1) FROM Payments", "decimal_round("),
+        ("SELECT abs(Amount) FROM Payments", "decimal_abs("),
+        ("SELECT sqrt(Amount) FROM Payments", "Write CAST(a AS REAL)"),
+        ("SELECT CAST(Amount AS numeric(6, 2)) FROM Payments", "Leave it out"),
+        ("SELECT avg(DISTINCT Amount) FROM Payments", "decimal_avg("),
+        ("SELECT Count FROM Payments GROUP BY Count HAVING sum(Amount) > @d", Sum),
+        ("SELECT sum(Amount) OVER (ORDER BY Count) FROM Payments", Sum),
+        ("SELECT sum(CASE WHEN Id > 1 THEN Amount ELSE 0 END) FROM Payments", Sum),
+        ("SELECT sum(x) FROM (SELECT Amount x FROM Payments UNION ALL SELECT Count FROM Payments LIMIT 9)", Sum),
+        ("SELECT lag(Amount) OVER (ORDER BY Id) + 1 FROM Payments", Add),
+        ("SELECT last_value(Amount) OVER (ORDER BY Id) + 1 FROM Payments", Add),
+        ("SELECT max(Amount) + 1 FROM Payments GROUP BY Count", Add),
+        ("SELECT coalesce(Amount, 0) * 2 FROM Payments", Multiply),
+        ("SELECT decimal_sum(Amount) * 2 FROM Payments", Multiply),
+        ("SELECT (SELECT Amount FROM Payments ORDER BY Count) * 2", Multiply),
+        ("WITH t AS MATERIALIZED (SELECT Amount x FROM Payments ORDER BY Count LIMIT 3) SELECT x * 2 FROM t", Multiply),
+        ("WITH t(n, x) AS (SELECT 1, 0 UNION ALL SELECT n + 1, Amount FROM t, Payments WHERE Id = n ORDER BY 1) SELECT x * 2 FROM t",
+            Multiply),
+        ("SELECT Fee * 2 FROM Fees", "from Fees.Fee"),
+        ("SELECT Money * 2 FROM Plain", Multiply),
+        ("SELECT Money FROM Doubled", Multiply),
+        ("SELECT Id FROM Payments GROUP BY Id HAVING decimal_sum(Amount) > @d", Compare),
+        ("SELECT Id FROM Payments GROUP BY Id HAVING max(Amount) > 9", Compare),
+        ("SELECT Id FROM Payments WHERE decimal_mul(Amount, 2) COLLATE DECIMAL > 9", Compare),
+        ("SELECT Id FROM Payments WHERE decimal_mul(Amount, 2) IN (20, 0.2, 0.4)", Compare),
+        ("SELECT Id FROM Payments WHERE (SELECT Fee FROM Fees) > 9", Compare),
+        ("SELECT Id FROM Stock WHERE decimal_mul(Amount, 1.1) > 9", "from decimal_mul as text"),
+        ("SELECT Id FROM Payments ORDER BY decimal_mul(Amount, 2)", Compare),
+        ("SELECT Id FROM Payments ORDER BY CASE WHEN Id > 1 THEN Amount END LIMIT 1", Compare),
+        ("SELECT Id FROM Payments ORDER BY coalesce(Amount, 0) COLLATE DECIMAL", Compare),
+        ("SELECT max(Amount, '1', 9) FROM Payments", Compare),
+        ("SELECT min(Amount, Amount, Count) FROM Payments", Compare),
+        ("SELECT max(decimal_mul(Amount, 2)) FROM Payments", Compare),
+        ("SELECT nullif(Amount, 10) FROM Payments", Compare),
+        ("SELECT Id, Amount FROM Payments UNION SELECT 5, 5 ORDER BY 2", Compare),
+        ("SELECT max(Amount) FROM Payments GROUP BY Payer HAVING count(*) < @d", "as text"),
+        ("SELECT max(Amount) FROM Payments GROUP BY Payer HAVING max(Count) < @d", "as text"),
+        ("UPDATE Payments SET Amount = Count * @d", Multiply),
+        ("UPDATE Payments SET Amount = Amount + @d", Add),
+        ("UPDATE Payments SET Count = 0 RETURNING Amount * 2", Multiply),
+        ("INSERT INTO Fees VALUES (@d, 1) ON CONFLICT DO UPDATE SET Fee = Fee + excluded.Fee", Add),
+        ("INSERT INTO Plain VALUES (1, @d)", "in the trigger Typed, "),
+        ("DELETE FROM Lines", "in the trigger Undone, SQLite would compute with the decimal from Lines.Price"),
+        ("CREATE TABLE IF NOT EXISTS Notes (x); UPDATE Payments SET Amount = Amount * 2", Multiply),
+        ("CREATE TABLE Totals AS SELECT sum(Amount) FROM Payments", Sum),
+        ("CREATE INDEX Large ON Payments (Id) WHERE Amount * 2 > 9", Multiply),
     ];
 
     private readonly TemporaryFolder _folder = new();
 
-    [Fact]
-    public void Dapper_computes_exactly_and_compares_numbers()
+    private string File => $"Data Source={_folder.Path}/ledger.db;Pooling=false";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Dapper_gets_the_exact_result_or_a_refusal(bool isFolder)
     {
-        using var db = Filled(node.NewDatabase());
-        using var connection = TestNode.Open(db.Database.GetConnectionString()!);
-        Assert.All(Queries, query => Assert.Equal(query.Result, connection.Query<int>(query.Sql, new { d = 9m })));
-        Assert.Equal(110.3m, connection.ExecuteScalar<decimal>("SELECT sum(Amount) FROM Payments"));
+        string place = isFolder ? $"Folder={_folder.Path};Database=ledger" : node.NewDatabase();
+        Filled(place).Dispose();
+        using var connection = TestNode.Open(place);
+        var nine = new { d = 9m };
+        Assert.All(Exact, query => Assert.Equal(query.Result, string.Join(' ', connection.Query<string>(query.Sql, nine))));
+        Assert.All(Refused, one => Assert.Contains(one.Advice, RefusalOf(() => connection.Execute(one.Sql, nine))));
+        connection.Execute("INSERT INTO Lines VALUES (@price, 2)", new { price = 0.1m });
+        Assert.Equal((0.3m, 9), connection.QuerySingle<(decimal, int)>("SELECT Amount, Count FROM Payments WHERE Id = 3"));
+        using var reader = connection.ExecuteReader("SELECT decimal_add(Amount,1) FROM Payments");
+        Assert.Equal("decimal_add(Amount,1)", reader.GetName(0));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_context_computes_exactly_and_compares_numbers(bool isFile)
+    public void A_context_gets_the_exact_result_or_a_refusal(bool isFile)
     {
-        using var db = Filled(isFile ? $"Data Source={_folder.Path}/ledger.db;Pooling=false" : node.NewDatabase());
-        Assert.All(Queries, query => Assert.Equal(query.Result, db.Database.SqlQueryRaw<int>(query.Sql.Replace("@d", "{0}"), 9m).ToList()));
-        var above = db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount - 1 > {9m}");
-        Assert.Equal([4], above.Where(p => p.Amount > 1).Select(p => p.Id));
-        Assert.Equal(4, Assert.Single(above.ToList()).Id);
-        Assert.Equal(0, db.Database.ExecuteSql($"UPDATE Payments SET Count = 0 WHERE Id = 1 AND Amount + 1 <= {3m}"));
-        db.Database.ExecuteSql($"UPDATE Payments SET Amount = round(Amount * {1.075m}, 2) WHERE Id = 3");
-        db.Database.ExecuteSql($"UPDATE Payments SET Amount = Amount + {0.2m} WHERE Id = 2");
-        Assert.Equal([10, 0.3m, 0.22m, 100], db.Payments.OrderBy(p => p.Id).Select(p => p.Amount));
+        using var db = Filled(isFile ? File : node.NewDatabase());
+        Assert.All(Exact, query =>
+            Assert.Equal(query.Result, string.Join(' ', db.Database.SqlQueryRaw<string>(query.Sql.Replace("@d", "{0}"), 9m))));
+        Assert.All(Refused, one =>
+            Assert.Contains(one.Advice, RefusalOf(() => db.Database.ExecuteSqlRaw(one.Sql.Replace("@d", "{0}"), 9m))));
+        var doubled = db.Payments.FromSql($"SELECT * FROM Payments WHERE Amount * 2 > {9m}");
+        Assert.Contains(Multiply, RefusalOf(() => doubled.Count(p => p.Id > 1)));
+        db.Database.ExecuteSql($"UPDATE Payments SET Amount = decimal_round(decimal_mul(Amount, {1.075m}), 2) WHERE Id = 3");
+        Assert.Equal([10, 0.1m, 0.22m, 100], db.Payments.OrderBy(p => p.Id).Select(p => p.Amount));
+        var withNine = db.Payments.Where(p => p.Id == 1).Select(p => 9m).Concat(db.Payments.Select(p => p.Amount));
+        Assert.Equal([0.1m, 0.22m, 9, 10, 100], withNine.OrderBy(amount => amount));
     }
 
     [Fact]
-    public void SQL_stays_as_it_is_without_the_rules()
+    public void A_view_that_another_connection_has_mended_is_no_longer_refused()
+    {
+        string place = $"Folder={_folder.Path};Database=ledger";
+        Filled(place).Dispose();
+        using var first = TestNode.Open(place);
+        using var second = TestNode.Open(place);
+        Assert.Contains(Multiply, RefusalOf(() => first.Execute("SELECT * FROM Doubled")));
+        second.Execute("DROP VIEW Doubled; CREATE VIEW Doubled AS SELECT decimal_mul(Amount, 2) FROM Payments WHERE Id = 2");
+        Assert.Equal(0.2m, first.ExecuteScalar<decimal>("SELECT * FROM Doubled"));
+    }
+
+    [Fact]
+    public void SQL_is_not_refused_without_the_rules()
     {
         using var db = new Ledger(node.NewDatabase(), null).With(new Payment { Amount = 1.25m });
         Assert.Equal("real", db.Database.GetDbConnection().ExecuteScalar<string>("SELECT typeof(Amount * 2) FROM Payments"));
     }
 
+    /// <summary>Before an upgrade, compare SQLite's opcodes with those in Instruction and DecimalFlow.</summary>
+    [Fact]
+    public void SQLite_is_the_version_whose_bytecode_the_check_knows()
+    {
+        using var connection = TestNode.Open(node.NewDatabase());
+        Assert.StartsWith("3.53.", connection.ExecuteScalar<string>("SELECT sqlite_version()"));
+    }
+
     public void Dispose() => _folder.Dispose();
 
-    private static Ledger Filled(string place) => new Ledger(place, DatabaseServer.PostgreSql).With(
-        new() { Id = 1, Amount = 10, Count = 3, Payer = "a" }, new() { Id = 2, Amount = 0.1m, Count = 3, Payer = "b" },
-        new() { Id = 3, Amount = 0.2m, Count = 1, Payer = "b" }, new() { Id = 4, Amount = 100, Count = 1, Payer = "a" });
+    private static string RefusalOf(Func<int> run) => Assert.ThrowsAny<SqliteException>(() => run()).Message;
+
+    private static Ledger Filled(string place)
+    {
+        var db = new Ledger(place, DatabaseServer.PostgreSql).With(
+            new() { Id = 1, Amount = 10, Count = 3, Payer = "a" }, new() { Id = 2, Amount = 0.1m, Count = 3, Payer = "b" },
+            new() { Id = 3, Amount = 0.2m, Count = 1, Payer = "b" }, new() { Id = 4, Amount = 100, Count = 1, Payer = "a" });
+        db.Database.ExecuteSqlRaw(Schema);
+        return db;
+    }
 }

@@ -191,7 +191,9 @@ public sealed class RulesTests(TestNode node) : IDisposable
     [Fact]
     public void The_SQL_that_the_refusal_of_a_computed_decimal_names_is_exact()
     {
-        using var refused = Computing("\"Amount\" * \"Count\"");
+        using var inexact = Computing("\"Amount\" * \"Count\"");
+        Assert.Contains("decimal_mul(a, b)", Assert.Throws<NotSupportedException>(() => inexact.Database.EnsureCreated()).Message);
+        using var refused = Computing("decimal_mul(Amount, Count)");
         string advice = Assert.Throws<NotSupportedException>(() => refused.Database.EnsureCreated()).Message;
         using var db = Computing(advice.Split("place: ")[1].Split(Environment.NewLine)[0]).With(new Payment { Amount = 0.1m, Count = 3 });
         Assert.Equal("0.30", FormattableString.Invariant($"{db.Payments.Select(p => EF.Property<decimal>(p, "Sum")).Single()}"));
@@ -201,6 +203,23 @@ public sealed class RulesTests(TestNode node) : IDisposable
             payment.Property<decimal>("Sum").HasPrecision(8, 2).HasComputedColumnSql(sql, stored: true);
             payment.ToTable(table => table.HasCheckConstraint("c", "Amount >= -1 AND Count * 2 < 9 AND Payer LIKE '%@%'"));
         }));
+    }
+
+    [Fact]
+    public void PostgreSQL_keeps_an_offset_in_a_document_and_compares_it_as_UTC()
+    {
+        var east = new DateTimeOffset(Noon).ToOffset(TimeSpan.FromHours(9));
+        using var db = new Ledger(_database, PostgreSql).With(new Payment { Receipt = new() { At = east, Copies = [east] } });
+        var receipt = db.Payments.Single().Receipt!;
+        Assert.All([receipt.At, receipt.Copies[0]], time => Assert.Equal((east, east.Offset), (time, time.Offset)));
+        IQueryable<Payment>[] queries =
+        [
+            db.Payments.Where(p => p.Receipt!.At == p.Due), db.Payments.Where(p => p.Receipt!.At.Hour == 12),
+            db.Payments.Where(p => p.Receipt!.Copies.Contains(p.Due)), db.Payments.Where(p => p.Receipt!.Copies.Any(at => at <= Noon)),
+            db.Payments.Where(p => p.Receipt!.Copies[0] == p.Due), db.Payments.Where(p => p.Receipt!.Copies.Max() == p.Due),
+        ];
+        Assert.All(queries, query => Assert.True(query.Count() == 1, query.ToQueryString()));
+        Assert.Equal(east, db.Payments.Select(p => p.Receipt!.At).Single());
     }
 
     [Fact]

@@ -170,6 +170,7 @@ internal sealed class PipelineRun(
         {
             using var statement = Prepare(text, isOnly);
             statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
+            stream.Connection.CheckDecimals(statement);
             writes = statement.Writes;
             if (writes) CheckRight();
             if (writes && !hadTurn && !statement.IsTemporary) await TakeTurnAsync().ConfigureAwait(false);

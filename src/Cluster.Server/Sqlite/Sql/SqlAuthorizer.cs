@@ -13,6 +13,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
 
     public StreamState State { get; set; } = new();
 
+    public DecimalCheck Decimals { get; } = new();
+
     public bool IsOwnSql { get; set; }
 
     public bool HasUsedTemporary { get; private set; }
@@ -45,12 +47,14 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         (_keyword, _hasZone, _isRunning, _stackStart) = (keyword, hasZone, false, StackPosition());
         (Refusal, Pragma, Answer, IsTemporary) = (null, null, null, null);
         CreatesTemporary = CreatesView = CountsInTrigger = ReadsTable = false;
+        Decimals.Begin();
     }
 
     public void BeginRunning() => (Refusal, _isRunning, _stackStart) = (null, true, StackPosition());
 
     public int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
     {
+        Decimals.Note(action, first, second, database);
         if (IsOwnSql) return SQLITE_OK;
         bool isTemporary = SqlRules.Is(database, "temp");
         if (action == SQLITE_PRAGMA)

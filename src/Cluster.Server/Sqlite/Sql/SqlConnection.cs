@@ -152,6 +152,21 @@ internal sealed class SqlConnection : IDisposable
         }
     }
 
+    /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
+    public void CheckDecimals(SqlStatement statement)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            if (_authorizer.Decimals.Refusal(_db, statement.Handle, (int number) => statement.Arguments[number - 1]) is { } refusal)
+                throw new StatementException(SQLITE_AUTH, refusal);
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
     /// <summary>Null if the file is locked, and the statement can be run again.</summary>
     public StatementResult? TryRun(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
     {

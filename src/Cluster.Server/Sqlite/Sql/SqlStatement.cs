@@ -36,6 +36,9 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     /// <summary>It writes only temporary objects.</summary>
     public bool IsTemporary { get; init; }
 
+    /// <summary>The values that are bound, in the order of their parameters.</summary>
+    public object?[] Arguments { get; private set; } = [];
+
     public bool WasPreparedAgain => sqlite3_stmt_status(handle, PreparationsCounter, 0) > 0;
 
     private bool IsExplain => sqlite3_stmt_isexplain(handle) != 0;
@@ -59,11 +62,13 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
         if (positional.Length > count) throw StatementException.Arguments($"{positional.Length} arguments for {count} parameters");
         var byName = new Dictionary<string, HranaValue>(named.Length);
         foreach (var argument in named) byName[argument.Name] = argument.Value;
+        Arguments = new object?[count];
         for (int i = 1; i <= count; i++)
         {
             string? name = named is [] && i <= positional.Length ? null : NameOf(i);
             if (name is null || !(byName.TryGetValue(name, out var value) || byName.TryGetValue(name[1..], out value)))
                 value = i <= positional.Length ? positional[i - 1] : throw StatementException.Arguments($"{name ?? $"?{i}"} has no value");
+            Arguments[i - 1] = value.Content;
             int code = Bind(handle, i, value.Content);
             if (code != SQLITE_OK) throw new StatementException(code, sqlite3_errstr(code).utf8_to_string());
         }

@@ -201,8 +201,12 @@ internal sealed partial class RulesProgram(Run run)
         };
 
         static FormattableString TotalsAbove(Store store, decimal total) => FormattableStringFactory.Create(
-            $"SELECT \"SellerId\" FROM {(store.Database.IsSqlite() ? "" : "store.")}\"Sales\" GROUP BY 1 "
-            + "HAVING sum(\"Price\" * \"Count\") - 0.1 > {0} ORDER BY max(coalesce(\"Rate\", 0)), 1",
+            store.Database.IsSqlite()
+                ? "SELECT SellerId FROM Sales GROUP BY 1 "
+                    + "HAVING decimal_cmp(decimal_sub(decimal_sum(decimal_mul(Price, Count)), 0.1), {0}) > 0 "
+                    + "ORDER BY max(coalesce(Rate, '0') COLLATE DECIMAL), 1"
+                : "SELECT \"SellerId\" FROM store.\"Sales\" GROUP BY 1 "
+                    + "HAVING sum(\"Price\" * \"Count\") - 0.1 > {0} ORDER BY max(coalesce(\"Rate\", 0)), 1",
             total);
 
         static FormattableString Above(Store store, decimal price) => store.Database.IsSqlite()

@@ -1,0 +1,186 @@
+using System.Globalization;
+using Microsoft.Data.Sqlite;
+using SQLitePCL;
+using static SQLitePCL.raw;
+
+namespace Cluster.Sqlite.Client;
+
+/// <summary>
+/// Refuses a statement that would compute or compare a decimal inexactly (docs/design/server-rules.md). A connection's authorizer tells it
+/// what the statement uses. A statement that passes has only been compiled again: a read of the file would begin its transaction early.
+/// </summary>
+internal sealed class DecimalCheck
+{
+    public const string TypeName = "DECIMAL_TEXT";
+
+    private const string TriggerMark = "-- TRIGGER ";
+
+    private readonly List<(string Database, string Table, string Column)> _used = [];
+    private bool _callsExactFunction;
+    private string _tableOfTrigger = "";
+
+    /// <summary>For a connection that has no authorizer. A statement that SQLite cannot compile passes, and fails when it runs.</summary>
+    /// <param name="argument">The value of the parameter with that name.</param>
+    public static string? RefusalOf(string sql, sqlite3 db, Func<string, object?> argument)
+    {
+        var check = new DecimalCheck();
+        sqlite3_set_authorizer(db, (strdelegate_authorizer)Authorize, null);
+        try
+        {
+            int code = sqlite3_prepare_v2(db, sql, out var statement);
+            using (statement) return code == SQLITE_OK ? check.Refusal(db, statement, argument) : null;
+        }
+        finally
+        {
+            sqlite3_set_authorizer(db, (strdelegate_authorizer?)null, null);
+        }
+
+        int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
+        {
+            check.Note(action, first, second, database);
+
+            // Some pragmas take effect when they are compiled.
+            return action == SQLITE_PRAGMA && sql.StartsWith("PRAGMA", StringComparison.OrdinalIgnoreCase) ? SQLITE_IGNORE : SQLITE_OK;
+        }
+    }
+
+    /// <summary>Call before a statement is prepared.</summary>
+    public void Begin()
+    {
+        _used.Clear();
+        _callsExactFunction = false;
+    }
+
+    /// <summary>Takes each call of the authorizer, also while <c>Refusal</c> runs.</summary>
+    public void Note(int action, string? first, string? second, string? database)
+    {
+        if (action is SQLITE_READ or SQLITE_UPDATE && second is [_, ..]) _used.Add((database!, first!, second));
+        if (action is SQLITE_DROP_TRIGGER or SQLITE_DROP_TEMP_TRIGGER) _tableOfTrigger = second!;
+        _callsExactFunction |= action == SQLITE_FUNCTION && second!.StartsWith(DecimalFunctions.Prefix, StringComparison.Ordinal);
+    }
+
+    /// <param name="argument">The value of the parameter with that name.</param>
+    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<string, object?> argument) =>
+        Refusal(db, statement, (int number) => argument(NameOf(statement, number)));
+
+    /// <summary>Null if the statement may run. The authorizer must allow everything meanwhile.</summary>
+    /// <param name="argument">The value of the parameter with that number.</param>
+    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    {
+        if (!_callsExactFunction && !_used.Exists(column => IsDecimal(TypeOf(db, column.Database, column.Table, column.Column))))
+            return null;
+        if (sqlite3_stmt_isexplain(statement) != 0) return null;
+        try
+        {
+            if (Follow(db, statement, argument) is null) return null;
+
+            // Another connection may have mended a view or a trigger. Only a read makes this one notice.
+            sqlite3_exec(db, "SELECT 1 FROM sqlite_master LIMIT 0");
+            return Follow(db, statement, argument);
+        }
+        catch (SqliteException error)
+        {
+            return $"the decimals of the statement cannot be checked: {error.Message}";
+        }
+    }
+
+    private static string NameOf(sqlite3_stmt statement, int parameter) =>
+        sqlite3_bind_parameter_name(statement, parameter).utf8_to_string() ?? $"?{parameter}";
+
+    /// <summary>Null for the column of a view.</summary>
+    private static string? TypeOf(sqlite3 db, string? database, string table, string column) =>
+        sqlite3_table_column_metadata(db, database, table, column, out string? type, out _, out _, out _, out _) == SQLITE_OK
+            ? type ?? ""
+            : null;
+
+    private static bool IsDecimal(string? type) => type?.StartsWith(TypeName, StringComparison.OrdinalIgnoreCase) == true;
+
+    private static DecimalOrigin OfColumn(string table, string column, string? type)
+    {
+        if (IsDecimal(type)) return new($"{table}.{column}");
+        bool isNumber = type?.ToUpperInvariant() is { } name && (name.Contains("INT") || name == "REAL");
+        return isNumber ? DecimalOrigin.Number : DecimalOrigin.Other;
+    }
+
+    private static DecimalOrigin OfArgument(object? value, string name) => value switch
+    {
+        long or int or short or byte or double or float => DecimalOrigin.Number,
+        decimal => new(Parameter: name),
+        string text when decimal.TryParse(
+            text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _) =>
+            new(Parameter: name),
+        _ => DecimalOrigin.Other,
+    };
+
+    /// <summary>Where a query finds those columns in the table's records. Null for a view or a virtual table.</summary>
+    private static RowOrigins? LayoutOf(sqlite3 db, string? database, string table, IEnumerable<string> names)
+    {
+        var columns = names.Select(name => (Name: name, Type: TypeOf(db, database, table, name))).ToList();
+        if (columns.Exists(column => column.Type is null)) return null;
+        string list = string.Join(", ", columns.Select(column => SqlText.Quote(column.Name)));
+        string source = database is null ? SqlText.Quote(table) : $"{SqlText.Quote(database)}.{SqlText.Quote(table)}";
+        var program = Instruction.ProgramsOf(db, $"SELECT {list} FROM {source} NOT INDEXED")[0];
+        if (program.Find(step => step.Opcode == "OpenRead") is not { } open) return null;
+        int firstResult = program.Find(step => step.Opcode == "ResultRow")!.P1;
+
+        // A generated column that is not stored gets an affinity after it has been computed from others.
+        var computed = program.Where(step => step.Opcode == "Affinity").Select(step => step.P1).ToHashSet();
+        var row = new RowOrigins(open);
+        foreach (var read in program.Where(step => step.Opcode == "Column" && !computed.Contains(step.P3)))
+            if (columns.ElementAtOrDefault(read.P3 - firstResult) is ({ } name, var type)) row.Add(read.P2, OfColumn(table, name, type));
+        return row;
+    }
+
+    private string? Follow(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    {
+        var programs = Instruction.ProgramsOf(db, sqlite3_sql(statement).utf8_to_string());
+        var used = _used.Distinct().ToList();
+        var tables = used.GroupBy(column => (column.Database, column.Table), column => column.Column)
+            .Select(table => LayoutOf(db, table.Key.Database, table.Key.Table, table)).OfType<RowOrigins>().ToList();
+        string? refusal = new DecimalFlow(programs[0], Stored, number => OfArgument(argument(number), NameOf(statement, number))).Refusal();
+        foreach (var program in programs.Skip(1).Where(program => program[0].P4.StartsWith(TriggerMark, StringComparison.Ordinal)))
+        {
+            if (refusal is not null) break;
+            string trigger = program[0].P4[TriggerMark.Length..];
+            if (new DecimalFlow(program, Stored, RowsOfTrigger(db, trigger)).Refusal() is { } cause)
+                refusal = $"in the trigger {trigger}, {cause}";
+        }
+
+        return refusal;
+
+        // P2 is the root page, and P3 the database. An index shows only the collations of its columns.
+        RowOrigins Stored(Instruction open)
+        {
+            if (tables.Find(table => table.Open.P2 == open.P2 && table.Open.P3 == open.P3) is { } found) return found;
+            var index = new RowOrigins(open);
+            foreach (var (position, collation) in index.Collations.Index())
+                if (collation.EndsWith(RuleCollations.Decimal, StringComparison.Ordinal)) index.Add(position, new(NamesOfDecimals()));
+            return index;
+        }
+
+        string NamesOfDecimals() => string.Join(" or ", used
+            .Select(column => OfColumn(column.Table, column.Column, TypeOf(db, column.Database, column.Table, column.Column)).Source)
+            .OfType<string>().DefaultIfEmpty("an index"));
+    }
+
+    /// <summary>A trigger's inputs are the row ID and the columns of the old row, and then those of the new one.</summary>
+    private Func<int, DecimalOrigin> RowsOfTrigger(sqlite3 db, string trigger)
+    {
+        // This is never run. It makes SQLite name the trigger's table to the authorizer.
+        Instruction.Compile(db, $"DROP TRIGGER {SqlText.Quote(trigger)}").Dispose();
+        string table = _tableOfTrigger;
+        using var all = Instruction.Compile(db, $"SELECT * FROM {SqlText.Quote(table)}");
+        var columns = Enumerable.Range(0, sqlite3_column_count(all))
+            .Select(i => (Name: sqlite3_column_name(all, i).utf8_to_string(), Type: sqlite3_column_decltype(all, i).utf8_to_string()))
+            .ToList();
+
+        // Only a table with row IDs has its records in the order of the inputs.
+        var layout = LayoutOf(db, database: null, table, columns.Select(column => column.Name));
+        return number => ((number % (columns.Count + 1)) - 1) switch
+        {
+            < 0 => DecimalOrigin.Number,
+            var position when layout is { Collations: [] } => layout[position],
+            var position => OfColumn(table, columns[position].Name, columns[position].Type),
+        };
+    }
+}

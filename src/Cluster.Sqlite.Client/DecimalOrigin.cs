@@ -1,0 +1,53 @@
+namespace Cluster.Sqlite.Client;
+
+/// <summary>What a register or a field may hold, as far as the <see cref="DecimalFlow"/> cares.</summary>
+/// <param name="Source">The column or the function that a decimal comes from.</param>
+/// <param name="Parameter">A parameter whose text is a number. That is how a decimal is bound, but it may also be a string.</param>
+/// <param name="IsNumber">It may be one of SQLite's numbers, which are less than any text.</param>
+/// <param name="Row">It is a record with these fields.</param>
+internal sealed record DecimalOrigin(string? Source = null, string? Parameter = null, bool IsNumber = false, RowOrigins? Row = null)
+{
+    public static readonly DecimalOrigin Other = new(), Number = new(IsNumber: true);
+
+    public DecimalOrigin Or(DecimalOrigin other) => this == other
+        ? this
+        : new(Source ?? other.Source, Parameter ?? other.Parameter, IsNumber || other.IsNumber, Row ?? other.Row);
+
+    /// <param name="affinity">SQLite's letter: B turns numbers into text, and those after it turn text into numbers.</param>
+    public DecimalOrigin With(char affinity) => affinity switch
+    {
+        'B' => this with { IsNumber = false },
+        > 'B' => Number,
+        _ => this,
+    };
+}
+
+/// <summary>The fields of a record, or of all records behind a cursor.</summary>
+/// <param name="open">The instruction that made the record, or opened the cursor.</param>
+internal sealed class RowOrigins(Instruction open)
+{
+    private readonly Dictionary<int, DecimalOrigin> _fields = [];
+
+    public Instruction Open => open;
+
+    public string[] Collations { get; } = open.Collations;
+
+    public DecimalOrigin this[int position] => _fields.GetValueOrDefault(position, DecimalOrigin.Other);
+
+    /// <summary>Returns whether that is news.</summary>
+    public bool Add(int position, DecimalOrigin origin)
+    {
+        var known = this[position];
+        _fields[position] = known.Or(origin);
+        bool hasInnerNews = known.Row is { } inner && origin.Row is { } other && inner != other && inner.AddAll(other);
+        return hasInnerNews || _fields[position] != known;
+    }
+
+    /// <inheritdoc cref="Add"/>
+    public bool AddAll(RowOrigins other)
+    {
+        bool isNews = false;
+        foreach (var (position, origin) in other._fields.ToArray()) isNews |= Add(position, origin);
+        return isNews;
+    }
+}

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 using static SQLitePCL.raw;
@@ -14,8 +16,12 @@ internal sealed class DecimalCheck
     public const string TypeName = "DECIMAL_TEXT";
 
     private const string TriggerMark = "-- TRIGGER ";
+    private const int PassedMax = 1000;
 
     private readonly List<(string Database, string Table, string Column)> _used = [];
+
+    /// <summary>The fingerprints of statements that need no second check.</summary>
+    private readonly HashSet<UInt128> _passed = [];
     private bool _callsExactFunction;
     private string _tableOfTrigger = "";
 
@@ -57,6 +63,9 @@ internal sealed class DecimalCheck
         if (action is SQLITE_READ or SQLITE_UPDATE && second is [_, ..]) _used.Add((database!, first!, second));
         if (action is SQLITE_DROP_TRIGGER or SQLITE_DROP_TEMP_TRIGGER) _tableOfTrigger = second!;
         _callsExactFunction |= action == SQLITE_FUNCTION && second!.StartsWith(DecimalFunctions.Prefix, StringComparison.Ordinal);
+
+        // Settings and temporary objects change programs too, and no fingerprint shows them.
+        if (action == SQLITE_PRAGMA ? second is not null : action != SQLITE_READ && SqlRules.Is(database, "temp")) _passed.Clear();
     }
 
     /// <param name="argument">The value of the parameter with that name.</param>
@@ -72,7 +81,13 @@ internal sealed class DecimalCheck
         if (sqlite3_stmt_isexplain(statement) != 0) return null;
         try
         {
-            if (Follow(db, statement, argument) is null) return null;
+            var fingerprint = FingerprintOf(db, statement, argument);
+            if (_passed.Contains(fingerprint) || Follow(db, statement, argument) is null)
+            {
+                if (_passed.Count >= PassedMax) _passed.Clear();
+                _passed.Add(fingerprint);
+                return null;
+            }
 
             // Another connection may have mended a view or a trigger. Only a read makes this one notice.
             sqlite3_exec(db, "SELECT 1 FROM sqlite_master LIMIT 0");
@@ -82,6 +97,16 @@ internal sealed class DecimalCheck
         {
             return $"the decimals of the statement cannot be checked: {error.Message}";
         }
+    }
+
+    /// <summary>A hash of the text, the kinds of its arguments, and the version of the schema that this connection has parsed.</summary>
+    private static UInt128 FingerprintOf(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    {
+        var schema = Instruction.ProgramsOf(db, "SELECT 1 FROM sqlite_master")[0].Find(step => step.Opcode == "Transaction")!;
+        var kinds = Enumerable.Range(1, sqlite3_bind_parameter_count(statement)).Select(number => OfArgument(argument(number), ""))
+            .Select(origin => origin.IsNumber ? 'n' : origin.Parameter is null ? '-' : 'd');
+        string text = $"{schema.P3} {schema.P4} {string.Concat(kinds)} {sqlite3_sql(statement).utf8_to_string()}";
+        return BitConverter.ToUInt128(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
     private static string NameOf(sqlite3_stmt statement, int parameter) =>

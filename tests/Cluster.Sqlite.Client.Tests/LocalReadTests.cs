@@ -25,6 +25,8 @@ public sealed class LocalReadTests(TestNode node)
 
         await TestNode.UntilAsync(() => Read(reader) is (20L, true));
         Assert.Equal(("20.1", true), Read(reader, "SELECT ef_sum(ef_add(v, '0.1')) FROM t WHERE v REGEXP '^2'"));
+        Assert.Equal(("40.0", true), Read(reader, "SELECT decimal_mul(v, 2) FROM t"));
+        Assert.Throws<ClusterSqliteException>(() => Read(reader, "SELECT decimal_mul(v, 2) + 1 FROM t"));
     }
 
     [Fact]

@@ -169,6 +169,25 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         Assert.Equal(0.2m, first.ExecuteScalar<decimal>("SELECT * FROM Doubled"));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("TEMP")]
+    public void A_statement_that_has_passed_is_checked_again_with_another_argument_or_view(string kind)
+    {
+        const string sql = "SELECT Money FROM Few WHERE Id * @factor = 2", view = "VIEW Few AS SELECT Id, Amount";
+        string place = node.NewDatabase();
+        Filled(place).Dispose();
+        using var connection = TestNode.Open(place);
+        using var transaction = connection.BeginTransaction();
+        connection.Execute($"CREATE {kind} {view} AS Money FROM Payments", transaction: transaction);
+        Assert.Equal(10, Money(2));
+        Assert.Contains("from @factor", RefusalOf(() => Money(2m)));
+        connection.Execute($"DROP VIEW Few; CREATE {kind} {view} + 1 AS Money FROM Payments", transaction: transaction);
+        Assert.Contains(Add, RefusalOf(() => Money(2)));
+
+        int Money(object factor) => (int)connection.ExecuteScalar<decimal>(sql, new { factor }, transaction);
+    }
+
     [Fact]
     public void SQL_is_not_refused_without_the_rules()
     {

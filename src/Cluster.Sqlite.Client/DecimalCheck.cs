@@ -173,7 +173,7 @@ internal sealed class DecimalCheck
 
         return refusal;
 
-        // P2 is the root page, and P3 the database. An index shows only the collations of its columns.
+        // The operands are the root page and the database. An index shows only the collations of its columns.
         RowOrigins Stored(Instruction open)
         {
             if (tables.Find(table => table.Open.P2 == open.P2 && table.Open.P3 == open.P3) is { } found) return found;

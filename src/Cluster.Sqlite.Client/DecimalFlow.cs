@@ -274,7 +274,7 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
         switch (name)
         {
             case "min" or "max" or "nullif":
-                // EXPLAIN does not count a call's arguments. The last one is a constant, which has a bit in P1, or was just written.
+                // EXPLAIN does not count a call's arguments. The last one was just written, or is in the mask of constants.
                 int count = arity >= 0 ? arity : Math.Max(32 - int.LeadingZeroCount(step.P1), _lastWritten - step.P2 + 1);
                 var any = Arguments(count);
                 CheckComparison(any, program[_address - 1].P4);

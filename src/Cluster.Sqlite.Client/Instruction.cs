@@ -8,7 +8,7 @@ namespace Cluster.Sqlite.Client;
 /// <summary>One step of SQLite's bytecode, as EXPLAIN lists it. The meaning of its operands depends on the opcode.</summary>
 internal sealed record Instruction(string Opcode, int P1, int P2, int P3, string P4, int P5)
 {
-    /// <summary>Those that go on at P2 or at the next step. A P2 of 0 is no address.</summary>
+    /// <summary>Those that go on at the next step, or at the address in their second operand, unless that is 0.</summary>
     private static readonly HashSet<string> Branches =
     [
         "DecrJumpZero", "ElseEq", "Eq", "Filter", "FkIfZero", "Found", "Ge", "Gt", "IFindKey", "IdxGE", "IdxGT", "IdxLE", "IdxLT", "If",
@@ -20,14 +20,14 @@ internal sealed record Instruction(string Opcode, int P1, int P2, int P3, string
 
     public bool MayBranch => P2 > 0 && Branches.Contains(Opcode);
 
-    /// <summary>Of a key, whose P4 is like k(2,DECIMAL,-B). Empty for a table that has only row IDs.</summary>
+    /// <summary>Of a key, which is listed like k(2,DECIMAL,-B). Empty for a table that has only row IDs.</summary>
     public string[] Collations => P4.StartsWith("k(", StringComparison.Ordinal) ? P4[2..^1].Split(',')[1..] : [];
 
-    /// <summary>The list of numbers in P4, such as 2 or [1,0].</summary>
+    /// <summary>The numbers in the fourth operand, such as 2 or [1,0].</summary>
     public int[] Numbers => Array.ConvertAll(
         P4.Split(['[', ',', ']'], StringSplitOptions.RemoveEmptyEntries), number => int.Parse(number, CultureInfo.InvariantCulture));
 
-    /// <summary>Of a call, whose P4 is like round(2). The arity is negative if the function takes any number of arguments.</summary>
+    /// <summary>Of a call, which is listed like round(2). The arity is negative if the function takes any number of arguments.</summary>
     public (string Name, int Arity) Function =>
         (P4[..P4.LastIndexOf('(')], int.Parse(P4.AsSpan()[(P4.LastIndexOf('(') + 1)..^1], CultureInfo.InvariantCulture));
 

@@ -39,9 +39,13 @@ internal sealed class DatabaseWriter : IDisposable
     private long? _refusedAt;
 
     /// <param name="lifetime">Cancels the changes of the lease. This object disposes both.</param>
-    public DatabaseWriter(DatabaseContext database, PageChecksums checksums, PageLogWriter lease, CancellationTokenSource lifetime)
+    public DatabaseWriter(
+        DatabaseContext database, PageChecksums checksums, PageLogWriter lease, IReadOnlyDictionary<long, long> reservedKeys,
+        CancellationTokenSource lifetime)
     {
         (_database, _lease, _lifetime, _log) = (database, lease, lifetime, database.Logger);
+        Keys = new ReservedKeys(lease, reservedKeys);
+        lease.IsThrottled = () => IsThrottled;
         Lease = DatabaseFolder.LeaseOf(lease.Head);
         Path = database.Folder.WriterFile(Lease);
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder)
@@ -74,6 +78,8 @@ internal sealed class DatabaseWriter : IDisposable
 
     public SqlService Sql { get; }
 
+    public ReservedKeys Keys { get; }
+
     public Receipts Receipts => _shipper.Receipts;
 
     public PageLogHead Head => _lease.Head;
@@ -82,6 +88,9 @@ internal sealed class DatabaseWriter : IDisposable
 
     /// <inheritdoc cref="CommitGate.Refusal"/>
     public string? Refusal => _database.Gate.Refusal;
+
+    /// <inheritdoc cref="CommitGate.IsThrottled"/>
+    public bool IsThrottled => _database.Gate.IsThrottled;
 
     public bool IsReleasing => Volatile.Read(ref _releaseBy) != long.MaxValue;
 
@@ -102,6 +111,9 @@ internal sealed class DatabaseWriter : IDisposable
 
     /// <inheritdoc cref="PageLogWriter.StoreBatonsAsync"/>
     public Task StoreBatonsAsync(Func<long[]> ids) => _lease.StoreBatonsAsync(ids);
+
+    /// <inheritdoc cref="PageLog.AwaitAdmissionAsync"/>
+    public Task AwaitAdmissionAsync(CancellationToken cancellation) => _database.Log.AwaitAdmissionAsync(cancellation);
 
     /// <summary>A sync notices files that were deleted or overwritten.</summary>
     public void LookAtFiles() => _syncing.Wake();
@@ -131,6 +143,7 @@ internal sealed class DatabaseWriter : IDisposable
         Task.WaitAll(_syncing.StopAsync(), _compacting.StopAsync());
         Sql.Dispose();
         _shipper.Dispose();
+        Keys.Dispose();
         _lease.Dispose();
         _lifetime.Dispose();
     }
@@ -155,7 +168,8 @@ internal sealed class DatabaseWriter : IDisposable
     private void Step()
     {
         // A commit that still follows the last sync is never acknowledged, and ends with the file.
-        _isFinishing = IsReleasing && (Sql.IsQuiet || Environment.TickCount64 >= Volatile.Read(ref _releaseBy));
+        bool endsQuietly = IsReleasing && Sql.IsQuiet;
+        _isFinishing = endsQuietly || Environment.TickCount64 >= Volatile.Read(ref _releaseBy);
         try
         {
             Sync();
@@ -172,6 +186,7 @@ internal sealed class DatabaseWriter : IDisposable
         if (_isFinishing)
         {
             HasSyncedLast = true;
+            if (endsQuietly) Keys.ReturnUnusedAsync().Await();
             _lease.ReleaseAsync().Await();
             return;
         }

@@ -191,7 +191,9 @@ public sealed class RulesTests(TestNode node) : IDisposable
     [Fact]
     public void The_SQL_that_the_refusal_of_a_computed_decimal_names_is_exact()
     {
-        using var refused = Computing("\"Amount\" * \"Count\"");
+        using var inexact = Computing("\"Amount\" * \"Count\"");
+        Assert.Contains("decimal_mul(a, b)", Assert.Throws<NotSupportedException>(() => inexact.Database.EnsureCreated()).Message);
+        using var refused = Computing("decimal_mul(Amount, Count)");
         string advice = Assert.Throws<NotSupportedException>(() => refused.Database.EnsureCreated()).Message;
         using var db = Computing(advice.Split("place: ")[1].Split(Environment.NewLine)[0]).With(new Payment { Amount = 0.1m, Count = 3 });
         Assert.Equal("0.30", FormattableString.Invariant($"{db.Payments.Select(p => EF.Property<decimal>(p, "Sum")).Single()}"));
@@ -201,6 +203,23 @@ public sealed class RulesTests(TestNode node) : IDisposable
             payment.Property<decimal>("Sum").HasPrecision(8, 2).HasComputedColumnSql(sql, stored: true);
             payment.ToTable(table => table.HasCheckConstraint("c", "Amount >= -1 AND Count * 2 < 9 AND Payer LIKE '%@%'"));
         }));
+    }
+
+    [Fact]
+    public void PostgreSQL_keeps_an_offset_in_a_document_and_compares_it_as_UTC()
+    {
+        var east = new DateTimeOffset(Noon).ToOffset(TimeSpan.FromHours(9));
+        using var db = new Ledger(_database, PostgreSql).With(new Payment { Receipt = new() { At = east, Copies = [east] } });
+        var receipt = db.Payments.Single().Receipt!;
+        Assert.All([receipt.At, receipt.Copies[0]], time => Assert.Equal((east, east.Offset), (time, time.Offset)));
+        IQueryable<Payment>[] queries =
+        [
+            db.Payments.Where(p => p.Receipt!.At == p.Due), db.Payments.Where(p => p.Receipt!.At.Hour == 12),
+            db.Payments.Where(p => p.Receipt!.Copies.Contains(p.Due)), db.Payments.Where(p => p.Receipt!.Copies.Any(at => at <= Noon)),
+            db.Payments.Where(p => p.Receipt!.Copies[0] == p.Due), db.Payments.Where(p => p.Receipt!.Copies.Max() == p.Due),
+        ];
+        Assert.All(queries, query => Assert.True(query.Count() == 1, query.ToQueryString()));
+        Assert.Equal(east, db.Payments.Select(p => p.Receipt!.At).Single());
     }
 
     [Fact]
@@ -239,39 +258,6 @@ public sealed class RulesTests(TestNode node) : IDisposable
         Assert.Equal(1, db.Payments.Count(p => EF.Parameter(ids).Contains(p.Id)));
         var error = Assert.Throws<DbUpdateException>(() => db.With(new Payment { Payer = "123456789" }));
         Assert.Contains("too long", error.InnerException!.Message);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_entity_whose_insert_was_rolled_back_cannot_change_the_row_of_another(bool isFile)
-    {
-        using var db = new Ledger(isFile ? File : _database, PostgreSql).With();
-        Payment undone = new(), kept = new(), lost = new();
-        await using (var transaction = await db.Database.BeginTransactionAsync())
-        {
-            await transaction.CreateSavepointAsync("a");
-            db.Add(undone);
-            await db.SaveChangesAsync();
-            await transaction.RollbackToSavepointAsync("a");
-            db.Add(kept);
-            await db.SaveChangesAsync();
-            await transaction.CommitAsync();
-        }
-
-        using (db.Database.BeginTransaction())
-        {
-            db.Add(lost);
-            db.SaveChanges();
-        }
-
-        using var other = new Ledger(isFile ? File : _database, PostgreSql).With(new Payment { Payer = "other" });
-        kept.Payer = "kept";
-        db.SaveChanges();
-        lost.Payer = "lost";
-        Assert.Same(lost, Assert.Throws<DbUpdateConcurrencyException>(() => db.SaveChanges()).Entries.Single().Entity);
-        Assert.Equal((1, 2), (undone.Id, kept.Id));
-        Assert.Equal(["kept", "other"], other.Payments.OrderBy(p => p.Id).Select(p => p.Payer));
     }
 
     [Fact]

@@ -152,6 +152,21 @@ internal sealed class SqlConnection : IDisposable
         }
     }
 
+    /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
+    public void CheckDecimals(SqlStatement statement)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            if (_authorizer.Decimals.Refusal(_db, statement.Handle, (int number) => statement.Arguments[number - 1]) is { } refusal)
+                throw new StatementException(SQLITE_AUTH, refusal);
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
     /// <summary>Null if the file is locked, and the statement can be run again.</summary>
     public StatementResult? TryRun(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
     {
@@ -166,6 +181,44 @@ internal sealed class SqlConnection : IDisposable
 
         Snapshot.Suspend(() => _functions.ReplacePatterns(Setting(SqlRules.CaseSensitiveLike) == 1));
         return TryRunOnce(statement, wantsRows, budget, run);
+    }
+
+    /// <inheritdoc cref="SeenKeys.TryRaise"/>
+    public bool TryRaiseKeys(SeenKeys keys, PipelineRun run)
+    {
+        _committer = run;
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            return keys.TryRaise(_db, hasLock: true);
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(e.SqliteExtendedErrorCode, sqlite3_errstr(e.SqliteExtendedErrorCode).utf8_to_string());
+        }
+        finally
+        {
+            _committer = null;
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
+    /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
+    public void NoteKeys(SeenKeys keys, bool changesSchema)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            keys.Note(_db, changesSchema);
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
+        }
     }
 
     /// <summary>Preparing alone does not notice what other connections have changed.</summary>

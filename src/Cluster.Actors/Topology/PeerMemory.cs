@@ -40,6 +40,7 @@ internal static class PeerMemory
             {
                 var cell = shards.Directory[shard];
                 cell.ReportedSize = report.SizeOf(shard);
+                cell.IsSizeReported = true;
                 if (cell.State != ShardState.Leading) cell.Coldness = report.ColdnessOf(shard);
             }
         }

@@ -99,10 +99,9 @@ internal sealed class RestoreFolder : IDisposable
         if (!_wasUntouched || Mark is null || _feeds.Any(static feed => feed.HasHadRecords))
             return;
         foreach (var feed in _feeds)
-            feed.Dispose();
+            feed.Discard();
         var files = _options.Environment.Files;
-        foreach (var made in Directory.GetDirectories(_options.Folder).Where(static path => !Harmless.Contains(Path.GetFileName(path))))
-            files.DeleteFolder(made);
+        files.DeleteFolder(Scratch);
         files.SyncFolder(_options.Folder);
         RestoreMark.Remove(files, _options.Folder); // D1
         Mark = null;

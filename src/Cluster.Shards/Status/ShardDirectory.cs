@@ -113,6 +113,9 @@ internal sealed class ShardCell(int shard)
     /// <summary>By the shard's leader. The topology actor writes it.</summary>
     internal ShardSize ReportedSize { get; set; }
 
+    /// <summary>Until then <see cref="ReportedSize"/> is zero, whatever the shard holds.</summary>
+    internal bool IsSizeReported { get; set; }
+
     /// <summary>As the shard's leader has sampled it last. The topology actor writes it while another node leads.</summary>
     internal Coldness Coldness { get; set; }
 

@@ -41,6 +41,14 @@ internal sealed class ShardShares(ShardDirectory directory)
     /// <inheritdoc cref="IsFull"/>
     public bool IsFullUnder(DataLimit limit) => limit.Bytes > 0 && PinnedBytes(limit.Policy) > limit.Bytes;
 
+    /// <summary>False after a start, until each shard has a leader.</summary>
+    public bool KnowsAllSizes()
+    {
+        foreach (int shard in directory.Map.Serving)
+            if (directory[shard] is { IsSizeLocal: false, IsSizeReported: false }) return false;
+        return true;
+    }
+
     /// <summary>What that policy may evict, in all shards.</summary>
     public long EvictableBytes(EvictionPolicy policy) => Math.Max(0, LiveBytes - PinnedBytes(policy));
 

@@ -192,6 +192,20 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    public async Task A_standby_that_no_key_opens_deletes_only_what_it_has_made()
+    {
+        using var archive = new RealArchive(new MemoryObjectStore(), Both, -1, 0, 1);
+        Fill(archive, 4);
+        var locked = archive.Options("folder") with { Identities = [] };
+        using var standby = ArchiveStandby.Open(locked);
+        var keep = Directory.CreateDirectory(Path.Combine(locked.Folder, "keep"));
+
+        await Assert.ThrowsAsync<AgeException>(() => standby.RunAsync());
+
+        Assert.Equal([keep.FullName], Directory.GetDirectories(locked.Folder));
+    }
+
+    [Fact]
     public async Task Only_the_same_request_resumes_an_unfinished_restore()
     {
         using var archive = new RealArchive(new MemoryObjectStore(), Both, -1, 0, 1);

@@ -124,8 +124,8 @@ public sealed class ClusterSettingsTests
         await second.VerbRefusesAsync("belongs to each node", "config", "set", "memory-limit", "1GiB");
         await second.VerbRefusesAsync("no longer a setting", "config", "set", "shared-config", "off");
         Assert.Equal("OK", await first.CallAsync("SET", "large", new string('v', 100_000)));
-        await first.VerbRefusesAsync("Check the unit", "config", "set", "maxmemory", "512", "maxmemory-policy", "allkeys-lru");
-        Assert.Contains("as in 512MiB", await second.VerbAsync("config", "set", "maxmemory", "512"));
+        await first.VerbRefusesAsync("Check the unit", "config", "set", "maxmemory", "512B", "maxmemory-policy", "allkeys-lru");
+        await second.VerbAsync("config", "set", "maxmemory", "512B");
         await second.VerbRefusesAsync("Check the unit", "config", "set", "maxmemory-policy", "allkeys-lru");
         Assert.Contains("first, second", await second.VerbAsync("config", "set", "down-after=7000ms", "cluster.maxmemory", "1g"));
         Assert.Equal($"[maxmemory, {1 << 30}]", await first.CallAsync("CONFIG", "GET", "maxmemory"));

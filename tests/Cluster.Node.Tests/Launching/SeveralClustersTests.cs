@@ -23,6 +23,7 @@ public sealed class SeveralClustersTests
         Assert.Equal("OK", await RunAsync($"level --at tls://127.0.0.1:{second.Port} raise"));
 
         // In the folder of a stopped node, the only cluster that runs is not the one that is meant.
+        await second.VerbRefusesAsync("such as 512MiB", "config", "set", "maxmemory", "512");
         await first.StopAsync();
         using var inFolder = NodeProcess.Start(
             new NodeLog("verb"), null, "env", ["-C", Path.GetDirectoryName(first.Data)!, NodeProcess.DefaultProgram, "nodes"], shared);

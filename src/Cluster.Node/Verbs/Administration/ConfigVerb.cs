@@ -63,6 +63,7 @@ internal static class ConfigVerb
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
             if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
                 throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
+            RefuseBoundWithoutUnit(values);
             var roll = parsed.GetValue(restart)
                 ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) }
                 : null;
@@ -99,14 +100,21 @@ internal static class ConfigVerb
         return command;
     }
 
+    /// <summary>With an evicting policy, it would delete every key. Redis's own command takes it, because programs rely on that.</summary>
+    private static void RefuseBoundWithoutUnit(List<KeyValuePair<string, string>> values)
+    {
+        foreach (var (_, value) in values.Where(pair => pair.Key == KeyOf("maxmemory")))
+        {
+            if (long.TryParse(value, CultureInfo.InvariantCulture, out long bytes) && bytes is > 0 and < 1 << 20)
+                throw new NodeRefusedException($"maxmemory needs a unit, such as {bytes}MiB. If you do mean bytes, write {bytes}B");
+        }
+    }
+
     private static string ArchiveUrlIn(ConfigDocument config) => config.Settings.Single(row => row.Key == Protection.ArchiveKey).Value;
 
     private static IEnumerable<string> WarningsOf(ConfigDocument config, List<KeyValuePair<string, string>> changes)
     {
         foreach (string warning in config.Warnings ?? []) yield return warning;
-        string? bound = changes.Find(pair => pair.Key == KeyOf("maxmemory")).Value;
-        if (long.TryParse(bound, CultureInfo.InvariantCulture, out long bytes) && bytes is > 0 and < 1 << 20)
-            yield return $"maxmemory is now only {bytes} bytes. If you meant a unit, write it, as in {bytes}MiB";
         if (changes.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
             && Protection.AdviceOnEncryption(config.Settings.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
             yield return advice.ToString();

@@ -148,9 +148,10 @@ internal sealed class ArchiveMover(
             await trial.DisposeAsync().ConfigureAwait(false);
             return true;
         }
-        catch (StorageException)
+        catch (StorageException failure)
         {
-            return false;
+            // A store that only throttles or times out takes them later.
+            return failure is ObjectStoreException { IsTransient: true };
         }
     }
 

@@ -15,6 +15,9 @@ internal static class EvictionSettings
     /// <summary>Beyond that, one change may evict this share of what its policy can evict.</summary>
     private const int EvictedPercentMax = 90;
 
+    /// <summary>A smaller bound has probably lost its unit.</summary>
+    private const long UsualBoundMin = 1 << 20;
+
     public static readonly ConfigSetting[] All =
     [
         Size(BoundName, 0, long.MaxValue,
@@ -36,6 +39,9 @@ internal static class EvictionSettings
         if (values.TryGetValue(BoundName, out string? bound) && TryParseSize(bound, out long bytes)) next = next with { Bytes = bytes };
         if (values.TryGetValue(PolicyName, out string? name)) next = next with { Policy = EvictionPolicy.Named(name.ToLowerInvariant()) };
         if (next == present) return null;
+        if (next.Policy.Evicts && next.Bytes is > 0 and < UsualBoundMin && !shares.KnowsAllSizes())
+            return $"a maxmemory of {next.Bytes} bytes with {next.Policy} may evict nearly all keys, and some shards have not told their "
+                + "sizes yet. Check the unit, as in 512mb";
 
         long evictable = shares.EvictableBytes(next.Policy);
         long evicted = shares.EvictedBytesUnder(next);

@@ -29,7 +29,10 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     private IReadOnlyDictionary<long, long> _highest = highest;
     private volatile Tables? _tables;
 
-    /// <summary>The counters after the last write in a transaction, by the id of each table. That may have been rolled back.</summary>
+    /// <summary>The counters after the open transaction's last write, which may have lowered or removed some.</summary>
+    private volatile IReadOnlyDictionary<long, long>? _uncommitted;
+
+    /// <summary>The counters that writes in transactions have reached, by the id of each table. Those may have been rolled back.</summary>
     public IReadOnlyDictionary<long, long> Highest => Volatile.Read(ref _highest);
 
     /// <summary>All connections of the process to that file share them.</summary>
@@ -47,7 +50,7 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
     public bool TryRaise(sqlite3 db, bool hasLock)
     {
-        var seen = Highest;
+        var seen = _uncommitted ?? Highest;
         if (seen.Count == 0) return true;
         bool commits = sqlite3_get_autocommit(db) != 0;
 
@@ -80,13 +83,33 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     }
 
     /// <summary>Call after a write that has succeeded, before its rows leave. A write that lowers a counter is obeyed.</summary>
+    /// <param name="reportsEnd">The caller uses <see cref="Commit"/> and <see cref="Undo"/>. Otherwise a lowering is final at once.</param>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public void Note(sqlite3 db, bool changesSchema)
+    public void Note(sqlite3 db, bool changesSchema, bool reportsEnd = false)
     {
-        // After a rollback, another schema can get the same version.
-        if (changesSchema) _tables = null;
-        if (sqlite3_get_autocommit(db) == 0) Volatile.Write(ref _highest, CountersOf(db, TablesOf(db)));
+        if (changesSchema) ForgetSchema();
+        if (sqlite3_get_autocommit(db) != 0) return;
+        var counters = CountersOf(db, TablesOf(db));
+        if (reportsEnd) _uncommitted = counters;
+        Volatile.Write(ref _highest, reportsEnd ? MergedWith(counters) : counters);
     }
+
+    /// <summary>Call after a commit. The counters that the transaction has lowered or removed begin anew.</summary>
+    public void Commit()
+    {
+        if (_uncommitted is { } counters) Volatile.Write(ref _highest, counters);
+        _uncommitted = null;
+    }
+
+    /// <summary>Call after a rollback to a savepoint, and before the first write of each transaction.</summary>
+    public void Undo() => _uncommitted = null;
+
+    /// <summary>Call before the content is replaced. The next write then raises the counters to what they are now.</summary>
+    /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
+    public void Keep(sqlite3 db) => Volatile.Write(ref _highest, MergedWith(CountersOf(db, TablesOf(db))));
+
+    /// <summary>After a rollback or an import, another schema can have the same version.</summary>
+    public void ForgetSchema() => _tables = null;
 
     /// <summary>A table's first committed row adds its counter. This one gets the rowid that keeps last_insert_rowid() as it is.</summary>
     private static string RaiseSql(string table, long key) => FormattableString.Invariant($"""
@@ -123,6 +146,14 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 
     private static ClusterSqliteException Error(sqlite3 db) =>
         ClusterSqliteException.OfStatement(sqlite3_extended_errcode(db), sqlite3_errmsg(db).utf8_to_string());
+
+    private IReadOnlyDictionary<long, long> MergedWith(IReadOnlyDictionary<long, long> counters)
+    {
+        if (counters.Count == 0) return Highest;
+        var merged = Highest.ToDictionary();
+        foreach (var (table, key) in counters) merged[table] = Math.Max(merged.GetValueOrDefault(table), key);
+        return merged;
+    }
 
     private Dictionary<string, long> TablesOf(sqlite3 db)
     {

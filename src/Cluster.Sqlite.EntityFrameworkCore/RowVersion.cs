@@ -103,6 +103,13 @@ internal sealed class RowVersion
                 + "or a uint without a default value, or give the table an update trigger that sets it.");
         }
 
+        var ours = In(_column.Table).Where(version => version.MayBeOurs && !foreign.Exists(one => one.SetsOnUpdate(version.Column)));
+        if (ours.FirstOrDefault(version => version.Column != Column) is { } second)
+        {
+            return new(IsOurs: false, $"The table {Table} has two row versions, {Column} and {second.Column}, and each would change the "
+                + "other. Keep one, or map both properties to the same column.");
+        }
+
         if (foreign.Find(trigger => trigger.FiresOnUpdateOf(Column)) is not { } other)
             return new(IsOurs: true, IsIdle: triggers.Any(trigger => HasTrigger(trigger) && !trigger.FiresOnUpdateOf(Column)));
         return new(IsOurs: false, $"The row version {Table}.{Column} is changed by a second UPDATE, so the trigger {other.Name} would run "

@@ -173,6 +173,34 @@ public sealed class RowVersionTests(TestNode node)
         Assert.Single(bank.Accounts);
     }
 
+    [Fact]
+    public void Two_versions_in_a_table_are_refused_by_name()
+    {
+        using var ledger = new Ledger(_database, null, static model =>
+        {
+            model.Entity<Payment>().Property<uint>("First").IsRowVersion();
+            model.Entity<Payment>().Property<uint>("Second").IsRowVersion();
+        });
+        var refusal = Assert.Throws<NotSupportedException>(() => ledger.With(new Payment()));
+        Assert.Matches("Payments has two row versions, (First and Second|Second and First)", refusal.Message);
+    }
+
+    [Fact]
+    public void Saves_work_with_recursive_triggers()
+    {
+        using var bank = new Bank<uint>(_database);
+        bank.Database.EnsureCreated();
+        bank.Database.OpenConnection();
+        bank.Database.ExecuteSqlRaw("PRAGMA recursive_triggers = ON");
+        var account = bank.Add(new Account<uint>()).Entity;
+        bank.SaveChanges();
+        account.Balance++;
+        bank.SaveChanges();
+        Assert.Equal(account.Version, bank.Accounts.AsNoTracking().Single().Version);
+        bank.Accounts.ExecuteUpdate(set => set.SetProperty(one => one.Balance, 7));
+        Assert.NotEqual(account.Version, bank.Accounts.AsNoTracking().Single().Version);
+    }
+
     private static void Open<T>(Bank<T> bank)
     {
         bank.Add(new Account<T>());

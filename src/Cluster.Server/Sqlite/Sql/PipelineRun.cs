@@ -216,7 +216,10 @@ internal sealed class PipelineRun(
     private void FollowKeys(SqlStatement statement, bool movesKeys)
     {
         if (movesKeys) stream.Connection.NoteKeys(writer.Keys.Seen, SeenKeys.ChangesSchema(statement.Keyword));
-        _mayHaveRolledBack |= statement.Keyword == "ROLLBACK";
+        bool rollsBack = statement.Keyword == "ROLLBACK";
+        if (stream.HasTurn && rollsBack) writer.Keys.Seen.Undo();
+        if (stream.HasTurn && !stream.IsInTransaction) writer.Keys.Seen.Commit();
+        _mayHaveRolledBack |= rollsBack;
         if (stream.IsInTransaction) HasUncommittedKeys |= movesKeys;
         else HasUncommittedKeys &= _mayHaveRolledBack;
     }
@@ -280,8 +283,12 @@ internal sealed class PipelineRun(
         source.CheckContent(this);
         if (!stream.HasTurn) await TakeTurnAsync().ConfigureAwait(false);
         if (writer.Refusal is { } cause) throw StatementException.WriteRefused(cause);
+        await SqlThreads.Enter();
+        stream.Connection.KeepKeys(writer.Keys.Seen);
+        await writer.Sql.CoverKeysAsync(cancellation).ConfigureAwait(false);
         stream.BeginSchemaChange();
         await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
+        writer.Keys.Seen.ForgetSchema();
         writer.Sql.RetireConnections();
     }
 
@@ -324,6 +331,8 @@ internal sealed class PipelineRun(
             if (!stream.HasTurn) throw Interruption.IsCancellationRequested ? Interrupted() : Busy();
         }
 
+        // The last turn may have ended without a commit.
+        writer.Keys.Seen.Undo();
         if (writer.IsThrottled) await AwaitAdmissionAsync().ConfigureAwait(false);
 
         // Otherwise the queue could keep a release waiting for ever.

@@ -12,6 +12,9 @@ namespace Cluster.Server.Sqlite.Sql;
 /// </summary>
 internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db)
 {
+    /// <summary>SQLITE_TXN_WRITE.</summary>
+    private const int WriteTransaction = 2;
+
     private static readonly delegate* unmanaged<nint, byte*, int> TransactionState =
         (delegate* unmanaged<nint, byte*, int>)SqliteConnection.Export("sqlite3_txn_state");
 
@@ -26,9 +29,12 @@ internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db
     public bool IsOverdue => SqlLimits.IsPast(_deadline) && connection.IsAutocommit;
 
     /// <summary>The connection has a read transaction on the database, for whichever reason.</summary>
-    public bool IsReading => HasTransaction("main"u8);
+    public bool IsReading => StateOf("main"u8) > 0;
 
-    public bool IsReadingTemporary => HasTransaction("temp"u8);
+    /// <summary>The connection has the database's write lock.</summary>
+    public bool IsWriting => StateOf("main"u8) == WriteTransaction;
+
+    public bool IsReadingTemporary => StateOf("temp"u8) > 0;
 
     /// <summary>False, and without effect, if the file has left the state of that name.</summary>
     /// <param name="name">Null or empty if the client has read none yet. The first statement that reads the database then sets it.</param>
@@ -56,8 +62,8 @@ internal sealed unsafe class ReaderSnapshot(SqlConnection connection, sqlite3 db
 
     public void Release() => Interlocked.Exchange(ref _held, null)?.Dispose();
 
-    private bool HasTransaction(ReadOnlySpan<byte> schema)
+    private int StateOf(ReadOnlySpan<byte> schema)
     {
-        fixed (byte* name = schema) return TransactionState(db.DangerousGetHandle(), name) > 0;
+        fixed (byte* name = schema) return TransactionState(db.DangerousGetHandle(), name);
     }
 }

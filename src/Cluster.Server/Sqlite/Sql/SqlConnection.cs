@@ -186,11 +186,13 @@ internal sealed class SqlConnection : IDisposable
     /// <inheritdoc cref="SeenKeys.TryRaise"/>
     public bool TryRaiseKeys(SeenKeys keys, PipelineRun run)
     {
+        StreamState counts = new();
+        _counters.Save(counts);
         _committer = run;
         _authorizer.IsOwnSql = true;
         try
         {
-            return keys.TryRaise(_db, hasLock: true);
+            return keys.TryRaise(_db, hasLock: Snapshot.IsWriting);
         }
         catch (ClusterSqliteException e)
         {
@@ -200,26 +202,15 @@ internal sealed class SqlConnection : IDisposable
         {
             _committer = null;
             _authorizer.IsOwnSql = false;
+            _counters.Load(counts);
         }
     }
 
     /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
-    public void NoteKeys(SeenKeys keys, bool changesSchema)
-    {
-        _authorizer.IsOwnSql = true;
-        try
-        {
-            keys.Note(_db, changesSchema);
-        }
-        catch (ClusterSqliteException e)
-        {
-            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
-        }
-        finally
-        {
-            _authorizer.IsOwnSql = false;
-        }
-    }
+    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_db, changesSchema, reportsEnd: true));
+
+    /// <inheritdoc cref="SeenKeys.Keep"/>
+    public void KeepKeys(SeenKeys keys) => ReadKeys(() => keys.Keep(_db));
 
     /// <summary>Preparing alone does not notice what other connections have changed.</summary>
     public void RefreshSchema()
@@ -325,6 +316,23 @@ internal sealed class SqlConnection : IDisposable
             _committer = null;
             Watch.End();
             sqlite3_reset(statement.Handle);
+        }
+    }
+
+    private void ReadKeys(Action read)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            read();
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
         }
     }
 

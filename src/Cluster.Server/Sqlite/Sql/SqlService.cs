@@ -149,8 +149,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
             run = start(stream, results, once);
             var outcomes = await run.RunAsync(pipeline.Requests).ConfigureAwait(false);
             run.Seat.Dispose();
-            if (run.HasUncommittedKeys && database.KeepsBatons())
-                await AwaitStoredAsync(writer.Keys.CoverAsync(lifetime), ended).ConfigureAwait(false);
+            if (run.HasUncommittedKeys) await CoverKeysAsync(ended).ConfigureAwait(false);
             string? resting = stream.TryRest(), baton = stream.IsClosed ? resting : RandomNumberGenerator.GetHexString(BatonDigits);
             SqlReply Reply(long? synced) => HranaReply.Write(
                 database.Id, baton, resting is not null, isPacked && run.State is { } seen ? States.NameOf(seen, synced) : null,
@@ -205,6 +204,10 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         _used.AddBegun(baton);
         await AwaitStoredAsync(writer.StoreBatonsAsync(_used.ListBegun), ended).ConfigureAwait(false);
     }
+
+    /// <inheritdoc cref="ReservedKeys.CoverAsync"/>
+    public Task CoverKeysAsync(CancellationToken ended) =>
+        database.KeepsBatons() ? AwaitStoredAsync(writer.Keys.CoverAsync(lifetime), ended) : Task.CompletedTask;
 
     private async Task AwaitStoredAsync(Task change, CancellationToken ended)
     {

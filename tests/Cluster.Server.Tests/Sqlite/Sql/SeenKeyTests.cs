@@ -40,19 +40,22 @@ public sealed class SeenKeyTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_first_write_of_a_deferred_transaction_waits_for_the_lock()
+    public async Task The_first_write_of_a_deferred_transaction_takes_no_snapshot_without_the_lock()
     {
+        var limits = SqlLimits.Default with { Wait = TimeSpan.FromSeconds(1), IdleTransaction = TimeSpan.FromMinutes(1) };
+        await using TestDatabase impatient = new(Log, TestDatabase.OnRequest with { Limits = limits });
+        _writer = await impatient.TakeOverAsync();
         Assert.Equal("1", await RunAsync("BEGIN", Add, "COMMIT"));
         using var other = SqliteConnection.OpenWal(_writer.Path, TimeSpan.FromSeconds(10), hasMutex: false, runsQueries: true);
         other.Execute("PRAGMA wal_autocheckpoint=0");
         other.Execute("BEGIN IMMEDIATE");
         other.Execute("INSERT INTO t VALUES(1)");
-        var write = RunAsync("BEGIN", Add, "COMMIT");
+        var locked = await SendAsync(Body(null, "BEGIN", Add));
+        Assert.Equal("SQLITE_BUSY", locked.Summary());
 
         // The commit outdates a snapshot that the waiting write has taken, as the reset of the WAL does.
-        await Task.WhenAny(write, Task.Delay(200));
         other.Execute("COMMIT");
-        Assert.Equal("2", await write);
+        Assert.Equal("2", (await SendAsync(Body(locked.Baton(), Add, "COMMIT", Close))).Summary());
     }
 
     [Fact]
@@ -104,10 +107,12 @@ public sealed class SeenKeyTests : IAsyncLifetime, IAsyncDisposable
 
     private Task<string> RunAsync(params string[] requests) => CallAsync([.. requests, Close]);
 
-    private async Task<string> CallAsync(string[] requests)
+    private async Task<string> CallAsync(string[] requests) => (await SendAsync(Body(null, requests))).Summary();
+
+    private async Task<JsonElement> SendAsync(string body)
     {
         using var memory = new MemoryLease(MemoryBudget.OfProcess);
-        var call = new SqlCall(Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(Body(null, requests)));
-        return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, default)).Json.Span).Summary();
+        var call = new SqlCall(Guid.NewGuid(), new SqlUser("user", MayWrite: true), Encoding.UTF8.GetBytes(body));
+        return JsonElement.Parse((await _writer.Sql.RunAsync(call, memory, default)).Json.Span);
     }
 }

@@ -156,12 +156,21 @@ internal sealed class DecimalCheck
         return row;
     }
 
+    /// <summary>The REINDEX is never run. Its program shows how the fields of each index come from the table's.</summary>
+    private static List<RowOrigins> IndexesOf(sqlite3 db, string database, string table, RowOrigins layout)
+    {
+        var program = Instruction.ProgramsOf(db, $"REINDEX {SqlText.Quote(database)}.{SqlText.Quote(table)}")[0];
+        return new DecimalFlow(program, _ => layout, _ => DecimalOrigin.Other).Indexes();
+    }
+
     private string? Follow(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
         var programs = Instruction.ProgramsOf(db, sqlite3_sql(statement).utf8_to_string());
         var used = _used.Distinct().ToList();
         var tables = used.GroupBy(column => (column.Database, column.Table), column => column.Column)
-            .Select(table => LayoutOf(db, table.Key.Database, table.Key.Table, table)).OfType<RowOrigins>().ToList();
+            .Select(table => (Name: table.Key, Layout: LayoutOf(db, table.Key.Database, table.Key.Table, table)))
+            .Where(table => table.Layout is not null).ToList();
+        List<RowOrigins>? indexes = null;
         string? refusal = new DecimalFlow(programs[0], Stored, number => OfArgument(argument(number), NameOf(statement, number))).Refusal();
         foreach (var program in programs.Skip(1).Where(program => program[0].P4.StartsWith(TriggerMark, StringComparison.Ordinal)))
         {
@@ -173,11 +182,17 @@ internal sealed class DecimalCheck
 
         return refusal;
 
-        // The operands are the root page and the database. An index shows only the collations of its columns.
+        // The operands are the root page and the database.
         RowOrigins Stored(Instruction open)
         {
-            if (tables.Find(table => table.Open.P2 == open.P2 && table.Open.P3 == open.P3) is { } found) return found;
+            bool IsOpened(RowOrigins? rows) => rows!.Open.P2 == open.P2 && rows.Open.P3 == open.P3;
+            if (tables.Find(table => IsOpened(table.Layout)).Layout is { } found) return found;
             var index = new RowOrigins(open);
+            if (index.Collations is []) return index;
+            indexes ??= [.. tables.SelectMany(table => IndexesOf(db, table.Name.Database, table.Name.Table, table.Layout!))];
+            if (indexes.Find(IsOpened) is { } fields) index.AddAll(fields);
+
+            // The layouts have only the columns that the statement names.
             foreach (var (position, collation) in index.Collations.Index())
                 if (collation.EndsWith(RuleCollations.Decimal, StringComparison.Ordinal)) index.Add(position, new(NamesOfDecimals()));
             return index;

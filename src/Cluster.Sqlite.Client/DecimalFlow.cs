@@ -49,11 +49,33 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
     /// <summary>Null if the program treats all decimals exactly.</summary>
     public string? Refusal()
     {
+        Follow(stopsAtRefusal: true);
+        return _refusal;
+    }
+
+    /// <summary>For the program of a REINDEX, which makes the records of each index and then opens it.</summary>
+    public List<RowOrigins> Indexes()
+    {
+        Follow(stopsAtRefusal: false);
+        List<RowOrigins> indexes = [];
+        foreach (var (address, step) in program.Index().Where(one => one.Item.Opcode == "OpenWrite"))
+        {
+            var index = new RowOrigins(step);
+            int made = program.FindLastIndex(address, earlier => earlier.Opcode == "MakeRecord");
+            if (_rows.TryGetValue(made, out var record)) index.AddAll(record);
+            indexes.Add(index);
+        }
+
+        return indexes;
+    }
+
+    private void Follow(bool stopsAtRefusal)
+    {
         do
         {
             _hasNews = false;
             _registers = Registers.Empty;
-            for (_address = 0; _address < program.Count && _refusal is null; _address++)
+            for (_address = 0; _address < program.Count && GoesOn(); _address++)
             {
                 if (_arrivals.ContainsKey(_address)) _registers = Reach(_address);
                 if (_registers is null) continue;
@@ -61,8 +83,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
                 Branch(program[_address]);
             }
         }
-        while (_hasNews && _refusal is null);
-        return _refusal;
+        while (_hasNews && GoesOn());
+
+        bool GoesOn() => _refusal is null || !stopsAtRefusal;
     }
 
     /// <summary>Null unless the opcode or the function computes in floating point. Empty if no exact function takes its place.</summary>

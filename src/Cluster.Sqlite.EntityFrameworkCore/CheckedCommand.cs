@@ -56,6 +56,9 @@ internal class CheckedCommand(
         {
             if (DecimalCheck.RefusalOf(statement.Sql, file, name => given[name[1..]].FirstOrDefault()?.Value) is { } refusal)
                 throw new SqliteException(refusal, raw.SQLITE_AUTH);
+
+            // Nothing has run yet, so the statements after this one would be judged by an outdated schema.
+            if (statement.Verb is "CREATE" or "DROP" or "ALTER") return;
         }
     }
 

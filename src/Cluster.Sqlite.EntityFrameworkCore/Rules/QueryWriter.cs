@@ -31,11 +31,15 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     /// <summary>The column of a UNION has the collation of its first arm, which may be a constant.</summary>
     protected override Expression VisitProjection(ProjectionExpression projectionExpression)
     {
-        var value = projectionExpression.Expression;
-        if (value is not (SqlConstantExpression or SqlParameterExpression) || StoredType.Of(value.TypeMapping)?.Kind != ValueKind.Decimal)
-            return base.VisitProjection(projectionExpression);
-        base.VisitProjection(projectionExpression.Update(new CollateExpression(value, RuleCollations.Decimal)));
+        base.VisitProjection(projectionExpression.Update(WithDecimalCollation(projectionExpression.Expression)));
         return projectionExpression;
+    }
+
+    /// <summary>IN compares with a list by the collation of its left side alone.</summary>
+    protected override void GenerateIn(InExpression inExpression, bool negated)
+    {
+        var item = WithDecimalCollation(inExpression.Item);
+        base.GenerateIn(inExpression.Update(item, inExpression.Subquery, inExpression.Values, inExpression.ValuesParameter), negated);
     }
 
     /// <summary>SQLite takes a negative limit for none, and a negative offset for zero.</summary>
@@ -152,6 +156,11 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
 
     private static SqlExpression RowCount(SqlExpression number) =>
         number is SqlConstantExpression { Value: >= 0 } ? number : Call(RuleFunctions.RowCount, number);
+
+    private static SqlExpression WithDecimalCollation(SqlExpression value) =>
+        value is SqlConstantExpression or SqlParameterExpression && StoredType.Of(value.TypeMapping)?.Kind == ValueKind.Decimal
+            ? new CollateExpression(value, RuleCollations.Decimal)
+            : value;
 
     private static bool IsCaseless(SqlExpression text) => StoredType.Of(text.TypeMapping)?.Kind == ValueKind.CaselessText;
 

@@ -14,6 +14,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     private const string Schema = """
         CREATE INDEX ByPayer ON Payments (Payer, Amount);
         CREATE TABLE Stock (Id INTEGER PRIMARY KEY, Amount INTEGER, Label TEXT);
+        CREATE INDEX ByAmount ON Stock (Amount);
         INSERT INTO Stock VALUES (1, 7, '9'), (2, 8, '10');
         CREATE TABLE Fees (Twice INT AS (Id * 2), Fee DECIMAL_TEXT COLLATE DECIMAL, Id INT PRIMARY KEY) WITHOUT ROWID;
         INSERT INTO Fees VALUES ('0.1', 1), ('10', 2);
@@ -61,6 +62,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT typeof(coalesce(nullif(Amount, '10'), 0)) FROM Payments WHERE Id = 1", "integer"),
         ("SELECT DISTINCT Money FROM Plain WHERE Money > 9 ORDER BY 1", "10.00 100.00"),
         ("SELECT Id FROM Doubled WHERE Id = 1", "1"),
+        ("SELECT Id FROM Stock WHERE Amount < @d AND EXISTS (SELECT 1 FROM Payments WHERE Amount > 99) ORDER BY Amount", "1 2"),
     ];
 
     /// <summary>Each statement with a part of its refusal.</summary>
@@ -113,7 +115,9 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("INSERT INTO Fees VALUES (@d, 1) ON CONFLICT DO UPDATE SET Fee = Fee + excluded.Fee", Add),
         ("INSERT INTO Plain VALUES (1, @d)", "in the trigger Typed, "),
         ("DELETE FROM Lines", "in the trigger Undone, SQLite would compute with the decimal from Lines.Price"),
-        ("CREATE TABLE IF NOT EXISTS Notes (x); UPDATE Payments SET Amount = Amount * 2", Multiply),
+        ("DELETE FROM Stock WHERE Id = 0; UPDATE Payments SET Amount = Amount * 2", Multiply),
+        ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Amount) FROM Stock)", Compare),
+        ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Count) FROM Lines)", Compare),
         ("CREATE TABLE Totals AS SELECT sum(Amount) FROM Payments", Sum),
         ("CREATE INDEX Large ON Payments (Id) WHERE Amount * 2 > 9", Multiply),
     ];
@@ -133,6 +137,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         var nine = new { d = 9m };
         Assert.All(Exact, query => Assert.Equal(query.Result, string.Join(' ', connection.Query<string>(query.Sql, nine))));
         Assert.All(Refused, one => Assert.Contains(one.Advice, RefusalOf(() => connection.Execute(one.Sql, nine))));
+        Assert.Contains(Multiply, RefusalOf(() => connection.Execute("CREATE TABLE Notes (x); UPDATE Payments SET Amount = Amount * 2")));
         connection.Execute("INSERT INTO Lines VALUES (@price, 2)", new { price = 0.1m });
         Assert.Equal((0.3m, 9), connection.QuerySingle<(decimal, int)>("SELECT Amount, Count FROM Payments WHERE Id = 3"));
         using var reader = connection.ExecuteReader("SELECT decimal_add(Amount,1) FROM Payments");
@@ -155,6 +160,29 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         Assert.Equal([10, 0.1m, 0.22m, 100], db.Payments.OrderBy(p => p.Id).Select(p => p.Amount));
         var withNine = db.Payments.Where(p => p.Id == 1).Select(p => 9m).Concat(db.Payments.Select(p => p.Amount));
         Assert.Equal([0.1m, 0.22m, 9, 10, 100], withNine.OrderBy(amount => amount));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_decimal_is_found_in_a_list_of_columns(bool isFile)
+    {
+        using var db = Filled(isFile ? File : node.NewDatabase());
+        decimal amount = 10;
+        var pairs = db.Payments.Join(db.Payments, p => p.Id + 1, next => next.Id, (p, next) => new { p.Id, A = p.Amount, B = next.Amount });
+        Assert.Equal([1], pairs.Where(p => new[] { p.A, p.B }.Contains(amount)).Select(p => p.Id));
+        Assert.Equal([3], pairs.Where(p => !new[] { p.A, p.B }.Contains(0.100m)).Select(p => p.Id));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_command_may_drop_an_inexact_trigger_and_then_write(bool isFile)
+    {
+        using var db = Filled(isFile ? File : node.NewDatabase());
+        db.Database.ExecuteSqlRaw("INSERT INTO Lines VALUES ('1', 2)");
+        db.Database.ExecuteSqlRaw("DROP TRIGGER Undone; DELETE FROM Lines WHERE Price > 0");
+        Assert.Equal([0], db.Database.SqlQueryRaw<int>("SELECT count(*) FROM Lines"));
     }
 
     [Fact]

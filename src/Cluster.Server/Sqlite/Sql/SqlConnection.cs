@@ -26,6 +26,7 @@ internal sealed class SqlConnection : IDisposable
     private readonly ChangeCounters _counters;
     private readonly CostlyFunctions _functions;
     private PipelineRun? _committer;
+    private bool _servesRewrite;
 
     public SqlConnection(string path, bool mayWrite, SqlLimits limits, SortedDictionary<string, long> settings)
     {
@@ -155,6 +156,8 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
     public void CheckDecimals(SqlStatement statement)
     {
+        // A rewrite compares and copies stored values byte for byte.
+        if (_servesRewrite) return;
         _authorizer.IsOwnSql = true;
         try
         {
@@ -263,6 +266,7 @@ internal sealed class SqlConnection : IDisposable
     public void SwitchOffTriggersAndForeignKeys()
     {
         IsRetired = true;
+        _servesRewrite = true;
         RowRewrite.SwitchOffTriggersAndForeignKeys(_db);
     }
 

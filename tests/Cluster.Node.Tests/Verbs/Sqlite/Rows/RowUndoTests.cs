@@ -113,6 +113,26 @@ public sealed class RowUndoTests(ArchivingNode node) : IClassFixture<ArchivingNo
             "DELETE FROM posts", [], "SELECT count(*) FROM posts", "0",
             "table posts: the virtual table words", "table words: it is a virtual"));
 
+    /// <summary>The table has the checks and the triggers of a row version that a context with another server's rules creates.</summary>
+    [Fact]
+    public Task Decimals_return_with_their_row_versions() => CheckAsync(
+        "decimals", """
+            CREATE TABLE t(
+                id INTEGER PRIMARY KEY AUTOINCREMENT,
+                total DECIMAL_TEXT COLLATE DECIMAL UNIQUE CHECK (total GLOB '*[0-9].[0-9][0-9]' AND length(total) <= 19),
+                version INTEGER, CONSTRAINT "Rules of PostgreSql" CHECK (1));
+            INSERT INTO t VALUES(1, '9.50', 11), (2, '10.00', 12), (3, '0.10', 13);
+            CREATE TRIGGER t_version_row_version_insert AFTER INSERT ON t BEGIN
+                UPDATE t SET version = (random() & 1073741823) | 1073741824 WHERE id = new.id AND NOT ((version >> 30) IS 1);
+                UPDATE t SET version = (version & 1073741823) WHERE id = new.id AND (version >> 30) IS 1; END;
+            CREATE TRIGGER t_version_row_version AFTER UPDATE ON t
+                WHEN NOT ((old.version >> 30) IS 1 AND new.version IS (old.version & 1073741823)) BEGIN
+                UPDATE t SET version = (random() & 1073741823) | 1073741824 WHERE id = new.id AND NOT ((version >> 30) IS 1);
+                UPDATE t SET version = (version & 1073741823) WHERE id = new.id AND (version >> 30) IS 1; END;
+            """,
+        "UPDATE t SET total = '7.00' WHERE id = 1; DELETE FROM t WHERE id = 2; INSERT INTO t(total) VALUES('5.00')", [],
+        "SELECT total || '/' || version FROM t ORDER BY total", "0.10/13 9.50/11 10.00/12");
+
     [Fact]
     public Task A_dropped_table_and_a_deleted_database_return_and_give_out_no_id_twice() =>
         Task.WhenAll(DroppedTableAsync(), DeletedDatabaseAsync(), TableOfDeletedDatabaseAsync(), UnnamedCascadeAsync());

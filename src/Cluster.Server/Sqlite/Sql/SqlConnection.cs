@@ -26,6 +26,7 @@ internal sealed class SqlConnection : IDisposable
     private readonly ChangeCounters _counters;
     private readonly CostlyFunctions _functions;
     private PipelineRun? _committer;
+    private bool _servesRewrite;
 
     public SqlConnection(string path, bool mayWrite, SqlLimits limits, SortedDictionary<string, long> settings)
     {
@@ -155,6 +156,8 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
     public void CheckDecimals(SqlStatement statement)
     {
+        // A rewrite compares and copies stored values byte for byte.
+        if (_servesRewrite) return;
         _authorizer.IsOwnSql = true;
         try
         {
@@ -186,11 +189,13 @@ internal sealed class SqlConnection : IDisposable
     /// <inheritdoc cref="SeenKeys.TryRaise"/>
     public bool TryRaiseKeys(SeenKeys keys, PipelineRun run)
     {
+        StreamState counts = new();
+        _counters.Save(counts);
         _committer = run;
         _authorizer.IsOwnSql = true;
         try
         {
-            return keys.TryRaise(_db, hasLock: true);
+            return keys.TryRaise(_db, hasLock: Snapshot.IsWriting);
         }
         catch (ClusterSqliteException e)
         {
@@ -200,26 +205,15 @@ internal sealed class SqlConnection : IDisposable
         {
             _committer = null;
             _authorizer.IsOwnSql = false;
+            _counters.Load(counts);
         }
     }
 
     /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
-    public void NoteKeys(SeenKeys keys, bool changesSchema)
-    {
-        _authorizer.IsOwnSql = true;
-        try
-        {
-            keys.Note(_db, changesSchema);
-        }
-        catch (ClusterSqliteException e)
-        {
-            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
-        }
-        finally
-        {
-            _authorizer.IsOwnSql = false;
-        }
-    }
+    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_db, changesSchema, reportsEnd: true));
+
+    /// <inheritdoc cref="SeenKeys.Keep"/>
+    public void KeepKeys(SeenKeys keys) => ReadKeys(() => keys.Keep(_db));
 
     /// <summary>Preparing alone does not notice what other connections have changed.</summary>
     public void RefreshSchema()
@@ -263,6 +257,7 @@ internal sealed class SqlConnection : IDisposable
     public void SwitchOffTriggersAndForeignKeys()
     {
         IsRetired = true;
+        _servesRewrite = true;
         RowRewrite.SwitchOffTriggersAndForeignKeys(_db);
     }
 
@@ -325,6 +320,23 @@ internal sealed class SqlConnection : IDisposable
             _committer = null;
             Watch.End();
             sqlite3_reset(statement.Handle);
+        }
+    }
+
+    private void ReadKeys(Action read)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            read();
+        }
+        catch (ClusterSqliteException e)
+        {
+            throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
         }
     }
 

@@ -47,11 +47,14 @@ internal static class CommandHome
     };
 
     /// <summary>Some of the keys that it declares.</summary>
-    public static SampleKey[] SampleOf(CommandBatch batch, int index, ShardMap map)
+    public static SampleKey[] SampleOf(CommandBatch batch, int index, ShardMap map) => SampleKey.Choose(KeysOf(batch, index), map);
+
+    /// <summary>The keys that it declares, without hidden ones.</summary>
+    public static List<SampleKey> KeysOf(CommandBatch batch, int index)
     {
         var (databases, keys) = (0, new List<SampleKey>());
-        OfKeys(batch, index, map, ref databases, keys);
-        return SampleKey.Choose(keys, map);
+        OfKeys(batch, index, map: null, ref databases, keys);
+        return keys;
     }
 
     /// <summary>For a transaction, that of its first command.</summary>

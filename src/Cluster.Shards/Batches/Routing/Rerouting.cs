@@ -111,7 +111,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
     {
         int home = CommandHome.Of(batch, at, _map, _from);
         for (int i = at; i < batch.Count; i++) home = CommandHome.Of(batch, i, _map, _from) == home ? home : CommandHome.Several;
-        int child = _map.ChildrenOf(_from).FirstOrDefault(one => home >= 0 && _map[one].Keys.Overlaps(_map[home].Keys), -1);
+        int child = home >= 0 ? ChildOnTheWayTo(home) : -1;
         if (at > 0 || child < 0)
         {
             for (int i = at; i < batch.Count; i++) batch.Replies.SetError(i, at > 0 ? ShardErrors.SessionMoved : Parted);
@@ -131,6 +131,16 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         }
 
         part.Release();
+    }
+
+    /// <summary>After a split and a join, all children lead there. Only the one with the write's key can have applied it.</summary>
+    private int ChildOnTheWayTo(int home)
+    {
+        var keys = Enumerable.Range(0, batch.Count).SelectMany(index => CommandHome.KeysOf(batch, index));
+        var key = keys.FirstOrDefault(one => Owns(_from, one));
+        return _map.ChildrenOf(_from).FirstOrDefault(one => key is null ? _map[one].Keys.Overlaps(_map[home].Keys) : Owns(one, key), -1);
+
+        bool Owns(int shard, SampleKey one) => _map[shard].Keys.Owns(one.Database, one.Name);
     }
 
     /// <summary>A page without keys. The client's next call finds that its shard serves no more, and goes on with the later ones.</summary>

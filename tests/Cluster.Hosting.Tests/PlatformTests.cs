@@ -18,9 +18,7 @@ public class PlatformTests
         "sys/auxv", "sys/prctl", "linux/futex", "linux/mman", "netinet/tcp",
     ];
 
-    private static readonly Type[] Types =
-        [.. new[] { "Storage", "Archive", "ObjectStores", "Persistence", "Actors", "Server", "Node" }
-            .SelectMany(name => Assembly.Load($"Cluster.{name}").GetTypes())];
+    private static readonly Type[] Types = Assembly.Load("Cluster.Platform").GetTypes();
 
     /// <summary>Constants whose names differ from those in C.</summary>
     private static readonly Dictionary<string, string> Renamed = new()

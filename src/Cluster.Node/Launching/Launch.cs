@@ -6,6 +6,7 @@ using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Logging;
 using Cluster.Server.Settings.Table;
 using Cluster.Server.Start;
+using Cluster.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Node.Launching;
@@ -151,6 +152,7 @@ internal sealed record Launch(StartRequest Request)
         string root = Path.GetDirectoryName(plan.Nodes[0].Folder)!;
         if (ShardFolders.AreIn(root) && !ShardFolders.AreIn(plan.Nodes[0].Folder))
             throw new NodeRefusedException($"{root} has the cluster of a start without --nodes. Repeat that, or use another --data");
+        DurableFolder.Ensure(CurrentPlatform.Files, root); // The archive's folder may be inside it.
         if (!plan.Nodes.Any(node => ShardFolders.AreIn(node.Folder)))
             await EarlierCluster.RefuseIfArchivedAsync(ArchiveTarget.Read(given), mayJoin: false).ConfigureAwait(false);
         foreach (var node in plan.Nodes) new StartFolder(node.Folder).WriteNode(node.Own);

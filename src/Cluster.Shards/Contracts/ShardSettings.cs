@@ -65,6 +65,9 @@ internal sealed record ShardSettings
     /// <summary>The arguments of a batch of this size are sent ahead. Less fits into a few replies to a pull.</summary>
     internal int LargeBatchBytes { get; init; } = 1 << 20;
 
+    /// <summary>If the arguments of a large batch make no progress for this long, it is submitted like any other.</summary>
+    internal long LargeBatchStallMicros { get; init; } = 1_000_000;
+
     /// <summary>A command that needs more steps of about 100 ns starts again on a worker, so that the actor stays responsive.</summary>
     internal long ActorStepsMax { get; init; } = 200_000;
 

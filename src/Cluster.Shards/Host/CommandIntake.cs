@@ -33,7 +33,8 @@ internal sealed class CommandIntake(
     private readonly BatchAppender _appender = execution.Appender;
     private readonly ForwardSender _forwards = proxy.Sender;
     private readonly BlockedClients _blocked = proxy.Blocked;
-    private readonly LargeWrites _large = new(context.Shard, context.Self, context.Peers, context.Settings.LargeBatchBytes);
+    private readonly LargeWrites _large =
+        new(context.Shard, context.Self, context.Peers, context.Settings.LargeBatchBytes, context.Settings.LargeBatchStallMicros);
 
     /// <summary>Taken from the large writes and not submitted yet. Batches remain here only if the log fails in between.</summary>
     private readonly Queue<CommandBatch> _arrived = new();

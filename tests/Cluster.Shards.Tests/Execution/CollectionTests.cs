@@ -161,6 +161,7 @@ public sealed class CollectionTests : ShardTestKit
         var shards = new TestShards(Sys, nodes, s => s with { WriteTimeout = TimeSpan.FromSeconds(18), ActorStepsMax = actorStepsMax });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
+        await Until(() => shards.Nodes.All(node => node.Cell.CommitLsn > 0));
         return shards;
     }
 }

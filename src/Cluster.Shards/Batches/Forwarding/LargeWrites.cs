@@ -7,15 +7,13 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// and the write is submitted once the leader and a majority have them. Only its own lane waits meanwhile.
 /// Invariants:
 /// W1 A lane's batches leave in the order of arrival.
-/// W2 After <see cref="StallMicros"/> without progress, a batch is submitted with its arguments like any other.
+/// W2 After <paramref name="stallMicros"/> without progress, a batch is submitted with its arguments like any other.
 /// One batch is sent at a time. A crash loses only writes that were never submitted.
 /// </summary>
-internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int largeBytes)
+internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int largeBytes, long stallMicros)
 {
     /// <summary>While more than this is waiting, further batches are rejected.</summary>
     private const long BytesMax = 512L << 20;
-
-    private const long StallMicros = 1_000_000;
 
     private readonly Dictionary<object, RingDeque<CommandBatch>> _lanes = [];
 
@@ -111,7 +109,7 @@ internal sealed class LargeWrites(int shard, Guid self, IShardPeers peers, int l
         long sent = 0;
         foreach (var (_, message) in _sending) sent += message.Sent;
         if (sent > _sent) (_sent, _progressAt) = (sent, now);
-        return now - _progressAt < StallMicros;
+        return now - _progressAt < stallMicros;
     }
 
     private void Take(RingDeque<CommandBatch> line, Queue<CommandBatch> into)

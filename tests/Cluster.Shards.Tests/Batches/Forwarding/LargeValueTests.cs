@@ -150,8 +150,10 @@ public sealed class LargeValueTests : ShardTestKit
     [Fact, Trait("Tier", "2")]
     public async Task A_large_value_is_forwarded_once_even_among_small_writes()
     {
-        using var shards = new TestShards(
-            Sys, nodes: 3, settings: s => s with { ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30) });
+        using var shards = new TestShards(Sys, nodes: 3, settings: s => s with
+        {
+            ElectionTimeout = TimeSpan.FromSeconds(5), WriteTimeout = TimeSpan.FromSeconds(30), LargeBatchStallMicros = 20_000_000,
+        });
         shards.StartAll();
         await shards.Nodes[0].Client().SetUntilAcknowledged(0, "first", "1");
         var leader = await LeaderOf(shards);

@@ -102,6 +102,9 @@ internal sealed class HostedShards : NodeShards
     /// <inheritdoc cref="ShardServices.IsMoveForced"/>
     public Func<bool> IsMoveForced { get; init; } = static () => false;
 
+    /// <inheritdoc cref="ShardServices.Allows"/>
+    public Func<Feature, bool> Allows { get; init; } = static _ => false;
+
     /// <inheritdoc cref="ShardServices.ReportedEpoch"/>
     public Func<Guid, long, long?> ReportedEpoch { get; init; } = static (_, _) => 0;
 
@@ -129,6 +132,7 @@ internal sealed class HostedShards : NodeShards
             Peers = peers,
             HasSuccessor = HasSuccessor,
             IsMoveForced = IsMoveForced,
+            Allows = Allows,
             ReportedEpoch = ReportedEpoch,
             Parking = (peers as NodePeers)?.Parking,
             Router = Router,

@@ -350,6 +350,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             HasSuccessor = () => !_signals.IsStopping,
             IsMoveForced = () => node.Topology?.Content.Layout is { IsForced: true, Map.IsMoving: true },
+            Allows = feature => node.Topology?.Content.Features.Allows(feature) == true,
             ReportedEpoch = node.Members.EpochOf,
         };
         if (_settings.Archive is { } archive)

@@ -60,6 +60,9 @@ internal sealed class ReplicaContext(
     /// <summary>The timestamp for the next record.</summary>
     public long Stamp() => store.Stamp(services.Hybrid);
 
+    /// <inheritdoc cref="ShardServices.Allows"/>
+    public bool Allows(Feature feature) => services.Allows(feature);
+
     /// <inheritdoc cref="ShardServices.ReportedEpoch"/>
     public long? ReportedEpoch(Guid node, long since) => services.ReportedEpoch(node, since);
 

@@ -52,6 +52,9 @@ internal sealed record ShardServices
     /// <summary>Whether the move under way ignores objections. Thread-safe.</summary>
     internal Func<bool> IsMoveForced { get; init; } = static () => false;
 
+    /// <summary>Whether the level of this node's topology allows the feature (M8). Thread-safe.</summary>
+    internal Func<Feature, bool> Allows { get; init; } = static _ => false;
+
     /// <summary>The epoch of a node's last report, if that came since the given time. Thread-safe.</summary>
     internal Func<Guid, long, long?> ReportedEpoch { get; init; } = static (_, _) => 0;
 

@@ -27,4 +27,7 @@ internal enum Feature
 
     /// <summary>A database's log keeps the batons with which transactions have begun. An older node would never delete them.</summary>
     BegunBatons = 1161,
+
+    /// <summary>A space with keys whose names are lost is retired. An older node would give it to a database again.</summary>
+    RetiredSpaces = 1170,
 }

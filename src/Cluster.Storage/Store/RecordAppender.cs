@@ -136,6 +136,15 @@ internal sealed class RecordAppender(ShardStore store, ShardStoreOptions options
         return AppendPut(term, timestamp, session, DatabaseEntry.KeyOf(database).Span, value);
     }
 
+    /// <summary>Retires an abandoned space (C55). That lets merges go on, so a shortage of disk space does not stop it.</summary>
+    public AppendResult AppendRetirement(Term term, long timestamp, int space)
+    {
+        Invariant.Check(store.Databases.DatabaseOf(space) == DatabaseTable.None, "C55: a retired space serves no database");
+        var key = RetiredSpaces.KeyOf(space);
+        KeyOperation[] put = [new(KeyOperationKind.Put, KeyOffset: 0, PageKey.Bytes, ValueOffset: 0, ValueLength: 0)];
+        return AppendKeys(term, timestamp, session: default, key.Span, put, hashes: default, tail: default, frees: true);
+    }
+
     public AppendResult AppendReply(Term term, long timestamp, scoped in SessionWrite write)
     {
         Invariant.Check(write.IsPresent, "only a session's reply is stored");

@@ -72,6 +72,7 @@ internal sealed class ShardStore : IDisposable
         Log = log;
         _state = state;
         Databases = new DatabaseTable(state);
+        Databases.Retired.DropAllKeys();
         Settled = new SettledKeys(state);
         _keyCharge = new KeyCharge(options.Memory);
         ChargeFiles();
@@ -387,7 +388,7 @@ internal sealed class ShardStore : IDisposable
         _state.Names.DropUnsuited(_state.Directory);
         _rest.Observe(Log.WrittenBytes);
         ChargeFiles();
-        return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables
+        return _merge?.Apply(RelocationsPerCall) == true || _state.Directory.HasClearedTables || Databases.Retired.DropSomeKeys()
             || (_rest.IsResting && _state.Directory.Pack(Memory));
     }
 
@@ -581,6 +582,7 @@ internal sealed class ShardStore : IDisposable
     public bool TendDamage()
     {
         _scrubber?.Hasten();
+        Databases.Retired.DropSomeKeys(); // A parked shard does not call ReclaimMemory.
         return !_truncating && _merge?.PrepareRewrite() == true;
     }
 

@@ -111,6 +111,7 @@ internal sealed class TestShardNode : IDisposable
             Transfers = new NodeTransfers(TimeProvider.System, bytesPerSecond: _owner.CopyBytesPerSecond),
             Hybrid = Clocks.Hybrid,
             Clocks = Clocks,
+            Allows = static _ => true,
             Time = TimeProvider.System,
             Regions = _owner.Regions.Select((region, i) => (_owner.Nodes[i].Id, region)).Where(at => at.region >= 0).ToDictionary(),
         };

@@ -29,6 +29,28 @@ public sealed class DamagedKeyTests
     }
 
     [Fact]
+    public void A_retired_space_loses_its_keys_at_the_commit_and_serves_no_database_until_the_shard_is_flushed()
+    {
+        using var replica = Filled(1, Data);
+        var (term, keys) = (DamagedReplica.Term, replica.Store.Count);
+        Assert.True(replica.Store.Appender.AppendFlushDatabase(term, 1, default, database: 0, space: 16).Appended);
+        Assert.True(replica.Store.Appender.AppendRetirement(term, 1, space: 0).Appended);
+        replica.Store.ReclaimMemory();
+        Assert.Equal(keys, replica.Store.Count);
+
+        replica.Commit();
+        replica.Store.ReclaimMemory();
+        Assert.Equal(0, replica.Store.Count);
+
+        replica.Reopen();
+        Assert.Equal(0, replica.Store.Count);
+        Assert.Equal(16, replica.Store.Databases.EmptySpaceFor(0, out _));
+
+        Assert.True(replica.Store.AppendFlushKeys(term, 1, default).Appended);
+        Assert.Equal(0, replica.Store.Databases.EmptySpaceFor(0, out _));
+    }
+
+    [Fact]
     public void A_name_that_is_lost_with_its_value_comes_from_the_hint()
     {
         using var replica = Filled(1, Segment);

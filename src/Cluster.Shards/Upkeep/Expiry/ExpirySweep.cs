@@ -42,7 +42,7 @@ internal sealed class ExpirySweep(
         _found.Clear();
         long time = context.Hybrid.Now;
         _store.NextExpired(time, KeysPerRound, ref _cursor, _found);
-        var cold = _store.IsCongested ? null : abandoned.Next();
+        var cold = _store.IsCongested ? null : NextAbandoned();
         _nextAt = now + (_cursor.IsAtStart && cold is null ? PauseMicros : BusyPauseMicros);
         foreach (var key in _found)
         {
@@ -71,6 +71,15 @@ internal sealed class ExpirySweep(
         if (!mayAppend()) return;
         long time = context.Hybrid.Now;
         foreach (var (key, place, head) in read.Keys) Delete(key, time, place, head);
+    }
+
+    /// <summary>Also retires a space that deletes cannot empty (C55). If the log refuses that, a later round tries again.</summary>
+    private List<ValueLocation>? NextAbandoned()
+    {
+        var places = abandoned.Next(out int? stuck);
+        if (stuck is { } space && context.Allows(Feature.RetiredSpaces) && !_store.Databases.Retired.Contains(space))
+            _store.Appender.AppendRetirement(term, context.Stamp(), space);
+        return places;
     }
 
     /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>

@@ -23,6 +23,8 @@ internal sealed class DatabaseTable(KeyState state)
     /// <summary>The <see cref="PendingOverlay.TableChanges"/> for which the arrays hold.</summary>
     private long _version = -1;
 
+    public RetiredSpaces Retired { get; } = new(state);
+
     public bool HasAbandonedKeys => NextAbandoned(0) is not null;
 
     private ReadOnlySpan<byte> Spaces
@@ -115,7 +117,13 @@ internal sealed class DatabaseTable(KeyState state)
             taken[SpaceOf(other)] = true;
         }
 
-        return taken.IndexOf(false) is >= 0 and var empty ? empty : null;
+        for (var space = 0; space < taken.Length; space++)
+        {
+            if (!taken[space] && !Retired.Contains(space))
+                return space;
+        }
+
+        return null;
     }
 
     private static byte DatabaseIn(ReadOnlySpan<byte> spaces, int space) =>

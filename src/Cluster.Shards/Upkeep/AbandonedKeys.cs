@@ -11,8 +11,12 @@ internal sealed class AbandonedKeys(ShardStore store)
     private int _space;
     private ulong _cursor;
 
+    // What the pass through that space has found so far. One part of it may have only lost names while others are not swept yet.
+    private bool _hasFoundKey;
+    private bool _hasFoundName;
+
     /// <summary>The locations of the next keys. Null if no key is abandoned.</summary>
-    /// <param name="stuck">A space in which this round has found only keys whose names are lost. No delete can remove those.</param>
+    /// <param name="stuck">A space in which a whole pass has found only keys whose names are lost. No delete can remove those.</param>
     public List<ValueLocation>? Next(out int? stuck)
     {
         stuck = null;
@@ -23,10 +27,14 @@ internal sealed class AbandonedKeys(ShardStore store)
             space = store.Databases.NextAbandoned(++_space))
         {
             int before = places.Count;
-            _cursor = store.ScanCommitted(space == _space ? _cursor : 0, KeysPerRound, places, space.Value);
+            ulong start = space == _space ? _cursor : 0;
+            if (start == 0) _hasFoundKey = _hasFoundName = false;
+            _cursor = store.ScanCommitted(start, KeysPerRound, places, space.Value);
             _space = space.Value;
-            if (places.Count > before && places.Skip(before).All(HasLostName)) stuck = space;
+            _hasFoundKey |= places.Count > before;
+            _hasFoundName = _hasFoundName || !places.Skip(before).All(HasLostName);
             if (_cursor != 0) break;
+            if (_hasFoundKey && !_hasFoundName) stuck = space;
         }
 
         return places;

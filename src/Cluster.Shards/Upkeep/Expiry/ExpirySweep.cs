@@ -89,7 +89,9 @@ internal sealed class ExpirySweep(
         bool hasPages = KeyTags.HasPages(lookup.Tag);
         bool isAbandoned = lookup.Found && _store.Databases.LabelOf(key) == DatabaseTable.None;
         if (!(isAbandoned || lookup.IsExpired(time)) || (hasPages && lookup.Location != headPlace)) return;
-        var result = _store.AppendExpiry(term, context.Stamp(), key, hasPages ? head : null);
+        // After `cluster repair`, a retired space may briefly have old heads, whose pages another key owns by now.
+        bool ownsPages = hasPages && !(isAbandoned && _store.Databases.Retired.Contains(SpaceKeys.SpaceOf(key)));
+        var result = _store.AppendExpiry(term, context.Stamp(), key, ownsPages ? head : null);
         if (!watched.IsEmpty) watched.Changed(_store.HashOf(key), result.Lsn);
         if (result.Appended) events.Expired(result.Lsn, key, lookup.Tag);
     }

@@ -42,7 +42,7 @@ internal sealed class ExpirySweep(
         _found.Clear();
         long time = context.Hybrid.Now;
         _store.NextExpired(time, KeysPerRound, ref _cursor, _found);
-        var cold = _store.IsCongested ? null : abandoned.Next();
+        var cold = _store.IsCongested ? null : NextAbandoned();
         _nextAt = now + (_cursor.IsAtStart && cold is null ? PauseMicros : BusyPauseMicros);
         foreach (var key in _found)
         {
@@ -73,6 +73,15 @@ internal sealed class ExpirySweep(
         foreach (var (key, place, head) in read.Keys) Delete(key, time, place, head);
     }
 
+    /// <summary>Also retires a space that deletes cannot empty (C55). If the log refuses that, a later round tries again.</summary>
+    private List<ValueLocation>? NextAbandoned()
+    {
+        var places = abandoned.Next(out int? stuck);
+        if (stuck is { } space && context.Allows(Feature.RetiredSpaces) && !_store.Databases.Retired.Contains(space))
+            _store.Appender.AppendRetirement(term, context.Stamp(), space);
+        return places;
+    }
+
     /// <summary>Checks the newest version, even a pending one. The key may have changed since it was found.</summary>
     private void Delete(ReadOnlySpan<byte> key, long time, ValueLocation headPlace = default, byte[]? head = null)
     {
@@ -80,7 +89,9 @@ internal sealed class ExpirySweep(
         bool hasPages = KeyTags.HasPages(lookup.Tag);
         bool isAbandoned = lookup.Found && _store.Databases.LabelOf(key) == DatabaseTable.None;
         if (!(isAbandoned || lookup.IsExpired(time)) || (hasPages && lookup.Location != headPlace)) return;
-        var result = _store.AppendExpiry(term, context.Stamp(), key, hasPages ? head : null);
+        // After `cluster repair`, a retired space may briefly have old heads, whose pages another key owns by now.
+        bool ownsPages = hasPages && !(isAbandoned && _store.Databases.Retired.Contains(SpaceKeys.SpaceOf(key)));
+        var result = _store.AppendExpiry(term, context.Stamp(), key, ownsPages ? head : null);
         if (!watched.IsEmpty) watched.Changed(_store.HashOf(key), result.Lsn);
         if (result.Appended) events.Expired(result.Lsn, key, lookup.Tag);
     }

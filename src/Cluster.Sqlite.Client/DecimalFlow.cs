@@ -12,7 +12,7 @@ namespace Cluster.Sqlite.Client;
 /// <param name="input">The origin of a statement's parameter, or of a value in the old or the new row of a trigger.</param>
 internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, RowOrigins> stored, Func<int, DecimalOrigin> input)
 {
-    private const int MergesMax = 20_000_000, AffinityMask = 0x47, IsPermuted = 1;
+    private const int MergesMax = 20_000_000, AffinityMask = 0x47, IsPermuted = 1, IsRootInRegister = 0x10;
 
     /// <summary>The registers at each target of a jump. A negative key is a <see cref="Handover"/>.</summary>
     private readonly Dictionary<int, Registers> _arrivals = [];
@@ -107,6 +107,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
     private static bool ReturnsDecimal(string function) =>
         function is "ef_add" or "ef_multiply" or "ef_divide" or "ef_mod" or "ef_negate" or "ef_round" or "ef_sum" or "ef_avg" or "ef_min"
             or "ef_max" || function.StartsWith(DecimalFunctions.Prefix, StringComparison.Ordinal);
+
+    /// <summary>Whether it opens a table or an index that the program itself has created.</summary>
+    private static bool OpensCreated(Instruction open) => open.Opcode == "OpenWrite" && (open.P5 & IsRootInRegister) != 0;
 
     private static int KeyOf(Instruction step, Handover handover) => -((3 * step.P1) + (int)handover);
 
@@ -248,6 +251,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
         var cursor = _cursors.GetValueOrDefault(step.P1);
         switch (step.Opcode)
         {
+            case "OpenWrite" when OpensCreated(step):
+                _cursors[step.P1] = RowHere(open => new(open));
+                break;
             case "OpenRead" or "OpenWrite" or "ReopenIdx":
                 _cursors[step.P1] = RowHere(stored);
                 break;
@@ -268,6 +274,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
                 var record = RowHere(make => new(make));
                 for (int i = 0; i < step.P2; i++) _hasNews |= record.Add(i, this[step.P1 + i].With(step.P4.ElementAtOrDefault(i)));
                 this[step.P3] = new(Row: record);
+                break;
+            case "Insert" when cursor is not null && OpensCreated(cursor.Open):
+                CheckCopy(this[step.P2].Row);
                 break;
             case "Insert" or "IdxInsert" or "SorterInsert" when cursor?.Open.Opcode is "OpenEphemeral" or "OpenAutoindex" or "SorterOpen":
                 if (this[step.P2].Row is { } inserted) _hasNews |= cursor.AddAll(inserted);
@@ -322,6 +331,14 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
         int[] order = (compare.P5 & IsPermuted) != 0 ? program[_address - 1].Numbers : [.. Enumerable.Range(0, compare.P3)];
         foreach (var (offset, collation) in order.Zip(compare.Collations))
             CheckComparison(this[compare.P1 + offset].Or(this[compare.P2 + offset]), collation);
+    }
+
+    /// <summary>CREATE TABLE … AS gives its columns no collation and not their former types, so no later check would find them.</summary>
+    private void CheckCopy(RowOrigins? record)
+    {
+        if (record?.Source is not { } source) return;
+        _refusal ??= $"CREATE TABLE ... AS would store the decimal from {source} as plain text, which sorts 10 before 9. Create the table "
+            + $"with a column of the type {DecimalCheck.TypeName} COLLATE DECIMAL, and fill it with INSERT ... SELECT";
     }
 
     private void CheckArithmetic(DecimalOrigin operands, string exact)

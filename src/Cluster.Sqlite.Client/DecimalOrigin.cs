@@ -32,6 +32,9 @@ internal sealed class RowOrigins(Instruction open)
 
     public string[] Collations { get; } = open.Collations;
 
+    /// <summary>Where one of its decimals comes from. Null if it has none.</summary>
+    public string? Source => _fields.Values.Select(origin => origin.Source).OfType<string>().FirstOrDefault();
+
     public DecimalOrigin this[int position] => _fields.GetValueOrDefault(position, DecimalOrigin.Other);
 
     /// <summary>Returns whether that is news.</summary>

@@ -119,6 +119,9 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Amount) FROM Stock)", Compare),
         ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Count) FROM Lines)", Compare),
         ("CREATE TABLE Totals AS SELECT sum(Amount) FROM Payments", Sum),
+        ("CREATE TABLE Saved AS SELECT * FROM Fees", "from Fees.Fee as plain text"),
+        ("CREATE TEMP TABLE Saved AS SELECT Id, Amount FROM Payments ORDER BY Count", "from Payments.Amount as plain text"),
+        ("CREATE TABLE Totals AS SELECT decimal_sum(Amount) FROM Payments GROUP BY Count", "DECIMAL_TEXT COLLATE DECIMAL"),
         ("CREATE INDEX Large ON Payments (Id) WHERE Amount * 2 > 9", Multiply),
     ];
 
@@ -183,6 +186,18 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         db.Database.ExecuteSqlRaw("INSERT INTO Lines VALUES ('1', 2)");
         db.Database.ExecuteSqlRaw("DROP TRIGGER Undone; DELETE FROM Lines WHERE Price > 0");
         Assert.Equal([0], db.Database.SqlQueryRaw<int>("SELECT count(*) FROM Lines"));
+    }
+
+    [Fact]
+    public void A_table_may_be_copied_without_its_decimals_or_into_a_column_of_their_type()
+    {
+        string place = $"Folder={_folder.Path};Database=ledger";
+        Filled(place).Dispose();
+        using var connection = TestNode.Open(place);
+        connection.Execute("CREATE TABLE Large AS SELECT Id, CAST(Amount AS REAL) AS Rough FROM Payments WHERE Amount > 9");
+        Assert.Equal(110, connection.ExecuteScalar<int>("SELECT sum(Rough) FROM Large"));
+        connection.Execute("CREATE TABLE Saved (Amount DECIMAL_TEXT COLLATE DECIMAL); INSERT INTO Saved SELECT Amount FROM Payments");
+        Assert.Equal("10.00 100.00", string.Join(' ', connection.Query<string>("SELECT Amount FROM Saved WHERE Amount > 9 ORDER BY 1")));
     }
 
     [Fact]

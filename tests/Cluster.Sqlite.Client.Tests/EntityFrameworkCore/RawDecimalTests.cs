@@ -212,6 +212,21 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         Assert.Equal(0.2m, first.ExecuteScalar<decimal>("SELECT * FROM Doubled"));
     }
 
+    [Fact]
+    public void A_node_refuses_a_view_that_another_connection_has_made_inexact()
+    {
+        string place = node.NewDatabase();
+        Filled(place).Dispose();
+        using var first = TestNode.Open(place);
+        using var second = TestNode.Open(place);
+
+        // A temporary table keeps the session on one of the writer's connections.
+        first.Execute("CREATE TEMP TABLE Notes (x)");
+        Assert.Equal(10, first.ExecuteScalar<decimal>("SELECT Money FROM Plain WHERE Id = 1"));
+        second.Execute("DROP VIEW Plain; CREATE VIEW Plain AS SELECT Id, Amount * 2 AS Money FROM Payments");
+        Assert.Contains(Multiply, RefusalOf(() => first.Execute("SELECT Money FROM Plain WHERE Id = 1")));
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("TEMP")]

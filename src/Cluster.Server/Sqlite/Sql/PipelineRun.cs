@@ -307,6 +307,7 @@ internal sealed class PipelineRun(
         if (SqlLimits.IsPast(stream.TransactionDeadline)) stream.Dispose();
         if (text.IsEmpty) throw new StatementException(SQLITE_ERROR, "the SQL has no statement", "SQL_NO_STATEMENT");
         StartClock();
+        stream.FollowSchema();
         var statement = stream.Connection.Prepare(text, this);
         if (!isOnly || text.IsEmpty) return statement;
         statement.Dispose();

@@ -27,6 +27,7 @@ internal sealed class SqlConnection : IDisposable
     private readonly CostlyFunctions _functions;
     private PipelineRun? _committer;
     private bool _servesRewrite;
+    private string? _schemaStamp;
 
     public SqlConnection(string path, bool mayWrite, SqlLimits limits, SortedDictionary<string, long> settings)
     {
@@ -221,6 +222,15 @@ internal sealed class SqlConnection : IDisposable
         _authorizer.IsOwnSql = true;
         sqlite3_exec(_db, "SELECT 1 FROM sqlite_master LIMIT 0");
         _authorizer.IsOwnSql = false;
+    }
+
+    /// <summary>Otherwise a statement is checked with an outdated view or trigger, and SQLite compiles it again unchecked.</summary>
+    public void FollowSchema(string stamp)
+    {
+        // A read would begin a deferred transaction before it has the write lock.
+        if (stamp == _schemaStamp || !IsAutocommit || Snapshot.IsHeld) return;
+        RefreshSchema();
+        _schemaStamp = stamp;
     }
 
     /// <summary>The read transaction lasts at least until the result is disposed.</summary>

@@ -68,6 +68,9 @@ internal sealed class SqlStream(
         schema.Change();
     }
 
+    /// <summary>Call before a statement is prepared.</summary>
+    public void FollowSchema() => Connection.FollowSchema(schema.Text);
+
     public void ReleaseTurn()
     {
         if (!HasTurn) return;

@@ -54,11 +54,14 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
         if (seen.Count == 0) return true;
         bool commits = sqlite3_get_autocommit(db) != 0;
 
-        // A transaction that has read cannot wait for the lock. Any other failure of this step recurs below, or is a missing table.
-        if (!commits && !hasLock && (sqlite3_exec(db, "DELETE FROM main.sqlite_sequence WHERE 0") & 0xff) == SQLITE_BUSY
-            && sqlite3_extended_errcode(db) != SQLITE_BUSY_SNAPSHOT)
+        // A transaction that has read cannot wait for the lock, so this takes it first. Other failures recur below.
+        if (!commits && !hasLock)
         {
-            return false;
+            int code = sqlite3_exec(db, "DELETE FROM main.sqlite_sequence WHERE 0") & 0xff;
+            if (code == SQLITE_BUSY && sqlite3_extended_errcode(db) != SQLITE_BUSY_SNAPSHOT) return false;
+
+            // The table is missing, so no table has a counter to raise.
+            if (code == SQLITE_ERROR) return true;
         }
 
         try

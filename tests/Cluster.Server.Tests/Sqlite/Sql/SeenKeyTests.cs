@@ -39,23 +39,28 @@ public sealed class SeenKeyTests : IAsyncLifetime, IAsyncDisposable
         await _shards.DisposeAsync();
     }
 
-    [Fact]
-    public async Task The_first_write_of_a_deferred_transaction_takes_no_snapshot_without_the_lock()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_first_write_of_a_deferred_transaction_takes_no_snapshot_without_the_lock(bool hasCounters)
     {
         var limits = SqlLimits.Default with { Wait = TimeSpan.FromSeconds(1), IdleTransaction = TimeSpan.FromMinutes(1) };
         await using TestDatabase impatient = new(Log, TestDatabase.OnRequest with { Limits = limits });
         _writer = await impatient.TakeOverAsync();
-        Assert.Equal("1", await RunAsync("BEGIN", Add, "COMMIT"));
+        string[] removal = ["DROP TABLE k", "VACUUM", "BEGIN", Create, Add, "ROLLBACK"];
+        Assert.Equal("1", await RunAsync(hasCounters ? ["BEGIN", Add, "COMMIT"] : removal));
+        Assert.Equal(hasCounters ? "1" : "0", await RunAsync("SELECT count(*) FROM sqlite_master WHERE name = 'sqlite_sequence'"));
+        string write = hasCounters ? Add : "INSERT INTO t VALUES(2) RETURNING v";
         using var other = SqliteConnection.OpenWal(_writer.Path, TimeSpan.FromSeconds(10), hasMutex: false, runsQueries: true);
         other.Execute("PRAGMA wal_autocheckpoint=0");
         other.Execute("BEGIN IMMEDIATE");
         other.Execute("INSERT INTO t VALUES(1)");
-        var locked = await SendAsync(Body(null, "BEGIN", Add));
+        var locked = await SendAsync(Body(null, "BEGIN", write));
         Assert.Equal("SQLITE_BUSY", locked.Summary());
 
         // The commit outdates a snapshot that the waiting write has taken, as the reset of the WAL does.
         other.Execute("COMMIT");
-        Assert.Equal("2", (await SendAsync(Body(locked.Baton(), Add, "COMMIT", Close))).Summary());
+        Assert.Equal("2", (await SendAsync(Body(locked.Baton(), write, "COMMIT", Close))).Summary());
     }
 
     [Fact]

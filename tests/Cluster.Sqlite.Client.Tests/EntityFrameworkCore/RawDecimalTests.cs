@@ -119,6 +119,9 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Amount) FROM Stock)", Compare),
         ("SELECT Id FROM Payments WHERE decimal_add(Amount, 1) COLLATE DECIMAL > (SELECT max(Count) FROM Lines)", Compare),
         ("CREATE TABLE Totals AS SELECT sum(Amount) FROM Payments", Sum),
+        ("CREATE TABLE Saved AS SELECT * FROM Fees", "from Fees.Fee as plain text"),
+        ("CREATE TEMP TABLE Saved AS SELECT Id, Amount FROM Payments ORDER BY Count", "from Payments.Amount as plain text"),
+        ("CREATE TABLE Totals AS SELECT decimal_sum(Amount) FROM Payments GROUP BY Count", "DECIMAL_TEXT COLLATE DECIMAL"),
         ("CREATE INDEX Large ON Payments (Id) WHERE Amount * 2 > 9", Multiply),
     ];
 
@@ -186,6 +189,18 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void A_table_may_be_copied_without_its_decimals_or_into_a_column_of_their_type()
+    {
+        string place = $"Folder={_folder.Path};Database=ledger";
+        Filled(place).Dispose();
+        using var connection = TestNode.Open(place);
+        connection.Execute("CREATE TABLE Large AS SELECT Id, CAST(Amount AS REAL) AS Rough FROM Payments WHERE Amount > 9");
+        Assert.Equal(110, connection.ExecuteScalar<int>("SELECT sum(Rough) FROM Large"));
+        connection.Execute("CREATE TABLE Saved (Amount DECIMAL_TEXT COLLATE DECIMAL); INSERT INTO Saved SELECT Amount FROM Payments");
+        Assert.Equal("10.00 100.00", string.Join(' ', connection.Query<string>("SELECT Amount FROM Saved WHERE Amount > 9 ORDER BY 1")));
+    }
+
+    [Fact]
     public void A_view_that_another_connection_has_mended_is_no_longer_refused()
     {
         string place = $"Folder={_folder.Path};Database=ledger";
@@ -195,6 +210,21 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         Assert.Contains(Multiply, RefusalOf(() => first.Execute("SELECT * FROM Doubled")));
         second.Execute("DROP VIEW Doubled; CREATE VIEW Doubled AS SELECT decimal_mul(Amount, 2) FROM Payments WHERE Id = 2");
         Assert.Equal(0.2m, first.ExecuteScalar<decimal>("SELECT * FROM Doubled"));
+    }
+
+    [Fact]
+    public void A_node_refuses_a_view_that_another_connection_has_made_inexact()
+    {
+        string place = node.NewDatabase();
+        Filled(place).Dispose();
+        using var first = TestNode.Open(place);
+        using var second = TestNode.Open(place);
+
+        // A temporary table keeps the session on one of the writer's connections.
+        first.Execute("CREATE TEMP TABLE Notes (x)");
+        Assert.Equal(10, first.ExecuteScalar<decimal>("SELECT Money FROM Plain WHERE Id = 1"));
+        second.Execute("DROP VIEW Plain; CREATE VIEW Plain AS SELECT Id, Amount * 2 AS Money FROM Payments");
+        Assert.Contains(Multiply, RefusalOf(() => first.Execute("SELECT Money FROM Plain WHERE Id = 1")));
     }
 
     [Theory]

@@ -21,6 +21,8 @@ public sealed class FeedClient : IDisposable
     private readonly HttpClient _http;
     private readonly bool _takesEdits;
     private readonly bool _advisesDevelopers;
+    private readonly bool _keepsLines;
+    private readonly FeedSource? _source;
 
     /// <param name="slot">One name for each consumer.</param>
     /// <param name="nodes">The HTTP ports of some nodes, or of a load balancer.</param>
@@ -35,6 +37,8 @@ public sealed class FeedClient : IDisposable
             throw new ArgumentException("Expected one or more addresses such as http://HOST:8379.", nameof(nodes));
         _takesEdits = options.TakesEdits;
         _advisesDevelopers = options.AdvisesDevelopers;
+        _keepsLines = options.KeepsLines;
+        _source = options.Source;
         _nodes.Moved += options.Moved;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
         _http = new HttpClient(handler, disposeHandler: options.Handler is null) { Timeout = TimeSpan.FromSeconds(30) };
@@ -46,8 +50,8 @@ public sealed class FeedClient : IDisposable
     /// <summary>Creates the slot unless it exists. From now on the cluster keeps all changes that are not confirmed.</summary>
     public async Task CreateAsync(CancellationToken cancellationToken = default)
     {
-        if (_takesEdits && await TryCreateWithEditsAsync(cancellationToken).ConfigureAwait(false)) return;
-        await CallAsync(HttpMethod.Post, $"api/slots/{_slot}?kind=elements", cancellationToken).ConfigureAwait(false);
+        if (_source is null && _takesEdits && await TryCreateWithEditsAsync(cancellationToken).ConfigureAwait(false)) return;
+        await CallAsync(HttpMethod.Post, $"api/slots/{_slot}?{_source?.Query ?? "kind=elements"}", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Drops the slot, which frees its log.</summary>
@@ -65,7 +69,7 @@ public sealed class FeedClient : IDisposable
         string? cursor = null, FeedRange range = FeedRange.All, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         string from = range.HasFlag(FeedRange.FromNow) ? "&from=now" : range.HasFlag(FeedRange.FromCopy) ? "&from=copy" : "";
-        string options = from + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "");
+        string options = from + (range.HasFlag(FeedRange.UntilNow) ? "&until=now" : "") + (_keepsLines ? "" : "&documents=bson");
         for (var failover = BeginCall(); ;)
         {
             var (node, began) = (failover.Node, Stopwatch.GetTimestamp());
@@ -78,7 +82,8 @@ public sealed class FeedClient : IDisposable
                     FeedBatch? batch;
                     try
                     {
-                        response ??= new(await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false));
+                        response ??=
+                            new(await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false), _keepsLines);
                         batch = await response.ReadAsync(cancellationToken).ConfigureAwait(false);
                     }
                     catch (Exception e) when (IsPassing(e, cancellationToken))

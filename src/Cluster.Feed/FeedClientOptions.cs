@@ -18,6 +18,12 @@ public sealed class FeedClientOptions
     /// </summary>
     public bool TakesEdits { get; init; }
 
+    /// <summary>
+    /// <see cref="FeedClient.CreateAsync"/> makes a slot for the rows or documents of this source instead of the keys. The user also needs
+    /// the right to read it. A reading does not need this option.
+    /// </summary>
+    public FeedSource? Source { get; init; }
+
     /// <summary>For a private certificate authority, for example. The client does not dispose it.</summary>
     public HttpMessageHandler? Handler { get; init; }
 
@@ -26,6 +32,9 @@ public sealed class FeedClientOptions
 
     /// <summary>The command line uses this client too, and wants a node's own advice.</summary>
     internal bool AdvisesDevelopers { get; init; }
+
+    /// <summary>For the command line: a change has only the line that the node has sent, with documents as JSON.</summary>
+    internal bool KeepsLines { get; init; }
 }
 
 /// <summary>Where a reading begins and ends.</summary>

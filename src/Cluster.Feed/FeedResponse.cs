@@ -8,13 +8,15 @@ namespace Cluster.Feed;
 /// Reads the lines of one stream as batches. Invariant: changes are passed on only with the cursor that follows them, so a broken stream
 /// repeats and splits nothing.
 /// </summary>
-internal sealed class FeedResponse(HttpResponseMessage response) : IDisposable
+/// <param name="keepsLines">A change has only its line.</param>
+internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines) : IDisposable
 {
     private const int BufferBytes = 128 << 10;
 
     /// <summary>A node sends a line at least every 5 s.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(30);
 
+    private readonly ChangeParser _parser = new();
     private Stream? _body;
     private byte[] _buffer = new byte[BufferBytes];
     private int _start, _searched, _end;
@@ -47,7 +49,7 @@ internal sealed class FeedResponse(HttpResponseMessage response) : IDisposable
             _start = _searched += length + 1;
             if (text.Span.StartsWith("{\"op\":"u8))
             {
-                changes.Add(ChangeOf(text.Span));
+                changes.Add(keepsLines ? new() { Operation = "", Line = Encoding.UTF8.GetString(text.Span) } : _parser.Parse(text.Span));
                 continue;
             }
 
@@ -65,32 +67,6 @@ internal sealed class FeedResponse(HttpResponseMessage response) : IDisposable
     }
 
     public void Dispose() => response.Dispose();
-
-    /// <summary>A node writes "op" first, and "base64" before what it concerns.</summary>
-    private static FeedChange ChangeOf(ReadOnlySpan<byte> line)
-    {
-        var (operation, database, key, isBase64, hasMore) = ("", 0, Array.Empty<byte>(), false, false);
-        var (arguments, time) = (new List<ReadOnlyMemory<byte>>(), (DateTimeOffset?)null);
-        var json = new Utf8JsonReader(line);
-        for (json.Read(); json.Read() && json.TokenType == JsonTokenType.PropertyName;)
-        {
-            if (Is(ref json, "op"u8)) operation = json.GetString()!;
-            else if (Is(ref json, "db"u8)) database = json.GetInt32();
-            else if (Is(ref json, "base64"u8)) isBase64 = json.GetBoolean();
-            else if (Is(ref json, "key"u8)) key = BytesOf(ref json, isBase64);
-            else if (Is(ref json, "time"u8)) time = DateTimeOffset.UnixEpoch.AddTicks(json.GetInt64() * TimeSpan.TicksPerMicrosecond);
-            else if (Is(ref json, "more"u8)) hasMore = json.GetBoolean();
-            else if (!Is(ref json, "args"u8)) json.Skip();
-            else while (json.Read() && json.TokenType == JsonTokenType.String) arguments.Add(BytesOf(ref json, isBase64));
-        }
-
-        return new() { Operation = operation, Database = database, Key = key, Arguments = arguments, Time = time, HasMore = hasMore };
-
-        static bool Is(ref Utf8JsonReader json, ReadOnlySpan<byte> name) => json.ValueTextEquals(name) && json.Read();
-    }
-
-    private static byte[] BytesOf(ref Utf8JsonReader json, bool isBase64) =>
-        isBase64 ? json.GetBytesFromBase64() : json.ValueIsEscaped ? Encoding.UTF8.GetBytes(json.GetString()!) : json.ValueSpan.ToArray();
 
     private async Task FillAsync(CancellationToken cancellation)
     {

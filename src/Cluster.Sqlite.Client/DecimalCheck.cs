@@ -22,19 +22,21 @@ internal sealed class DecimalCheck
 
     /// <summary>The fingerprints of statements that need no second check.</summary>
     private readonly HashSet<UInt128> _passed = [];
+    private readonly HashSet<string> _tables = [];
+    private readonly RuledTables _ruled = new();
     private bool _callsExactFunction;
+    private bool _readsJson;
     private string _tableOfTrigger = "";
 
     /// <summary>For a connection that has no authorizer. A statement that SQLite cannot compile passes, and fails when it runs.</summary>
-    /// <param name="argument">The value of the parameter with that name.</param>
-    public static string? RefusalOf(string sql, sqlite3 db, Func<string, object?> argument)
+    public static string? RefusalOf(string query, sqlite3 db)
     {
         var check = new DecimalCheck();
         sqlite3_set_authorizer(db, (strdelegate_authorizer)Authorize, null);
         try
         {
-            int code = sqlite3_prepare_v2(db, sql, out var statement);
-            using (statement) return code == SQLITE_OK ? check.Refusal(db, statement, argument) : null;
+            int code = sqlite3_prepare_v2(db, query, out var statement);
+            using (statement) return code == SQLITE_OK ? check.Refusal(db, statement, (int _) => null) : null;
         }
         finally
         {
@@ -44,9 +46,7 @@ internal sealed class DecimalCheck
         int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
         {
             check.Note(action, first, second, database);
-
-            // Some pragmas take effect when they are compiled.
-            return action == SQLITE_PRAGMA && sql.StartsWith("PRAGMA", StringComparison.OrdinalIgnoreCase) ? SQLITE_IGNORE : SQLITE_OK;
+            return SQLITE_OK;
         }
     }
 
@@ -54,13 +54,16 @@ internal sealed class DecimalCheck
     public void Begin()
     {
         _used.Clear();
-        _callsExactFunction = false;
+        _tables.Clear();
+        _callsExactFunction = _readsJson = false;
     }
 
     /// <summary>Takes each call of the authorizer, also while <c>Refusal</c> runs.</summary>
     public void Note(int action, string? first, string? second, string? database)
     {
         if (action is SQLITE_READ or SQLITE_UPDATE && second is [_, ..]) _used.Add((database!, first!, second));
+        if (action is SQLITE_READ or SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE) _tables.Add(first!);
+        _readsJson |= action == SQLITE_FUNCTION ? DecimalFlow.GivesMember(second!) : action == SQLITE_READ && GivesElements(first!);
         if (action is SQLITE_DROP_TRIGGER or SQLITE_DROP_TEMP_TRIGGER) _tableOfTrigger = second!;
         _callsExactFunction |= action == SQLITE_FUNCTION && second!.StartsWith(DecimalFunctions.Prefix, StringComparison.Ordinal);
 
@@ -73,14 +76,13 @@ internal sealed class DecimalCheck
         Refusal(db, statement, (int number) => argument(NameOf(statement, number)));
 
     /// <summary>Null if the statement may run. The authorizer must allow everything meanwhile.</summary>
-    /// <param name="argument">The value of the parameter with that number.</param>
+    /// <param name="argument">The value of the parameter with that number. It is any decimal if the client has declared one.</param>
     public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
-        if (!_callsExactFunction && !_used.Exists(column => IsDecimal(TypeOf(db, column.Database, column.Table, column.Column))))
-            return null;
         if (sqlite3_stmt_isexplain(statement) != 0) return null;
         try
         {
+            if (!MayUseDecimals(db, statement, argument)) return null;
             var fingerprint = FingerprintOf(db, statement, argument);
             if (_passed.Contains(fingerprint) || Follow(db, statement, argument) is null)
             {
@@ -102,10 +104,9 @@ internal sealed class DecimalCheck
     /// <summary>A hash of the text, the kinds of its arguments, and the version of the schema that this connection has parsed.</summary>
     private static UInt128 FingerprintOf(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
-        var schema = Instruction.ProgramsOf(db, "SELECT 1 FROM sqlite_master")[0].Find(step => step.Opcode == "Transaction")!;
         var kinds = Enumerable.Range(1, sqlite3_bind_parameter_count(statement)).Select(number => OfArgument(argument(number), ""))
-            .Select(origin => origin.IsNumber ? 'n' : origin.Parameter is null ? '-' : 'd');
-        string text = $"{schema.P3} {schema.P4} {string.Concat(kinds)} {sqlite3_sql(statement).utf8_to_string()}";
+            .Select(origin => origin.IsNumber ? 'n' : origin.Source is not null ? 'd' : origin.Suspect is not null ? 's' : '-');
+        string text = $"{RuledTables.SchemaOf(db)} {string.Concat(kinds)} {sqlite3_sql(statement).utf8_to_string()}";
         return BitConverter.ToUInt128(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
@@ -117,6 +118,8 @@ internal sealed class DecimalCheck
         sqlite3_table_column_metadata(db, database, table, column, out string? type, out _, out _, out _, out _) == SQLITE_OK
             ? type ?? ""
             : null;
+
+    private static bool GivesElements(string table) => table is "json_each" or "json_tree" or "jsonb_each" or "jsonb_tree";
 
     private static bool IsDecimal(string? type) => type?.StartsWith(TypeName, StringComparison.OrdinalIgnoreCase) == true;
 
@@ -130,10 +133,10 @@ internal sealed class DecimalCheck
     private static DecimalOrigin OfArgument(object? value, string name) => value switch
     {
         long or int or short or byte or double or float => DecimalOrigin.Number,
-        decimal => new(Parameter: name),
+        decimal => new(name),
         string text when decimal.TryParse(
             text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _) =>
-            new(Parameter: name),
+            new(Suspect: name),
         _ => DecimalOrigin.Other,
     };
 
@@ -163,6 +166,20 @@ internal sealed class DecimalCheck
         return new DecimalFlow(program, _ => layout, _ => DecimalOrigin.Other).Indexes();
     }
 
+    private bool MayUseDecimals(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    {
+        if (_callsExactFunction || _used.Exists(column => IsDecimal(TypeOf(db, column.Database, column.Table, column.Column)))) return true;
+
+        // Parameters and JSON have no column that shows the rules, and other databases keep SQLite's arithmetic.
+        bool hasDecimal = false;
+        for (int number = sqlite3_bind_parameter_count(statement); number > 0; number--) hasDecimal |= argument(number) is decimal;
+        if (!hasDecimal && !_readsJson) return false;
+        int usedCount = _used.Count;
+        bool followsRules = _ruled.ContainAny(db, [.. _tables]);
+        _used.RemoveRange(usedCount, _used.Count - usedCount);
+        return followsRules;
+    }
+
     private string? Follow(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
         var programs = Instruction.ProgramsOf(db, sqlite3_sql(statement).utf8_to_string());
@@ -171,16 +188,19 @@ internal sealed class DecimalCheck
             .Select(table => (Name: table.Key, Layout: LayoutOf(db, table.Key.Database, table.Key.Table, table)))
             .Where(table => table.Layout is not null).ToList();
         List<RowOrigins>? indexes = null;
-        string? refusal = new DecimalFlow(programs[0], Stored, number => OfArgument(argument(number), NameOf(statement, number))).Refusal();
+        bool hasElements = used.Exists(column => GivesElements(column.Table));
+        string? refusal = RefusalIn(programs[0], number => OfArgument(argument(number), NameOf(statement, number)));
         foreach (var program in programs.Skip(1).Where(program => program[0].P4.StartsWith(TriggerMark, StringComparison.Ordinal)))
         {
             if (refusal is not null) break;
             string trigger = program[0].P4[TriggerMark.Length..];
-            if (new DecimalFlow(program, Stored, RowsOfTrigger(db, trigger)).Refusal() is { } cause)
-                refusal = $"in the trigger {trigger}, {cause}";
+            if (RefusalIn(program, RowsOfTrigger(db, trigger)) is { } cause) refusal = $"in the trigger {trigger}, {cause}";
         }
 
         return refusal;
+
+        string? RefusalIn(List<Instruction> program, Func<int, DecimalOrigin> input) =>
+            new DecimalFlow(program, Stored, input) { HasElements = hasElements }.Refusal();
 
         // The operands are the root page and the database.
         RowOrigins Stored(Instruction open)

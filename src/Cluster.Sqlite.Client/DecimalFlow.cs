@@ -14,6 +14,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
 {
     private const int MergesMax = 20_000_000, AffinityMask = 0x47, IsPermuted = 1, IsRootInRegister = 0x10;
 
+    /// <summary>The columns of json_each and json_tree that hold an element.</summary>
+    private const int ValueColumn = 1, AtomColumn = 3;
+
     /// <summary>The registers at each target of a jump. A negative key is a <see cref="Handover"/>.</summary>
     private readonly Dictionary<int, Registers> _arrivals = [];
 
@@ -36,6 +39,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
         Resume,
     }
 
+    /// <summary>The program reads json_each or json_tree. Its bytecode does not name a virtual table.</summary>
+    public bool HasElements { get; init; }
+
     private DecimalOrigin this[int register]
     {
         get => _registers!.GetValueOrDefault(register) ?? _constants.GetValueOrDefault(register) ?? Other;
@@ -45,6 +51,8 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
             _lastWritten = register;
         }
     }
+
+    public static bool GivesMember(string function) => function is "->>" or "->" or "json_extract" or "jsonb_extract";
 
     /// <summary>Null if the program treats all decimals exactly.</summary>
     public string? Refusal()
@@ -206,6 +214,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
             case "String8" or "String" or "Blob":
                 this[step.P2] = Other;
                 break;
+            case "VColumn" when HasElements && step.P2 is ValueColumn or AtomColumn:
+                this[step.P3] = InJson;
+                break;
             case "Concat" or "VColumn" or "IfNullRow":
                 this[step.P3] = Other;
                 break;
@@ -223,8 +234,7 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
                 for (int i = 0; i < step.P4.Length; i++) this[step.P1 + i] = this[step.P1 + i].With(step.P4[i]);
                 break;
             case "Cast":
-                if (step.P2 == 'C' && this[step.P1].Source is { } source)
-                    _refusal ??= $"a cast to NUMERIC or DECIMAL would turn the decimal from {source} into floating point. Leave it out";
+                if (step.P2 == 'C') CheckNumericCast(this[step.P1]);
                 this[step.P1] = this[step.P1].With((char)step.P2);
                 break;
             case "Add" or "Subtract" or "Multiply" or "Divide" or "Remainder":
@@ -317,6 +327,7 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
                 return Number;
         }
 
+        if (GivesMember(name)) return InJson;
         if (ReturnsDecimal(name)) return new(Arguments(arity).Source ?? name);
         if (ExactFormOf(name) is not { } exact) return Other;
         CheckArithmetic(Arguments(arity), exact);
@@ -341,19 +352,27 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
             + $"with a column of the type {DecimalCheck.TypeName} COLLATE DECIMAL, and fill it with INSERT ... SELECT";
     }
 
+    private void CheckNumericCast(DecimalOrigin operand)
+    {
+        if (operand.Description is not { } value) return;
+        _refusal ??= $"a cast to NUMERIC or DECIMAL would turn {value} into floating point. Leave it out, and put COLLATE DECIMAL after "
+            + $"the value{operand.AdviceForIntegers}";
+    }
+
     private void CheckArithmetic(DecimalOrigin operands, string exact)
     {
-        if ((operands.Source ?? operands.Parameter) is not { } source) return;
-        _refusal ??= $"SQLite would compute with the decimal from {source} in floating point. Write "
-            + $"{(exact == "" ? "" : $"{exact}, or ")}CAST(a AS REAL) if the result need not be exact";
+        if (operands.Description is not { } value) return;
+        _refusal ??= $"SQLite would compute with {value} in floating point. Write "
+            + $"{(exact == "" ? "" : $"{exact}, or ")}CAST(a AS REAL) if the result need not be exact{operands.AdviceForIntegers}";
     }
 
     /// <param name="sides">All that may stand on either side.</param>
     private void CheckComparison(DecimalOrigin sides, string collation)
     {
         bool isAsText = sides.Source is not null && !collation.Contains(RuleCollations.Decimal, StringComparison.Ordinal);
-        if ((sides.Source ?? sides.Parameter) is not { } source || !(isAsText || sides.IsNumber)) return;
-        _refusal ??= $"SQLite would compare the decimal from {source} as text. Write decimal_cmp(a, b) > 0 for a > b. To sort or group it, "
-            + "and in IN, min, max or nullif, put COLLATE DECIMAL after it and numbers in quotes: coalesce(a, '0') COLLATE DECIMAL";
+        if (sides.Description is not { } value || !(isAsText || sides.IsNumber)) return;
+        _refusal ??= $"SQLite would compare {value} as text. Write decimal_cmp(a, b) > 0 for a > b. To sort or group it, and in IN, min, "
+            + "max or nullif, put COLLATE DECIMAL after it and numbers in quotes: coalesce(a, '0') COLLATE DECIMAL"
+            + sides.AdviceForIntegers;
     }
 }

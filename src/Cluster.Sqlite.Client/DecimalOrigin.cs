@@ -1,17 +1,25 @@
 namespace Cluster.Sqlite.Client;
 
 /// <summary>What a register or a field may hold, as far as the <see cref="DecimalFlow"/> cares.</summary>
-/// <param name="Source">The column or the function that a decimal comes from.</param>
-/// <param name="Parameter">A parameter whose text is a number. That is how a decimal is bound, but it may also be a string.</param>
+/// <param name="Source">The column, function or parameter that a decimal comes from.</param>
+/// <param name="Suspect">What may be a decimal or a string: a value in JSON, or a parameter whose text is a number.</param>
 /// <param name="IsNumber">It may be one of SQLite's numbers, which are less than any text.</param>
 /// <param name="Row">It is a record with these fields.</param>
-internal sealed record DecimalOrigin(string? Source = null, string? Parameter = null, bool IsNumber = false, RowOrigins? Row = null)
+internal sealed record DecimalOrigin(string? Source = null, string? Suspect = null, bool IsNumber = false, RowOrigins? Row = null)
 {
-    public static readonly DecimalOrigin Other = new(), Number = new(IsNumber: true);
+    public static readonly DecimalOrigin Other = new(), Number = new(IsNumber: true), InJson = new(Suspect: "JSON");
+
+    /// <summary>For a message. Null if it is certainly no decimal.</summary>
+    public string? Description => Source is not null ? $"the decimal from {Source}"
+        : Suspect is not null ? $"a value from {Suspect} that may be a decimal"
+        : null;
+
+    /// <summary>Ends a message.</summary>
+    public string AdviceForIntegers => Source is null ? ". If it is a whole number, write CAST(a AS INTEGER)" : "";
 
     public DecimalOrigin Or(DecimalOrigin other) => this == other
         ? this
-        : new(Source ?? other.Source, Parameter ?? other.Parameter, IsNumber || other.IsNumber, Row ?? other.Row);
+        : new(Source ?? other.Source, Suspect ?? other.Suspect, IsNumber || other.IsNumber, Row ?? other.Row);
 
     /// <param name="affinity">SQLite's letter: B turns numbers into text, and those after it turn text into numbers.</param>
     public DecimalOrigin With(char affinity) => affinity switch

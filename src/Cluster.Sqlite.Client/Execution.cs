@@ -33,13 +33,15 @@ internal sealed class Execution
         {
             foreach (string name in statement.Arguments.Keys.ToArray())
             {
-                statement.Arguments[name] = (SqliteParameter[])[.. given[name], .. given[name[1..]]] switch
+                var parameter = (SqliteParameter[])[.. given[name], .. given[name[1..]]] switch
                 {
-                    [var parameter] => StoredValues.Of(parameter),
-                    [] when statement.Verb == "EXPLAIN" => DBNull.Value,
+                    [var only] => only,
+                    [] when statement.Verb == "EXPLAIN" => new(name, DBNull.Value),
                     [] => throw new InvalidOperationException($"The command lacks the parameter {name}."),
                     _ => throw new InvalidOperationException($"The command has the parameter {name} more than once."),
                 };
+                object stored = statement.Arguments[name] = StoredValues.Of(parameter);
+                if (stored is string && parameter is { Value: decimal } or { DbType: DbType.Decimal }) statement.Decimals.Add(name);
             }
         }
 

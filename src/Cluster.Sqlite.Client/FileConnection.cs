@@ -18,7 +18,7 @@ internal sealed class FileConnection : IDisposable
     private readonly FileRules _rules = new();
     private readonly SqliteConnection _connection;
     private readonly sqlite3 _db;
-    private readonly SeenKeys _keys;
+    private readonly SeenKeys _keys = new(new Dictionary<long, long>());
     private volatile bool _isClosed;
 
     /// <summary>An unfinished statement that stands in for the session's open reader, and the name of its state.</summary>
@@ -31,7 +31,6 @@ internal sealed class FileConnection : IDisposable
         Path = path;
         _connection = connection;
         _db = connection.Handle!;
-        _keys = SeenKeys.OfFile(_db);
         sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _);
         EntityFunctions.Register(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
@@ -175,8 +174,9 @@ internal sealed class FileConnection : IDisposable
                 // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
                 if (fields.Holds && _held is null && statement.Kind != StatementKind.Setting) Hold(fields.Snapshot);
                 bool changesRows = writes && statement.Verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH";
-                var result = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase
-                    ? TryWrite(handle, changesRows, SeenKeys.ChangesSchema(statement.Verb), rows)
+                bool movesKeys = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase;
+                var result = movesKeys || (_keys.AwaitsCommit && statement.Kind is StatementKind.Commit or StatementKind.Release)
+                    ? TryWithKeys(statement, movesKeys, () => Step(handle, changesRows, stopsAtRow: false, rows))
                     : Step(handle, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
                 if (result is null) return null;
                 _hasLock |= writes;
@@ -200,6 +200,8 @@ internal sealed class FileConnection : IDisposable
             finally
             {
                 if (!IsInTransaction) _hasLock = _isReadOnlyTransaction = false;
+                if (statement.Verb == "ROLLBACK" || !IsInTransaction) _keys.Undo();
+                if (statement.Verb == "ROLLBACK" || (wasInTransaction && !IsInTransaction)) _keys.ForgetSchema();
             }
         }
     }
@@ -234,7 +236,7 @@ internal sealed class FileConnection : IDisposable
         _rules.IsOwnSql = true;
         try
         {
-            if (_rules.Decimals.Refusal(_db, handle, (string name) => statement.Arguments.GetValueOrDefault(name)) is { } refusal)
+            if (_rules.Decimals.Refusal(_db, handle, statement.DeclaredValueOf) is { } refusal)
                 throw ClusterSqliteException.OfStatement(SQLITE_AUTH, refusal);
         }
         finally
@@ -243,24 +245,31 @@ internal sealed class FileConnection : IDisposable
         }
     }
 
-    /// <summary>Null if the file is locked. No other connection of the process generates a key between its three steps.</summary>
-    private StatementResult? TryWrite(sqlite3_stmt handle, bool changesRows, bool changesSchema, RowBuffer rows)
+    /// <summary>Null if the file is locked. No other connection generates a key between its steps.</summary>
+    private StatementResult? TryWithKeys(Statement statement, bool movesKeys, Func<StatementResult> run)
     {
-        if (!Monitor.TryEnter(_keys)) return null;
+        using var file = KeyFile.TryOpen(Path);
+        if (file is null) return null;
         try
         {
+            var stored = _keys.Highest = file.Read();
             _rules.IsOwnSql = true;
-            if (!_keys.TryRaise(_db, _hasLock)) return null;
+            if (movesKeys && !_keys.TryRaise(_db, _hasLock)) return null;
             _rules.EndOwnCommit();
-            var result = Step(handle, changesRows, stopsAtRow: false, rows);
+            var result = run();
             _rules.IsOwnSql = true;
-            _keys.Note(_db, changesSchema);
+            if (movesKeys) _keys.Note(_db, SeenKeys.ChangesSchema(statement.Verb));
+            if (!IsInTransaction) _keys.Commit();
+            if (!_keys.Highest.SequenceEqual(stored)) file.Write(_keys.Highest);
             return result;
+        }
+        catch (IOException error)
+        {
+            throw IsInTransaction ? ClusterSqliteException.NotCommitted(error.Message) : ClusterSqliteException.Unknown(error.Message);
         }
         finally
         {
             _rules.IsOwnSql = false;
-            Monitor.Exit(_keys);
         }
     }
 

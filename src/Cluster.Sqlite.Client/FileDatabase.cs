@@ -35,7 +35,13 @@ internal sealed class FileDatabase(ConnectionSettings settings) : DatabaseAccess
 
     public override Task CreateAsync(Call call)
     {
-        lock (Files) FileConnection.Open(_path, creates: true, Settings.IsTemporary).Dispose();
+        lock (Files)
+        {
+            // Those are the keys of a database that somebody has deleted by hand.
+            if (!File.Exists(_path) && File.Exists(_path + KeyFile.Suffix)) File.Delete(_path + KeyFile.Suffix);
+            FileConnection.Open(_path, creates: true, Settings.IsTemporary).Dispose();
+        }
+
         return Task.CompletedTask;
     }
 
@@ -55,7 +61,7 @@ internal sealed class FileDatabase(ConnectionSettings settings) : DatabaseAccess
                 if (stream.Path == _path) stream.Dispose();
             try
             {
-                foreach (string suffix in (string[])["-wal", "-shm", ""])
+                foreach (string suffix in (string[])["-wal", "-shm", KeyFile.Suffix, ""])
                     if (File.Exists(_path + suffix)) File.Delete(_path + suffix);
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)

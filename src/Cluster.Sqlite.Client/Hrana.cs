@@ -136,6 +136,7 @@ internal static class Hrana
             json.WriteStartObject();
             json.WriteString("name", name);
             WriteValue(json, value);
+            if (statement.Decimals.Contains(name)) json.WriteBoolean("is_decimal", true);
             json.WriteEndObject();
         }
 

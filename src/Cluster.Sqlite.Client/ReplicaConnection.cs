@@ -98,8 +98,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
             foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
             using var reader = command.ExecuteReader();
             var (row, start) = (reader.Handle!, rows.Length);
-            if (_decimals.Refusal(connection.Handle!, row, (string name) => query.Arguments.GetValueOrDefault(name)) is not null)
-                return null;
+            if (_decimals.Refusal(connection.Handle!, row, query.DeclaredValueOf) is not null) return null;
             var columns = Enumerable.Range(0, reader.FieldCount).Select(i => new Column(
                 reader.GetName(i), sqlite3_column_decltype(row, i).utf8_to_string(),
                 sqlite3_column_table_name(row, i).utf8_to_string(), sqlite3_column_origin_name(row, i).utf8_to_string())).ToArray();

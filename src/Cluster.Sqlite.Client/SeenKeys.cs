@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.Collections.ObjectModel;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using SQLitePCL;
@@ -16,15 +14,10 @@ namespace Cluster.Sqlite.Client;
 /// </summary>
 internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 {
-    /// <summary>Begins the constraint with which a table names its rules.</summary>
-    public const string RulesMark = "CONSTRAINT \"Rules of ";
-
-    private const string TablesSql =
-        $"SELECT name, 0 FROM main.sqlite_master WHERE type = 'table' AND instr(sql, '{RulesMark}') AND instr(sql, 'AUTOINCREMENT')";
+    private const string TablesSql = "SELECT name, 0 FROM main.sqlite_master "
+        + $"WHERE type = 'table' AND instr(sql, '{RuledTables.Mark}') AND instr(sql, 'AUTOINCREMENT')";
 
     private static readonly IReadOnlyDictionary<long, long> None = ReadOnlyDictionary<long, long>.Empty;
-    private static readonly ConcurrentDictionary<string, SeenKeys> Files = new();
-    private static readonly ConditionalWeakTable<sqlite3, SeenKeys> InMemory = [];
 
     private IReadOnlyDictionary<long, long> _highest = highest;
     private volatile Tables? _tables;
@@ -33,12 +26,13 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     private volatile IReadOnlyDictionary<long, long>? _uncommitted;
 
     /// <summary>The counters that writes in transactions have reached, by the id of each table. Those may have been rolled back.</summary>
-    public IReadOnlyDictionary<long, long> Highest => Volatile.Read(ref _highest);
+    public IReadOnlyDictionary<long, long> Highest
+    {
+        get => Volatile.Read(ref _highest);
+        set => Volatile.Write(ref _highest, value);
+    }
 
-    /// <summary>All connections of the process to that file share them.</summary>
-    public static SeenKeys OfFile(sqlite3 db) => sqlite3_db_filename(db, "main").utf8_to_string() is [_, ..] path
-        ? Files.GetOrAdd(path, static _ => new(None))
-        : InMemory.GetValue(db, static _ => new(None));
+    public bool AwaitsCommit => _uncommitted is not null;
 
     /// <summary>Whether a write that begins with this word can change a counter.</summary>
     public static bool Concerns(string verb) => verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH" || ChangesSchema(verb);
@@ -86,21 +80,20 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     }
 
     /// <summary>Call after a write that has succeeded, before its rows leave. A write that lowers a counter is obeyed.</summary>
-    /// <param name="reportsEnd">The caller uses <see cref="Commit"/> and <see cref="Undo"/>. Otherwise a lowering is final at once.</param>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public void Note(sqlite3 db, bool changesSchema, bool reportsEnd = false)
+    public void Note(sqlite3 db, bool changesSchema)
     {
         if (changesSchema) ForgetSchema();
         if (sqlite3_get_autocommit(db) != 0) return;
         var counters = CountersOf(db, TablesOf(db));
-        if (reportsEnd) _uncommitted = counters;
-        Volatile.Write(ref _highest, reportsEnd ? MergedWith(counters) : counters);
+        _uncommitted = counters;
+        Highest = MergedWith(counters);
     }
 
     /// <summary>Call after a commit. The counters that the transaction has lowered or removed begin anew.</summary>
     public void Commit()
     {
-        if (_uncommitted is { } counters) Volatile.Write(ref _highest, counters);
+        if (_uncommitted is { } counters) Highest = counters;
         _uncommitted = null;
     }
 
@@ -109,7 +102,7 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 
     /// <summary>Call before the content is replaced. The next write then raises the counters to what they are now.</summary>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public void Keep(sqlite3 db) => Volatile.Write(ref _highest, MergedWith(CountersOf(db, TablesOf(db))));
+    public void Keep(sqlite3 db) => Highest = MergedWith(CountersOf(db, TablesOf(db)));
 
     /// <summary>After a rollback or an import, another schema can have the same version.</summary>
     public void ForgetSchema() => _tables = null;

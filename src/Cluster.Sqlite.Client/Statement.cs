@@ -94,6 +94,9 @@ internal sealed class Statement
     /// <summary>By the names in the text. The command fills in the values.</summary>
     public Dictionary<string, object> Arguments { get; } = [];
 
+    /// <summary>The arguments that were given as decimals. SQLite gets them as text.</summary>
+    public HashSet<string> Decimals { get; } = [];
+
     public Counters Uses { get; }
 
     public Counters Sets { get; }
@@ -130,6 +133,9 @@ internal sealed class Statement
     };
 
     public static string Bare(string token) => token.Trim('"', '\'', '`', '[', ']').ToUpperInvariant();
+
+    /// <summary>What the <see cref="DecimalCheck"/> takes for the argument.</summary>
+    public object? DeclaredValueOf(string name) => Decimals.Contains(name) ? decimal.Zero : Arguments.GetValueOrDefault(name);
 
     public bool Mentions(string name) => _tokens.Exists(token => Bare(token) == name);
 

@@ -1,8 +1,6 @@
 using System.Data.Common;
 using Cluster.Sqlite.EntityFrameworkCore.Rules;
-using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore.Diagnostics;
-using SQLitePCL;
 
 namespace Cluster.Sqlite.EntityFrameworkCore;
 
@@ -44,22 +42,7 @@ internal class CheckedCommand(
         if (ServerRules.Of(parameterObject.Connection.Context.Model) is not { } server) return command;
         foreach (DbParameter parameter in command.Parameters)
             if (parameter.Value is TimeSpan or DateTime or DateTimeOffset) parameter.Value = Stored(parameter.Value, server);
-        if (command.Connection is SqliteConnection { Handle: { } file }) CheckDecimals(command, file);
         return command;
-    }
-
-    /// <summary>A node does this itself, but a file's connection is Microsoft's.</summary>
-    private static void CheckDecimals(DbCommand command, sqlite3 file)
-    {
-        var given = command.Parameters.Cast<DbParameter>().ToLookup(parameter => parameter.ParameterName.TrimStart('@', ':', '$'));
-        foreach (var statement in SqlText.Split(command.CommandText))
-        {
-            if (DecimalCheck.RefusalOf(statement.Sql, file, name => given[name[1..]].FirstOrDefault()?.Value) is { } refusal)
-                throw new SqliteException(refusal, raw.SQLITE_AUTH);
-
-            // Nothing has run yet, so the statements after this one would be judged by an outdated schema.
-            if (statement.Verb is "CREATE" or "DROP" or "ALTER") return;
-        }
     }
 
     private static object Stored(object value, DatabaseServer server) => (value, server) switch
@@ -71,29 +54,13 @@ internal class CheckedCommand(
         _ => value,
     };
 
-    private T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
-        SchemaCheck.Before(given.Connection, given.CommandSource, () =>
-        {
-            var noteKeys = FileKeys.Raise(given, CommandText);
-            var result = execute(given);
-            noteKeys?.Invoke();
-            return result;
-        });
+    private static T Run<T>(RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, T> execute) =>
+        SchemaCheck.Before(given.Connection, given.CommandSource, () => execute(given));
 
-    private Task<T> RunAsync<T>(
+    private static Task<T> RunAsync<T>(
         RelationalCommandParameterObject given, Func<RelationalCommandParameterObject, CancellationToken, Task<T>> execute,
-        CancellationToken cancellation)
-    {
-        return SchemaCheck.BeforeAsync(given.Connection, given.CommandSource, WithKeysAsync, cancellation);
-
-        async Task<T> WithKeysAsync()
-        {
-            var noteKeys = FileKeys.Raise(given, CommandText);
-            var result = await execute(given, cancellation).ConfigureAwait(false);
-            noteKeys?.Invoke();
-            return result;
-        }
-    }
+        CancellationToken cancellation) =>
+        SchemaCheck.BeforeAsync(given.Connection, given.CommandSource, () => execute(given, cancellation), cancellation);
 
     /// <summary>The rows may have come with the news of another schema. No error may follow a write, which may have committed.</summary>
     private async Task<RelationalDataReader> CheckAgainAsync(

@@ -16,7 +16,7 @@ public static class ClusterSqliteModelExtensions
         if (!Enum.IsDefined(server)) throw new ArgumentOutOfRangeException(nameof(server), server, "Expected PostgreSql or SqlServer.");
         bool isSqlite = ((Model)modelBuilder.Model).ScopedModelDependencies?.Logger.Definitions is SqliteLoggingDefinitions;
         if (isSqlite && !SupportedModels.Contain(modelBuilder.Model))
-            throw new InvalidOperationException("UseRulesOf needs UseClusterSqlite in place of UseSqlite, also for a file.");
+            throw new InvalidOperationException("UseRulesOf needs UseClusterSqlite in place of UseSqlite, with a cluster or a client.");
         return modelBuilder.HasAnnotation(ServerRules.Annotation, server.ToString());
     }
 }

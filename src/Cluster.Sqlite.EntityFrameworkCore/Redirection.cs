@@ -29,7 +29,7 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
         (typeof(IMigrator), typeof(RepeatingMigrator)),
     ];
 
-    /// <summary>For row versions and the rules of other servers, on a file too. Each extends the provider's class.</summary>
+    /// <summary>For row versions, on a file too, and for the rules of other servers. Each extends the provider's class.</summary>
     private static readonly (Type Service, Type Ours)[] Extensions =
     [
         (typeof(IRelationalCommandBuilderFactory), typeof(CheckedCommand.Factory)),
@@ -40,7 +40,7 @@ internal sealed class Redirection(ImmutableDictionary<Type, Type> own) : IDbCont
         (typeof(IAdHocMapper), typeof(RawQueryMapper)),
     ];
 
-    /// <summary>The same, for row versions and generated keys. The application may replace these.</summary>
+    /// <summary>The same, for row versions. The application may replace these.</summary>
     private static readonly (Type Service, Type Ours)[] VersionExtensions =
     [
         (typeof(IDatabase), typeof(CheckedDatabase)),

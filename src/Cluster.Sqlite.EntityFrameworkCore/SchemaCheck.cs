@@ -17,9 +17,6 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
     /// <summary>For each connection string of a cluster, and each open file.</summary>
     private static readonly ConditionalWeakTable<object, ConditionalWeakTable<IModel, Findings>> Databases = new();
 
-    /// <summary>The open files that have the functions of the rules.</summary>
-    private static readonly ConditionalWeakTable<object, object> Equipped = new();
-
     private static readonly string SchemaSql = "SELECT type, name, tbl_name, CASE WHEN type = 'trigger' THEN sql "
         + string.Concat(Enum.GetValues<DatabaseServer>().Select(one => $"WHEN instr(sql, '{ServerRules.MarkOf(one)}') THEN '{one}' "))
         + "ELSE '' END FROM sqlite_master WHERE type IN ('table', 'trigger')";
@@ -135,10 +132,14 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
     {
         ServerRules.RefuseIdleGuards(_model);
         Redirection.RequireOwnServices(connection.Context);
-        if (connection.DbConnection is SqliteConnection { Handle: { } file })
+
+        // Only our connection checks each statement's decimals, and keeps the keys that a rollback would free.
+        if (connection.DbConnection is not ClusterSqliteConnection)
         {
-            if (Equipped.TryAdd(file, file)) RuleFunctions.Register(file);
-            return;
+            throw new NotSupportedException(
+                "UseRulesOf does not work on a plain SQLite file. To run without a node, use the package "
+                + "Cluster.Client.EntityFrameworkCore: options.UseClusterSqlite(new ClusterClient(\"Data Source=FOLDER\"), \"NAME\"). "
+                + "That stores the database in FOLDER/NAME.db. Data Source=:memory: works there too.");
         }
 
         try

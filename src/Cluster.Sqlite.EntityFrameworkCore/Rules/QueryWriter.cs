@@ -17,6 +17,15 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     [return: NotNullIfNotNull(nameof(node))]
     public override Expression? Visit(Expression? node)
     {
+        if (node is JsonScalarExpression or ColumnExpression { Column: null, Name: "value" } && NumberTypeOf(node) is { } number)
+        {
+            // A value from JSON may be a decimal, unless the query says what it is.
+            Sql.Append("CAST(");
+            base.Visit(node);
+            Sql.Append($" AS {number})");
+            return node;
+        }
+
         bool isComputed = node is SqlFunctionExpression or SqlBinaryExpression or SqlUnaryExpression or CaseExpression
             or ScalarSubqueryExpression or JsonScalarExpression or ColumnExpression { Name: "value" or "Value" };
         if (!isComputed || StoredType.Of(((SqlExpression)node!).TypeMapping)?.Collation is not { } collation) return base.Visit(node);
@@ -134,6 +143,14 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
         base.VisitUpdate(updateExpression.Update(updateExpression.SelectExpression, [.. setters]));
         return updateExpression;
     }
+
+    /// <summary>Null unless SQLite stores the value as one of its numbers.</summary>
+    private static string? NumberTypeOf(Expression value) => ((SqlExpression)value).TypeMapping?.StoreType switch
+    {
+        "REAL" => "REAL",
+        { } type when type.Contains("INT", StringComparison.Ordinal) => "INTEGER",
+        _ => null,
+    };
 
     /// <summary>It is only written, so it needs no type.</summary>
     private static SqlFunctionExpression Call(string name, params SqlExpression[] arguments) =>

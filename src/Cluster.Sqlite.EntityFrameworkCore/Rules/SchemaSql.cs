@@ -31,14 +31,14 @@ internal static class SchemaSql
             }
         }
 
-        if (table is not null && InexactUse(sql, table) is { } cause)
+        if (table is not null && InexactUse(sql, table, server) is { } cause)
             throw Refusal(what, $"{char.ToUpperInvariant(cause[0])}{cause[1..]}.");
         if (result is { Kind: ValueKind.Decimal, Rounds: true } && !tokens.Contains("DECIMAL_ROUND"))
             throw Refusal(what, $"SQLite would not round it. Write this in its place: decimal_round({sql}, {result.Scale ?? 0})");
     }
 
     /// <summary>Checks the expression on an empty table with the same columns.</summary>
-    private static string? InexactUse(string sql, ITable table)
+    private static string? InexactUse(string sql, ITable table, DatabaseServer server)
     {
         using var empty = new SqliteConnection("Data Source=:memory:");
         empty.Open();
@@ -46,9 +46,10 @@ internal static class SchemaSql
         EntityFunctions.Register(db);
         var columns = table.Columns.Select(column =>
             $"{SqlText.Quote(column.Name)} {column.StoreType} COLLATE {StoredType.Named(column.StoreType)?.Collation ?? "BINARY"}");
+        string definition = string.Join(", ", columns.Append(ServerRules.MarkOf(server)));
         string name = SqlText.Quote(table.Name);
-        SqliteException.ThrowExceptionForRC(sqlite3_exec(db, $"CREATE TABLE {name} ({string.Join(", ", columns)})"), db);
-        return DecimalCheck.RefusalOf($"SELECT {sql}\nFROM {name}", db, _ => null);
+        SqliteException.ThrowExceptionForRC(sqlite3_exec(db, $"CREATE TABLE {name} ({definition})"), db);
+        return DecimalCheck.RefusalOf($"SELECT {sql}\nFROM {name}", db);
     }
 
     /// <summary>Whether the pattern is a literal, and has nothing that SQLite's LIKE reads in another way.</summary>

@@ -12,7 +12,7 @@ internal static class ServerRules
     public static DatabaseServer? Of(IReadOnlyModel model) => model[Annotation] is string name ? Enum.Parse<DatabaseServer>(name) : null;
 
     /// <summary>A constraint in the definition of each table.</summary>
-    public static string MarkOf(DatabaseServer server) => $"{SeenKeys.RulesMark}{server}\" CHECK (1)";
+    public static string MarkOf(DatabaseServer server) => $"{RuledTables.Mark}{server}\" CHECK (1)";
 
     /// <summary>Refuses guards of those servers that SQLite's provider would accept and ignore.</summary>
     public static void RefuseIdleGuards(IModel model)

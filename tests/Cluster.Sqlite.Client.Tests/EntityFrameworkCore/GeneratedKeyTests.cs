@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Cluster.Client;
 using Cluster.TestSupport;
 using Microsoft.Data.Sqlite;
@@ -12,7 +13,7 @@ public sealed class GeneratedKeyTests(TestNode node) : IDisposable
     private readonly TemporaryFolder _folder = new();
     private ClusterClient? _client;
 
-    public static TheoryData<string> Places => ["node", "client", "file"];
+    public static TheoryData<string> Places => ["node", "client"];
 
     public void Dispose()
     {
@@ -67,6 +68,56 @@ public sealed class GeneratedKeyTests(TestNode node) : IDisposable
         Assert.Equal(1, Add(db));
     }
 
+    [Theory]
+    [MemberData(nameof(Places))]
+    public void A_reset_that_is_rolled_back_frees_no_key(string place)
+    {
+        using var db = new Ledger(DatabaseIn(place), PostgreSql).With();
+        using (db.Database.BeginTransaction()) Assert.Equal(1, Add(db));
+        using (db.Database.BeginTransaction()) db.Database.ExecuteSqlRaw("DELETE FROM sqlite_sequence");
+        using (db.Database.BeginTransaction()) db.Database.ExecuteSqlRaw("DROP TABLE Payments");
+        Assert.Equal(2, Add(db));
+    }
+
+    [Fact]
+    public void The_files_of_a_folder_keep_a_key_that_was_rolled_back_until_the_database_is_deleted()
+    {
+        using (var db = new Ledger(DatabaseIn("client"), PostgreSql).With())
+        using (db.Database.BeginTransaction())
+        {
+            Assert.Equal(1, Add(db));
+        }
+
+        _client!.Dispose();
+        string entry = Convert.ToHexString(SHA256.HashData("Payments"u8)[..8]) + "0100000000000000";
+        Assert.Equal(entry, Convert.ToHexString(File.ReadAllBytes($"{_folder.Path}/ledger.db-keys")));
+
+        // No connection of this process has seen these names, as after a restart.
+        foreach (string file in Directory.GetFiles(_folder.Path))
+        {
+            File.Copy(file, file.Replace("ledger.db", "copy.db"));
+            if (file.EndsWith("-keys", StringComparison.Ordinal)) File.Copy(file, file.Replace("ledger.db", "deleted.db"));
+        }
+
+        using Ledger copy = new($"Folder={_folder.Path};Database=copy", PostgreSql);
+        using Ledger deleted = new($"Folder={_folder.Path};Database=deleted", PostgreSql);
+        Assert.Equal((2, 1), (Add(copy), Add(deleted.With())));
+    }
+
+    [Fact]
+    public async Task Connections_to_a_folder_never_get_the_same_key()
+    {
+        string database = DatabaseIn("client");
+        new Ledger(database, PostgreSql).With().Dispose();
+        int[][] keys = await Task.WhenAll(Enumerable.Range(0, 4).Select(lane => Task.Run(() => Enumerable.Range(0, 25).Select(_ =>
+        {
+            using var db = new Ledger(database, PostgreSql);
+            using var rolledBack = lane % 2 == 0 ? db.Database.BeginTransaction() : null;
+            return Add(db);
+        }).ToArray())));
+        Assert.Equal(Enumerable.Range(1, 100), keys.SelectMany(lane => lane).Order());
+    }
+
     [Fact]
     public void A_key_with_a_converter_is_not_generated_again()
     {
@@ -104,10 +155,6 @@ public sealed class GeneratedKeyTests(TestNode node) : IDisposable
         return payment.Id;
     }
 
-    private string DatabaseIn(string place) => place switch
-    {
-        "node" => node.NewDatabase(),
-        "client" => (_client = new($"Data Source={_folder.Path}")).GetDatabase("ledger").ConnectionString,
-        _ => $"Data Source={_folder.Path}/ledger.db;Pooling=false",
-    };
+    private string DatabaseIn(string place) =>
+        place == "node" ? node.NewDatabase() : (_client = new($"Data Source={_folder.Path}")).GetDatabase("ledger").ConnectionString;
 }

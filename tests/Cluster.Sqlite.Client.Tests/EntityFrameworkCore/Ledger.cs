@@ -84,4 +84,14 @@ internal sealed class Receipt
     public TimeSpan Took { get; set; }
 
     public decimal Fee { get; set; }
+
+    public int Pages { get; set; }
+
+    public double Weight { get; set; }
+
+    public bool IsPaid { get; set; }
+
+    public string? Zip { get; set; }
+
+    public List<int> Marks { get; set; } = [];
 }

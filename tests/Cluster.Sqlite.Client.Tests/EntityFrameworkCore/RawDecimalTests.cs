@@ -62,6 +62,13 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT typeof(coalesce(nullif(Amount, '10'), 0)) FROM Payments WHERE Id = 1", "integer"),
         ("SELECT DISTINCT Money FROM Plain WHERE Money > 9 ORDER BY 1", "10.00 100.00"),
         ("SELECT Id FROM Doubled WHERE Id = 1", "1"),
+        ("SELECT decimal_sum(Receipt ->> 'Fee') FROM Payments", "9.3"),
+        ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' COLLATE DECIMAL > @d", "1"),
+        ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' = '0.1' AND CAST(Receipt ->> 'Took' AS INTEGER) + 1 = 1", "2"),
+        ("SELECT decimal_sum(value) FROM Payments, json_each(Parts)", "0.3"),
+        ("SELECT Id FROM Payments WHERE Count IN (SELECT value FROM json_each('[1, 2]')) ORDER BY 1", "3 4"),
+        ("SELECT decimal_round(decimal_mul(Count, @d), 1) FROM Payments WHERE Count < @d AND Id = 1", "27.0"),
+        ("SELECT Id FROM Stock WHERE '[1]' ->> 0 > 0 AND Amount * @d > 70", "2"),
         ("SELECT Id FROM Stock WHERE Amount < @d AND EXISTS (SELECT 1 FROM Payments WHERE Amount > 99) ORDER BY Amount", "1 2"),
     ];
 
@@ -110,6 +117,16 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT max(Amount) FROM Payments GROUP BY Payer HAVING count(*) < @d", "as text"),
         ("SELECT max(Amount) FROM Payments GROUP BY Payer HAVING max(Count) < @d", "as text"),
         ("UPDATE Payments SET Amount = Count * @d", Multiply),
+        ("SELECT Count * @d FROM Payments", Multiply),
+        ("SELECT Id FROM Payments WHERE Count * 2 > @d", Compare),
+        ("INSERT INTO Payments (Amount) VALUES (@d * 1.1)", Multiply),
+        ("SELECT sum(Receipt ->> 'Fee') FROM Payments", "from JSON that may be a decimal in floating point. Write decimal_sum("),
+        ("SELECT json_extract(Receipt, '$.Fee') * 2 FROM Payments", "CAST(a AS INTEGER)"),
+        ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' > 9", Compare),
+        ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' = @d", Compare),
+        ("SELECT Id FROM Payments ORDER BY CAST(Receipt ->> 'Fee' AS numeric)", "put COLLATE DECIMAL after the value"),
+        ("SELECT sum(value) FROM Payments, json_each(Parts)", Sum),
+        ("UPDATE Payments SET Receipt = json_set(Receipt, '$.Fee', Receipt ->> 'Fee' + 1)", Add),
         ("UPDATE Payments SET Amount = Amount + @d", Add),
         ("UPDATE Payments SET Count = 0 RETURNING Amount * 2", Multiply),
         ("INSERT INTO Fees VALUES (@d, 1) ON CONFLICT DO UPDATE SET Fee = Fee + excluded.Fee", Add),
@@ -127,7 +144,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
 
     private readonly TemporaryFolder _folder = new();
 
-    private string File => $"Data Source={_folder.Path}/ledger.db;Pooling=false";
+    private string File => $"Folder={_folder.Path};Database=ledger";
 
     [Theory]
     [InlineData(false)]
@@ -247,10 +264,28 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     }
 
     [Fact]
+    public void Queries_of_a_context_compute_with_the_other_numbers_in_JSON()
+    {
+        using var db = new Ledger(File, DatabaseServer.PostgreSql)
+            .With(new() { Receipt = new() { Pages = 3, Weight = 0.5, IsPaid = true, Marks = [4, 6], Zip = "12345" } }, new());
+        var (ids, zip, fee) = (new[] { 1, 5 }, "12345", 1m);
+        IQueryable<Payment>[] queries =
+        [
+            db.Payments.Where(p => p.Receipt!.Pages * p.Receipt.Weight > 1), db.Payments.Where(p => p.Receipt!.IsPaid == (p.Count == 0)),
+            db.Payments.Where(p => p.Receipt!.Marks.Sum() == 10), db.Payments.Where(p => p.Receipt!.Marks.Any(mark => mark + 1 > 6)),
+            db.Payments.Where(p => p.Receipt!.Marks[1] > 5 && p.Receipt.Fee < fee), db.Payments.Where(p => p.Receipt!.Zip == zip),
+            db.Payments.Where(p => EF.Parameter(ids).Contains(p.Count + p.Id)),
+            db.Payments.FromSql($"SELECT * FROM Payments WHERE Receipt ->> 'Zip' = {zip}"),
+        ];
+        Assert.All(queries, query => Assert.Equal([1], query.Select(p => p.Id)));
+    }
+
+    [Fact]
     public void SQL_is_not_refused_without_the_rules()
     {
         using var db = new Ledger(node.NewDatabase(), null).With(new Payment { Amount = 1.25m });
         Assert.Equal("real", db.Database.GetDbConnection().ExecuteScalar<string>("SELECT typeof(Amount * 2) FROM Payments"));
+        Assert.Equal(1, db.Database.ExecuteSql($"UPDATE Payments SET Amount = Amount + {1.5m}, Count = Parts ->> 0 IS NULL"));
     }
 
     /// <summary>Before an upgrade, compare SQLite's opcodes with those in Instruction and DecimalFlow.</summary>
@@ -268,7 +303,8 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     private static Ledger Filled(string place)
     {
         var db = new Ledger(place, DatabaseServer.PostgreSql).With(
-            new() { Id = 1, Amount = 10, Count = 3, Payer = "a" }, new() { Id = 2, Amount = 0.1m, Count = 3, Payer = "b" },
+            new() { Id = 1, Amount = 10, Count = 3, Payer = "a", Parts = [0.1m, 0.2m], Receipt = new() { Fee = 9.2m } },
+            new() { Id = 2, Amount = 0.1m, Count = 3, Payer = "b", Receipt = new() { Fee = 0.1m } },
             new() { Id = 3, Amount = 0.2m, Count = 1, Payer = "b" }, new() { Id = 4, Amount = 100, Count = 1, Payer = "a" });
         db.Database.ExecuteSqlRaw(Schema);
         return db;

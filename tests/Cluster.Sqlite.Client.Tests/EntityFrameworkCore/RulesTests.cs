@@ -13,7 +13,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly string _database = node.NewDatabase();
 
-    private string File => $"Data Source={_folder.Path}/ledger.db;Pooling=false";
+    private string File => $"Folder={_folder.Path};Database=ledger";
 
     [Theory]
     [InlineData(PostgreSql, false)]
@@ -74,8 +74,10 @@ public sealed class RulesTests(TestNode node) : IDisposable
     public void Plain_SQL_cannot_store_what_the_type_excludes(string assignment)
     {
         using var db = new Ledger(File, PostgreSql).With(new Payment { Payer = "12345678", Amount = -9999.99m });
-        string sql = $"UPDATE Payments SET {assignment}";
-        Assert.Contains($"{assignment.Split(' ')[0]} is ", Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw(sql)).Message);
+        using var plain = new SqliteConnection($"Data Source={_folder.Path}/ledger.db;Pooling=false");
+        plain.Open();
+        using var update = new SqliteCommand($"UPDATE Payments SET {assignment}", plain);
+        Assert.Contains($"{assignment.Split(' ')[0]} is ", Assert.Throws<SqliteException>(() => update.ExecuteNonQuery()).Message);
     }
 
     [Theory]
@@ -275,6 +277,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
             static model => model.Entity<Payment>().Property<string>("Small").HasComputedColumnSql("lower(Payer)"),
             static model => model.Entity<Payment>().ToTable(table => table.HasCheckConstraint("c", "Payer LIKE 'INV%'")),
             static model => model.Entity<Payment>().ToTable(table => table.HasCheckConstraint("c", "Amount * 3 <= 0.3")),
+            static model => model.Entity<Payment>().Property<double>("Fees").HasComputedColumnSql("Receipt ->> 'Fee' * 2"),
             static model => model.Entity<Payment>().HasIndex(p => p.Payer).HasFilter("coalesce(Amount, 0) > 1"),
         ];
         Assert.All(changes, change =>
@@ -282,6 +285,8 @@ public sealed class RulesTests(TestNode node) : IDisposable
             using var db = new Ledger(File, PostgreSql, change);
             Assert.Throws<NotSupportedException>(() => db.Database.EnsureCreated());
         });
+        using var onFile = new Ledger($"Data Source={_folder.Path}/plain.db;Pooling=false", PostgreSql);
+        Assert.Contains("new ClusterClient(", Assert.Throws<NotSupportedException>(() => onFile.Database.EnsureCreated()).Message);
         using var plain = new OnPlainSqlite();
         Assert.Contains("needs UseClusterSqlite", Assert.Throws<InvalidOperationException>(() => plain.Model).Message);
     }

@@ -120,7 +120,8 @@ internal sealed record HranaRequest(
 internal sealed record HranaStatement(
     string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null);
 
-internal sealed record HranaArgument(string Name, HranaValue Value);
+/// <param name="IsDecimal">The value is the text of a decimal.</param>
+internal sealed record HranaArgument(string Name, HranaValue Value, bool IsDecimal = false);
 
 /// <param name="Content">Null, a long, a double, a string, a <see cref="RawText"/> or bytes.</param>
 internal readonly record struct HranaValue(object? Content);

@@ -211,7 +211,7 @@ internal sealed class SqlConnection : IDisposable
     }
 
     /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
-    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_db, changesSchema, reportsEnd: true));
+    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_db, changesSchema));
 
     /// <inheritdoc cref="SeenKeys.Keep"/>
     public void KeepKeys(SeenKeys keys) => ReadKeys(() => keys.Keep(_db));

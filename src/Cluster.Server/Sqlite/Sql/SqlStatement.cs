@@ -36,7 +36,7 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     /// <summary>It writes only temporary objects.</summary>
     public bool IsTemporary { get; init; }
 
-    /// <summary>The values that are bound, in the order of their parameters.</summary>
+    /// <summary>What the <see cref="DecimalCheck"/> takes for the bound values, in the order of their parameters.</summary>
     public object?[] Arguments { get; private set; } = [];
 
     public bool WasPreparedAgain => sqlite3_stmt_status(handle, PreparationsCounter, 0) > 0;
@@ -60,15 +60,16 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     {
         int count = sqlite3_bind_parameter_count(handle);
         if (positional.Length > count) throw StatementException.Arguments($"{positional.Length} arguments for {count} parameters");
-        var byName = new Dictionary<string, HranaValue>(named.Length);
-        foreach (var argument in named) byName[argument.Name] = argument.Value;
+        var byName = new Dictionary<string, HranaArgument>(named.Length);
+        foreach (var argument in named) byName[argument.Name] = argument;
         Arguments = new object?[count];
         for (int i = 1; i <= count; i++)
         {
             string? name = named is [] && i <= positional.Length ? null : NameOf(i);
-            if (name is null || !(byName.TryGetValue(name, out var value) || byName.TryGetValue(name[1..], out value)))
-                value = i <= positional.Length ? positional[i - 1] : throw StatementException.Arguments($"{name ?? $"?{i}"} has no value");
-            Arguments[i - 1] = value.Content;
+            var given = name is null ? null : byName.GetValueOrDefault(name) ?? byName.GetValueOrDefault(name[1..]);
+            if (given is null && i > positional.Length) throw StatementException.Arguments($"{name ?? $"?{i}"} has no value");
+            var value = given?.Value ?? positional[i - 1];
+            Arguments[i - 1] = given is { IsDecimal: true } ? decimal.Zero : value.Content;
             int code = Bind(handle, i, value.Content);
             if (code != SQLITE_OK) throw new StatementException(code, sqlite3_errstr(code).utf8_to_string());
         }

@@ -66,6 +66,8 @@ public sealed partial class Bucket
 
     internal StepLimits? StepLimits => _options.StepLimits?.Invoke();
 
+    internal IDocumentListener? Listener => _options.Listener;
+
     internal void ReleaseWriter() => _writer.Release();
 
     /// <summary>One write of a <see cref="WriteGroup"/>.</summary>
@@ -110,6 +112,7 @@ public sealed partial class Bucket
             var pages = _pager.Begin();
             var catalog = CatalogOf(pages, pages.Before);
             _changeAtBegin = catalog.Writes;
+            Listener?.BeginTransaction();
             return new BucketTransaction(this, pages, new DocumentWriter(pages, catalog, _options, cancellation));
         }
         catch

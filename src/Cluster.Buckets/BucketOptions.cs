@@ -78,6 +78,8 @@ public sealed record BucketOptions
     /// <summary>The highest numeric id that a collection had in the deleted buckets of the same name, or 0. It may block.</summary>
     internal Func<string, long>? InheritedLastId { get; init; }
 
+    internal IDocumentListener? Listener { get; init; }
+
     internal void Validate()
     {
         if (!Enum.IsDefined(Durability)) throw new ArgumentOutOfRangeException(nameof(Durability));

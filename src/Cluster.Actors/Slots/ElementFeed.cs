@@ -6,6 +6,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Reads;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Topology.Bootstrap;
 using Cluster.Storage;
 using Cluster.Storage.Records;
@@ -25,28 +26,28 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     public ClusterLineage Lineage => node.Topology!.Content.Lineage;
 
     /// <summary>The record that created the slot in that shard. If the slot has elements, all later records have their notes.</summary>
-    public async Task<(long Lsn, bool HasElements)> OriginAsync(int shard, string slot, CancellationToken cancellation)
+    public async Task<(long Lsn, bool HasElements, SlotSource? Source)> OriginAsync(int shard, string slot, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, slot, SlotCommand.Origin).WaitAsync(cancellation).ConfigureAwait(false);
         bool hasElements = !SlotErrors.IsWithoutElements(reply.Error);
         if (!hasElements) reply = await slots.Ask(shard, slot, SlotCommand.Origin.ForAnyKind).WaitAsync(cancellation).ConfigureAwait(false);
         if (SlotErrors.IsSealed(reply.Error)) throw ChangeFeedException.Passed(shard);
-        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : (reply.Restart, hasElements);
+        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : (reply.Restart, hasElements, SlotSource.Parse(reply.Source));
     }
 
     /// <summary>Ends after a copy, at a seal, by cancellation or with a <see cref="ChangeFeedException"/>.</summary>
-    public IAsyncEnumerable<FeedPiece> ReadAsync(int shard, string slot, FeedPosition from, CancellationToken cancellation) =>
+    /// <param name="log">The page log that the slot must follow, whose copy is not made here. Null if it must follow keys.</param>
+    public IAsyncEnumerable<FeedPiece> ReadAsync(int shard, string slot, string? log, FeedPosition from, CancellationToken cancellation) =>
         from.Stage == FeedStage.Reading
-            ? FollowAsync(shard, slot, from, cancellation)
+            ? FollowAsync(shard, slot, log, from, cancellation)
             : CopyAsync(shard, slot, from, cancellation);
 
     private async IAsyncEnumerable<FeedPiece> FollowAsync(
-        int shard, string slot, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
+        int shard, string slot, string? log, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var (origin, hasElements) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
-        if (hasElements && position.Lsn < origin)
-            throw new ChangeFeedException(
-                $"the slot was created after the cursor in shard {shard}: start again from a copy", FeedFailure.Gap);
+        var (origin, hasElements, source) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+        if ((hasElements && position.Lsn < origin) || source?.Log != log) throw ChangeFeedException.CreatedLater(shard);
+        var sourceReader = source is null ? null : new SourceReader(source);
         var reader = new ElementReader { TakesEdits = !hasElements };
         await foreach (var records in changes.ReadPiecesAsync(shard, slot, new Lsn(position.Lsn), cancellation).ConfigureAwait(false))
         {
@@ -59,7 +60,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             }
 
             reader.TakesEdits = reader.TakesEdits || TakesEdits(shard, slot, origin);
-            var pieces = reader.Read(records, position);
+            var pieces = sourceReader?.Read(records, position) ?? reader.Read(records, position);
             // A slow consumer must not keep other readers from their turn at large records.
             records.Dispose();
             foreach (var piece in pieces) yield return piece;
@@ -97,7 +98,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         {
             await _copying.WaitAsync(cancellation).ConfigureAwait(false);
             hasTurn = true;
-            var (origin, _) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+            var (origin, _, source) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+            if (source is not null) throw ChangeFeedException.CreatedLater(shard);
             var place = await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw ChangeFeedException.Passed(shard);
             var least = Lsn.Max(new Lsn(Math.Max(from.Lsn, origin)), place);
             for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)

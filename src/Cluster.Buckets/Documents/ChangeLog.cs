@@ -4,7 +4,7 @@ using Cluster.Platform.Checksums;
 namespace Cluster.Buckets.Documents;
 
 /// <summary>The recent changes. They live in a tree of the bucket, so they commit, recover and replicate with the documents.</summary>
-/// <param name="tally">Set for a collection, which keeps all changes of a transaction, however many they are.</param>
+/// <param name="tally">With it, all changes of a transaction are kept, however many they are.</param>
 internal sealed class ChangeLog(
     IPageReader pages, TreeWriter trees, long retainedBytes, int documentBytesMax, DateTimeOffset now, ChangeTally? tally)
 {

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Cluster.Buckets.Documents;
 
 /// <summary>
-/// The bytes that one transaction has added to the changes of a collection, and removed from them. A watcher sees none of a transaction's
-/// changes before its commit, and then needs time to read them. So a transaction removes only what was too much when it began, and at most
-/// twice what it adds. The changes then exceed their limit by at most one transaction.
+/// The bytes that one transaction has added to the changes of a collection or bucket, and removed from them. A watcher sees none of a
+/// transaction's changes before its commit, and then needs time to read them. So a transaction removes only what was too much when it
+/// began, and at most twice what it adds. The changes then exceed their limit by at most one transaction.
 /// </summary>
 /// <param name="excess">The bytes above the limit when the transaction began.</param>
 internal sealed class ChangeTally(long excess)

@@ -19,6 +19,7 @@ internal sealed class DocumentWriter
     private readonly KeyVersion _newIndexes;
     private readonly BucketOptions _options;
     private readonly string? _collection;
+    private readonly IDocumentListener? _listener;
     private CatalogCounters _counters;
     private long _lastId;
     private DateTimeOffset? _expiryTime;
@@ -35,8 +36,10 @@ internal sealed class DocumentWriter
         _lastId = catalog.LastId;
         Collections = catalog.Collections;
         _trees = new TreeWriter(pages, cancellation);
-        bool isWatched = _collection is not null && !CollectionList.IsStaged(_collection) && options.ChangeBytes > 0;
-        var tally = isWatched ? ChangeTally.Of(pages, _collection!, _counters.ChangeBytes - options.ChangeBytes) : null;
+        bool isStaged = _collection is not null && CollectionList.IsStaged(_collection);
+        _listener = isStaged ? null : options.Listener;
+        bool isWatched = !isStaged && options.ChangeBytes > 0;
+        var tally = isWatched ? ChangeTally.Of(pages, _collection ?? "", _counters.ChangeBytes - options.ChangeBytes) : null;
         _changes = new ChangeLog(pages, _trees, options.ChangeBytes, options.ChangeDocumentBytes, Now, tally) { Trimmed = catalog.Trimmed };
     }
 
@@ -223,6 +226,7 @@ internal sealed class DocumentWriter
         DropDocuments();
         _counters = new CatalogCounters { LastChange = _counters.LastChange + 1, TrimmedChange = _counters.LastChange + 1 };
         _changes.NoteDrop(_counters.LastChange);
+        _listener?.Dropped(_collection!);
         return true;
     }
 
@@ -230,6 +234,7 @@ internal sealed class DocumentWriter
     /// <param name="retiredId">Takes the place of the last record, which the bucket needs no more.</param>
     public void Clear(long retiredId)
     {
+        if (_counters.Documents > 0) _listener?.Converted();
         DropDocuments();
         _counters.LastRecord = retiredId;
         _counters.Documents = 0;
@@ -400,6 +405,7 @@ internal sealed class DocumentWriter
             : (BucketChangeKind.Update, 0);
         _counters.Documents += growth;
         _changes.Append(ref _counters, kind, after.IsEmpty ? before : after);
+        _listener?.Changed(_collection, before, after);
     }
 
     private void CheckLoadedKeys(int position, long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)

@@ -58,19 +58,26 @@ internal sealed class WriteGroup : IDisposable
 
     private WriteOutcome Attempt(BucketWrite write)
     {
+        _bucket.Listener?.BeginWrite();
         try
         {
             using var part = _bucket.BeginPart(Pages, _catalog, write.Cancellation);
             byte[] reply = RawBson.Encode(write.Run(part));
             bool isRehearsal = part.RehearsedBytes is not null;
-            if (isRehearsal) Pages.RollBackToSaved();
+            if (isRehearsal) RollBackWrite();
             else _catalog = part.Writer.Catalog;
             return new WriteOutcome(reply) { IsRehearsal = isRehearsal };
         }
         catch (Exception e) when (!IsDamage(e))
         {
-            Pages.RollBackToSaved();
+            RollBackWrite();
             return new WriteOutcome([], e);
         }
+    }
+
+    private void RollBackWrite()
+    {
+        Pages.RollBackToSaved();
+        _bucket.Listener?.UndoWrite();
     }
 }

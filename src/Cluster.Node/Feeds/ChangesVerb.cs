@@ -1,9 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using System.Text.Unicode;
 using Cluster.Feed;
 using Cluster.Node.Import;
 using Cluster.Node.Verbs;
@@ -15,11 +11,6 @@ namespace Cluster.Node.Feeds;
 internal static class ChangesVerb
 {
     private const int ConfirmMillis = 2000;
-
-    private static readonly JsonSerializerOptions Json = new()
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    };
 
     public static Command Create()
     {
@@ -42,7 +33,7 @@ internal static class ChangesVerb
                 throw new NodeRefusedException("--from-now does not go with --from-copy");
             using var signals = new StopSignals(cancellation);
             using var access = FeedAccess.OpenAsync(parsed.GetValue(at)!, signals.Token).GetAwaiter().GetResult();
-            using var feed = access.ClientOf(parsed.GetValue(slot)!);
+            using var feed = access.ClientOf(parsed.GetValue(slot)!, keepsLines: true);
             var range = (parsed.GetValue(fromNow) ? FeedRange.FromNow : 0) | (parsed.GetValue(untilNow) ? FeedRange.UntilNow : 0);
             if (parsed.GetValue(fromCopy)) range |= FeedRange.FromCopy;
             var output = StandardStreams.FailingWithoutReader(parsed.InvocationConfiguration.Output);
@@ -59,7 +50,7 @@ internal static class ChangesVerb
         long confirmedAt = Environment.TickCount64;
         await foreach (var batch in feed.ReadAsync(cursor, range, stop).ConfigureAwait(false))
         {
-            foreach (var change in batch.Changes) output.WriteLine(LineOf(change));
+            foreach (var change in batch.Changes) output.WriteLine(change.Line);
             output.Flush();
             if (file is null) continue;
             if (batch.Cursor != cursor) Store(file, cursor = batch.Cursor);
@@ -81,19 +72,5 @@ internal static class ChangesVerb
         }
 
         File.Move(file + ".part", file, overwrite: true);
-    }
-
-    private static string LineOf(FeedChange change)
-    {
-        bool isText = change.Arguments.Append(change.Key).All(static word => Utf8.IsValid(word.Span));
-        var line = new
-        {
-            op = change.Operation, db = change.Database, base64 = isText ? (bool?)null : true, key = TextOf(change.Key),
-            args = change.Arguments.Select(TextOf), time = (change.Time - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond,
-            more = change.HasMore ? true : (bool?)null,
-        };
-        return JsonSerializer.Serialize(line, Json);
-
-        string TextOf(ReadOnlyMemory<byte> word) => isText ? Encoding.UTF8.GetString(word.Span) : Convert.ToBase64String(word.Span);
     }
 }

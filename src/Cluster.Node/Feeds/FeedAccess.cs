@@ -32,7 +32,8 @@ internal sealed class FeedAccess : HttpMessageHandler
         return access;
     }
 
-    public FeedClient ClientOf(string slot) => new(slot, _nodes, new FeedClientOptions { Handler = this, TakesEdits = true });
+    public FeedClient ClientOf(string slot, bool keepsLines = false) =>
+        new(slot, _nodes, new FeedClientOptions { Handler = this, TakesEdits = true, KeepsLines = keepsLines });
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) => _handlers
         .GetOrAdd(request.RequestUri!.Authority, static _ => new(AdminClient.NewHandler(followsRedirects: false)))

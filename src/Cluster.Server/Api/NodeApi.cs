@@ -58,6 +58,8 @@ internal sealed class NodeApi(
 
     public required ArchiveChangeEndpoint ArchiveChanges { private get; init; }
 
+    public required FeedSources Sources { get; init; }
+
     public required Func<HttpContext, FeedEndpoint> Feed { private get; init; }
 
     public required Func<ClusterSettings, HttpGuard> NewGuard { private get; init; }
@@ -194,7 +196,7 @@ internal sealed class NodeApi(
         Ports() is { } ports ? context.ReplyJsonAsync(ports) : context.FailAsync(Status503ServiceUnavailable, self.Loading);
 
     private RequestDelegate Slots(Func<SlotsEndpoint, Task> handle) => context => self.Backend is { } backend
-        ? handle(new SlotsEndpoint(self, backend, peers, context))
+        ? handle(new SlotsEndpoint(self, backend, peers, Sources, context))
         : context.FailAsync(Status503ServiceUnavailable, self.Loading);
 
     private RequestDelegate Sqlite(Func<SqliteEndpoint, Task> handle) =>

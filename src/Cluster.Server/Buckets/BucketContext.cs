@@ -1,6 +1,7 @@
 using Cluster.Buckets.Documents;
 using Cluster.Buckets.Pages;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Microsoft.Extensions.Logging;
 
 namespace Cluster.Server.Buckets;
@@ -35,6 +36,9 @@ internal sealed record BucketContext(PageLog Log, Guid Node, string Folder, Time
 
     /// <summary>Whether commits have <see cref="EntrySteps"/>.</summary>
     public Func<bool> KeepsSteps { get; init; } = () => true;
+
+    /// <summary>The collections whose changes slots want.</summary>
+    public SourceDemand Demand { get; init; } = SourceDemand.None;
 
     /// <summary>Only for a name whose bucket was deleted.</summary>
     public Func<Task<BucketLegacy>> ReadLegacyAsync { get; init; } = () => Task.FromResult(BucketLegacy.None);

@@ -24,6 +24,9 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
     /// <summary>Why the log cannot be read, until the copy has caught up or is discarded.</summary>
     public string? Loss => _loss;
 
+    /// <summary>Has the changes of the transaction that is being committed.</summary>
+    public DocumentCapture Changes { get; } = new(context.Demand);
+
     public bool IsOpen => _opened is not null;
 
     public long Sequence => _opened?.Bucket.Sequence ?? 0;
@@ -156,6 +159,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             ExpiryClock = context.ExpiryClock,
             SharedCache = context.Cache,
             MarksRewrites = context.MarksRewrites,
+            Listener = Changes,
             StepLimits = () => context.KeepsSteps() ? new(EntrySteps.CountMax, EntrySteps.BytesMax) : null,
             InheritedLastId = clearedIn == 0 ? null : collection => context.ReadLegacyAsync().Await().LastIds.GetValueOrDefault(collection),
             // A transaction holds half of this before it moves pages to the WAL.

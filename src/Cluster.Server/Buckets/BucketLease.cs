@@ -53,8 +53,8 @@ internal sealed class BucketLease : IDisposable
 
     /// <summary>Returns when a quorum has the transaction.</summary>
     /// <param name="sending">Called when all pages have been read, before the first leaves this node.</param>
-    public void Commit(IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, Action sending) =>
-        Append(BucketLog.TransactionLevel, batches, steps, sending);
+    public void Commit(IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, byte[]? changeList, Action sending) =>
+        Append(BucketLog.TransactionLevel, batches, steps, changeList, sending);
 
     /// <summary>A write may have changed nothing only because the copy is stale.</summary>
     public void Confirm() => AwaitProgress(_writer.ConfirmAsync(isForWrite: true));
@@ -102,7 +102,18 @@ internal sealed class BucketLease : IDisposable
         {
             var head = await _context.Log.ReadHeadAsync(_lifetime.Token).ConfigureAwait(false);
             var attempt = PageLogWriter.TryAcquireAsync(_context.Log, _context.Node, head.Generation, _lifetime.Token);
-            if (await attempt.ConfigureAwait(false) is { } writer) return writer;
+            if (await attempt.ConfigureAwait(false) is not { } writer) continue;
+            try
+            {
+                // After the lease has begun, because the reader of a slot tells only the holder that it finds.
+                await _context.Demand.RefreshAsync().WaitAsync(_lifetime.Token).ConfigureAwait(false);
+                return writer;
+            }
+            catch
+            {
+                writer.Dispose();
+                throw;
+            }
         }
     }
 
@@ -137,12 +148,13 @@ internal sealed class BucketLease : IDisposable
         }
     }
 
-    private long Append(int level, IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, Action? sending = null)
+    private long Append(
+        int level, IEnumerable<ReplicationBatch> batches, IReadOnlyList<byte[]> steps, byte[]? changeList = null, Action? sending = null)
     {
         using var content = BucketLog.Write(batches, _context.Folder, out long last, _lifetime.Token);
         var entry = new PageLogEntry(level, level == BucketLog.TransactionLevel ? last : 1, last, content.Length, DateTimeOffset.UtcNow);
         sending?.Invoke();
-        AwaitProgress(_writer.AppendAsync(entry, content, note: null, steps, _lifetime.Token));
+        AwaitProgress(_writer.AppendAsync(entry, content, note: null, steps, _lifetime.Token, changeList));
         return last;
     }
 

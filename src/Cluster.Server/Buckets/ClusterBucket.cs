@@ -90,6 +90,13 @@ internal sealed class ClusterBucket : IAsyncDisposable
         return _writes.RunAsync(write);
     }
 
+    /// <summary>Learns of the slots that exist now, and waits for a write that has begun without them.</summary>
+    public async Task StartListingAsync()
+    {
+        await _context.Demand.RefreshAsync().ConfigureAwait(false);
+        await _turn.RunAsync(static () => { }).ConfigureAwait(false);
+    }
+
     /// <summary>Also replaces the log by a snapshot. Writes go on during that.</summary>
     public async Task<byte[]> VacuumAsync(PageLogHead head, BucketCommand vacuum, CancellationToken cancellation)
     {
@@ -152,7 +159,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
         _turn.ReportProgress();
         if (bucket.Sequence != _lease.Head.Position) throw new PageLogException(PageLogProblem.LeaseLost, "another node has taken over");
         if (_lease.Head is { Position: 0, ClearedIn: > 0 }) bucket.InheritedHorizon = _context.ReadLegacyAsync().Await().Horizon;
-        write(bucket);
+        using (_copy.Changes) write(bucket);
         if (!_hasAppended) _lease.Confirm();
         _lease.CompactIfDue(bucket);
     });
@@ -209,7 +216,7 @@ internal sealed class ClusterBucket : IAsyncDisposable
     {
         try
         {
-            _lease!.Commit(batches, steps, sending: () => _hasAppended = true); // I1
+            _lease!.Commit(batches, steps, _copy.Changes.Finish(), sending: () => _hasAppended = true); // I1
         }
         catch (PageLogException e) when (e.HadNoEffect)
         {

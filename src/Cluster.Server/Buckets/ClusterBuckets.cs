@@ -14,6 +14,7 @@ using Cluster.Server.Settings;
 using Cluster.Server.Settings.Table;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Cluster.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -194,6 +195,8 @@ internal sealed class ClusterBuckets : IMonitored, IAsyncDisposable
             ChangeDocumentBytes = _settings.ChangeDocumentBytes, ExpiryClock = _expiryClock, Cache = _cache,
             MarksRewrites = name is not (Names or BucketExpiry.Names),
             KeepsSteps = () => _self.Topology.Features.Allows(Feature.EntrySteps),
+            Demand = SourceDemand.Of(
+                Router, BucketLog.NameOf(name), () => PageLogName.IsValid(name) && _self.Topology.Features.Allows(Feature.SourceSlots)),
             ReadLegacyAsync = async () => await ReadAsync(Names, await ReadHeadAsync(Names).ConfigureAwait(false), local: false, names =>
                 Readers.RunAsync(() => BucketLegacy.Read(names.Get(name)), _stop.Token)).ConfigureAwait(false),
         });

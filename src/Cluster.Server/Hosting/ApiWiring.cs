@@ -45,6 +45,7 @@ internal static class ApiWiring
         var topology = new TopologyGatherer(self.NodeId, self.Topology, peers);
         var status = new StatusGatherer(self, health, alarms, topology, peers, recorder.Operations);
         health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
+        var sources = new FeedSources(self, peers, sqlite, buckets);
         return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
@@ -60,7 +61,8 @@ internal static class ApiWiring
             Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
             Keys = new KeysEndpoint(self, keys),
             ArchiveChanges = ArchiveChangesOf(resp, health.Settings, keys),
-            Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), context),
+            Sources = sources,
+            Feed = context => new FeedEndpoint(self, peers, StallRule.Of(resp), sources, context),
             NewGuard = settings => new HttpGuard(settings, resp.Access, resp.Audit, resp.Sessions.BlankLine),
             Ports = resp.Options.Ports,
             ReadsAnyAge = resp.Options.MaxStaleness <= TimeSpan.Zero,

@@ -114,7 +114,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     public RespBackend? Backend => _resp?.Backend;
 
     /// <summary>For a node that is ready.</summary>
-    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, StallRule.Of(_resp));
+    internal HttpMessageHandler FeedHandler => new EmbeddedFeedHandler(_resp!.Node, _peers, StallRule.Of(_resp), _api!.Sources);
 
     /// <exception cref="SettingsException">The node cannot start as configured.</exception>
     public async Task StartAsync()

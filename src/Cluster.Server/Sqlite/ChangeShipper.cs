@@ -1,4 +1,5 @@
 using Cluster.Commands.Collections;
+using Cluster.Server.Sqlite.Rows;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.PageLogs;
 using Cluster.Sqlite.Capture;
@@ -56,6 +57,11 @@ internal sealed class ChangeShipper : IDisposable
     /// <summary>Whether syncs have <see cref="EntrySteps"/>.</summary>
     public required Func<bool> KeepsSteps { get; init; }
 
+    public required Func<CommitLists> Lists { get; init; }
+
+    /// <summary>Whether a slot follows the database.</summary>
+    public required Func<bool> HasSlot { get; init; }
+
     public Receipts Receipts { get; } = new();
 
     /// <summary>Another sync has nothing to do unless the file changes.</summary>
@@ -77,7 +83,7 @@ internal sealed class ChangeShipper : IDisposable
                 content.Position = next.Offset;
                 content.ReadExactly(steps);
                 byte[]? note = Receipts.WriteNote(next.Calls, _captured.Count == 1 ? finished : []);
-                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, EntrySteps.Read(steps), CancellationToken.None));
+                AwaitQuorum(() => _log.AppendAsync(next.Entry, content, note, EntrySteps.Read(steps), CancellationToken.None, next.List));
             }
             catch (LtxException e)
             {
@@ -114,10 +120,17 @@ internal sealed class ChangeShipper : IDisposable
         if (first > 1 && change.FullCopyReason is { } reason) throw new InvalidDataException($"{_path}: {reason}");
         var spool = new Spool(_folder.Work, CancellationToken.None);
         List<CapturedSync> syncs = [];
+        var lists = Lists();
+        uint commits = lists.Captured;
         try
         {
             foreach (var piece in KeepsSteps() ? change.Divide(EntrySteps.BytesMax, EntrySteps.CountMax) : [change])
-                syncs.Add(Encode(piece, first + syncs.Count, spool, calls));
+            {
+                // The first sync of a database may have no commit.
+                byte[]? list = piece.Commits != commits || HasSlot() ? lists.Join(commits, piece.Commits) : null;
+                syncs.Add(Encode(piece, first + syncs.Count, spool, calls) with { List = list });
+                commits = piece.Commits;
+            }
         }
         catch
         {
@@ -125,6 +138,7 @@ internal sealed class ChangeShipper : IDisposable
             throw;
         }
 
+        lists.Forget(commits);
         syncs[^1] = syncs[^1] with { IsLastOfSpool = true };
         syncs.ForEach(_captured.Enqueue);
     }
@@ -144,5 +158,8 @@ internal sealed class ChangeShipper : IDisposable
     private sealed record CapturedSync(PageLogEntry Entry, Spool Spool, long Offset, int StepsBytes, Guid[] Calls)
     {
         public bool IsLastOfSpool { get; init; }
+
+        /// <summary>The changes of its rows, for feeds.</summary>
+        public byte[]? List { get; init; }
     }
 }

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using Cluster.Server.PageLogHosting;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Rows;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Status;
 using Cluster.Shards.Threads;
 using Cluster.Sqlite.Capture;
@@ -159,6 +161,20 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         for (var updated = _replicaUpdated.Next; ReplicaPosition < position; updated = _replicaUpdated.Next)
             await updated.WaitAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Learns of the slots that exist now. If this node is the writer, it then lists its commits for them.</summary>
+    public async Task StartListingAsync(TimeSpan patience)
+    {
+        await _database.Demand.RefreshAsync().ConfigureAwait(false);
+        if (_writer is { } writer) await writer.AwaitUnlistedAsync(patience).ConfigureAwait(false);
+    }
+
+    /// <summary>Blocks. The replica file must have that head.</summary>
+    public RowCopy OpenCopy(PageLogHead head, SlotSource source)
+    {
+        var (reader, position) = _replica.BeginRead(head);
+        return new(reader, position, source, WorkFolder);
     }
 
     public async ValueTask DisposeAsync()
@@ -327,6 +343,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
             // In this order, because a failure after the promotion costs the standby copy.
             var reservedKeys = _database.Log.ReadReservedKeysAsync(_stop.Token).Await();
+            _database.Demand.RefreshAsync().WaitAsync(_stop.Token).Await();
             PromoteStandby(lease.Head);
             long position = lease.Head.Position;
             _writer = new DatabaseWriter(_database, _checksums!, lease, reservedKeys, lifetime);

@@ -7,6 +7,7 @@ using Cluster.Server.Settings;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 using Microsoft.Extensions.Logging;
@@ -274,6 +275,7 @@ internal sealed class ClusterDatabases : IMonitored, IAsyncDisposable
         {
             Id = id, KeepsSteps = () => _node.Topology.Features.Allows(Feature.EntrySteps),
             KeepsBatons = () => _node.Topology.Features.Allows(Feature.BegunBatons),
+            Demand = SourceDemand.Of(_node.Router, log.Name, () => _node.Topology.Features.Allows(Feature.SourceSlots)),
         };
         _all = [.. _all, new ClusterDatabase(context, _node.Self)];
     }

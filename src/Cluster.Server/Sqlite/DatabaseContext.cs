@@ -2,6 +2,7 @@ using Cluster.Server.Settings;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Status;
 using Microsoft.Extensions.Logging;
 
@@ -19,6 +20,9 @@ internal sealed record DatabaseContext(
 
     /// <summary>Whether the log has the batons with which transactions have begun, and reserved keys.</summary>
     public Func<bool> KeepsBatons { get; init; } = () => true;
+
+    /// <summary>The tables whose changes slots want.</summary>
+    public SourceDemand Demand { get; init; } = SourceDemand.None;
 
     /// <summary>It outlasts the leases.</summary>
     public LockUsage LockUsage { get; } = new();

@@ -19,8 +19,14 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
 {
     private const long SlowApplyMillis = 10_000;
     private const UnixFileMode Writable = UnixFileMode.UserWrite | UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+    private static readonly TimeSpan ReadPatience = TimeSpan.FromSeconds(10);
 
+    /// <summary>Held while the file and its position change.</summary>
+    private readonly Lock _updating = new();
     private DatabaseCopy? _copy;
+
+    /// <summary>An update has failed, perhaps after its commit.</summary>
+    private bool _isBetweenPositions;
     private long? _firstRevision;
     private long _clearedIn;
     private long _position;
@@ -72,8 +78,37 @@ internal sealed class DatabaseFollower(DatabaseContext database, string path, Pa
         using (var inputs = new MergeInputs(file => BlockingCall.Finish(() => open(file)), database.Folder.Work, cancellation))
             inputs.Open([.. chain]).WriteTo(merged, database.Folder.Work, cancellation);
         using var changes = merged.OpenRead();
-        Change(copy => copy.Apply(changes, cancellation));
-        Position = (long)chain[^1].MaxTxId.Value;
+        lock (_updating)
+        {
+            _isBetweenPositions = true;
+            Change(copy => copy.Apply(changes, cancellation));
+            Position = (long)chain[^1].MaxTxId.Value;
+            _isBetweenPositions = false;
+        }
+    }
+
+    /// <summary>A connection with a read transaction, and the position that it sees, which is not before the head. Any thread.</summary>
+    public (SqliteConnection Reader, long Position) BeginRead(PageLogHead head)
+    {
+        if (!_updating.TryEnter(ReadPatience)) throw new IOException($"an update of {path} is slow");
+        SqliteConnection? reader = null;
+        try
+        {
+            long position = Position;
+            if (_isBetweenPositions || position < head.Position || !Has(head)) throw new IOException($"{path} is not current");
+            reader = SqliteConnection.OpenWal(path, ReadPatience, runsQueries: true);
+            reader.BeginRead();
+            return (reader, position);
+        }
+        catch
+        {
+            reader?.Dispose();
+            throw;
+        }
+        finally
+        {
+            _updating.Exit();
+        }
     }
 
     /// <summary>Call before the first update. False if the file is not the one that was kept.</summary>

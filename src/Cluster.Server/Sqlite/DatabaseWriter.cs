@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Cluster.Server.PageLogs;
+using Cluster.Server.Sqlite.Rows;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.PageLogs;
 using Cluster.Shards.Status;
@@ -51,10 +52,12 @@ internal sealed class DatabaseWriter : IDisposable
         _shipper = new ChangeShipper(Path, checksums, lease, database.Folder)
         {
             OnProgress = ReportProgress, AwaitQuorum = AwaitQuorum, KeepsSteps = database.KeepsSteps,
+            Lists = () => Rows!.Commits, HasSlot = () => database.Demand.Current is not null,
         };
         try
         {
             Sql = new SqlService(database, this, new FileStates(Path, lease.Head), lifetime.Token);
+            Rows = new RowCapture(database.Demand, Sql.States);
         }
         catch
         {
@@ -79,6 +82,8 @@ internal sealed class DatabaseWriter : IDisposable
     public SqlService Sql { get; }
 
     public ReservedKeys Keys { get; }
+
+    public RowCapture Rows { get; }
 
     public Receipts Receipts => _shipper.Receipts;
 
@@ -107,6 +112,13 @@ internal sealed class DatabaseWriter : IDisposable
         var request = _requests.RequestAsync(isForWrite);
         _syncing.Wake();
         return request;
+    }
+
+    /// <summary>Returns when the commits that are not listed as the slots want are in the log, or after that time.</summary>
+    public async Task AwaitUnlistedAsync(TimeSpan patience)
+    {
+        if (Rows.Wanted != _database.Demand.Current) await Sql.AwaitTurnsAsync(patience).ConfigureAwait(false);
+        await ((Task)SyncAsync()).WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <inheritdoc cref="PageLogWriter.StoreBatonsAsync"/>

@@ -36,7 +36,7 @@ internal static class CommandKinds
         CommandKind.Transaction => TransactionReader.HeaderBytes,
         CommandKind.Call => sizeof(int),
         CommandKind.Scan => ScanCursor.ArgumentBytes,
-        CommandKind.ReplicationSlot => SlotCommand.Bytes,
+        CommandKind.ReplicationSlot => SlotCommand.FixedBytes,
         _ => 0,
     };
 }

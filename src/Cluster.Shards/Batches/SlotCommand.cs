@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Shards.Batches;
@@ -21,6 +22,9 @@ internal enum SlotCommandKind : byte
 
     /// <summary>Replies with the first record that the slot needs. A slot that has passed the seal gets -SEALED.</summary>
     Position = 7,
+
+    /// <summary>Its name is that of a page log. Replies with all that the valid slots follow of that log.</summary>
+    Demand = 8,
 }
 
 /// <summary>
@@ -30,7 +34,14 @@ internal enum SlotCommandKind : byte
 /// <param name="Lsn">For Create, the first record to retain (none: from now on). For Advance, the last record no longer needed.</param>
 internal readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlotKind SlotKind, Lsn Lsn, ReplicationSlotLimits Limits)
 {
-    public const int Bytes = 2 + (4 * sizeof(long));
+    public const int FixedBytes = 2 + (4 * sizeof(long));
+
+    /// <summary>For the creation of a slot of the kind <see cref="ReplicationSlotKind.Source"/>.</summary>
+    public string? Source { get; init; }
+
+    public int Bytes => FixedBytes + Encoding.UTF8.GetByteCount(Source ?? "");
+
+    internal static SlotCommand Demand => new(SlotCommandKind.Demand, default, Lsn.None, default);
 
     internal static SlotCommand Origin => new(SlotCommandKind.Origin, default, Lsn.None, default);
 
@@ -67,20 +78,23 @@ internal readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlo
         BinaryPrimitives.WriteInt64LittleEndian(to[10..], Limits.Records);
         BinaryPrimitives.WriteInt64LittleEndian(to[18..], Limits.Bytes);
         BinaryPrimitives.WriteInt64LittleEndian(to[26..], Limits.IdleMicros);
+        Encoding.UTF8.GetBytes(Source, to[FixedBytes..]);
     }
 
     /// <summary>Returns false if the bytes are malformed or the values are invalid.</summary>
     public static bool TryRead(ReadOnlySpan<byte> from, out SlotCommand command)
     {
         command = default;
-        if (from.Length != Bytes) return false;
+        if (from.Length is < FixedBytes or > FixedBytes + ReplicationSlot.SourceBytesMax) return false;
         long Number(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
         command = new SlotCommand(
             (SlotCommandKind)from[0], (ReplicationSlotKind)from[1], new Lsn(Number(from, 2)),
             new ReplicationSlotLimits(Number(from, 10), Number(from, 18), Number(from, 26)));
+        if (from.Length > FixedBytes) command = command with { Source = Encoding.UTF8.GetString(from[FixedBytes..]) };
         var limits = command.Limits;
         return Enum.IsDefined(command.Kind) && command.Lsn >= Lsn.None && limits.Records >= 0 && limits.Bytes >= 0 && limits.IdleMicros >= 0
+            && (command.SlotKind == ReplicationSlotKind.Source) == (command.Source is not null)
             && (command.Kind != SlotCommandKind.Create
-                || command.SlotKind == ReplicationSlotKind.Archiver || command.SlotKind.ReadsChanges());
+                || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Source || command.SlotKind.ReadsChanges());
     }
 }

@@ -26,6 +26,7 @@ internal readonly struct PagedStrings(ShardStore store, bool isNewest, ValueFetc
         foreach (var slot in store.ReplicationSlots.Newest.Slots)
         {
             if (slot is not { IsValid: true, Kind: not ReplicationSlotKind.Replica, Name: not ArchiveSource.SlotName }) continue;
+            if (slot.Kind == ReplicationSlotKind.Source) continue;
             if (countsEdits || slot.Kind != ReplicationSlotKind.Edits) return true;
         }
 

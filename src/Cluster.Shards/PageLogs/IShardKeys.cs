@@ -3,7 +3,8 @@ using Cluster.Shards.Batches;
 namespace Cluster.Shards.PageLogs;
 
 /// <summary>Without a value the key is deleted.</summary>
-internal readonly record struct KeyChange(byte[] Key, ReadOnlyMemory<byte>? Value = null);
+/// <param name="IsDispensable">It is large, and may be why a change keeps failing. The change is then repeated without it.</param>
+internal readonly record struct KeyChange(byte[] Key, ReadOnlyMemory<byte>? Value = null, bool IsDispensable = false);
 
 /// <summary>A committed value, and the token that stays valid only while the value is unchanged.</summary>
 /// <param name="WasRefused">The changes that were sent with the read have certainly not been applied.</param>

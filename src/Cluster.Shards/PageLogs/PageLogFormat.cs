@@ -24,11 +24,15 @@ internal static class PageLogFormat
 
     public static byte[] EntryKey(string log, int level, long index) => Key($"{log}/e/{level}/{index}");
 
+    public static byte[] EntryPrefix(string log, int level) => Key($"{log}/e/{level}/");
+
     public static byte[] PartKey(string log, int level, long last, long part) => Key($"{log}/p/{level}/{last}/{part}");
 
     public static byte[] NoteKey(string log, long last) => Key($"{log}/n/{last}");
 
     public static byte[] StepsKey(string log) => Key($"{log}/steps");
+
+    public static byte[] ChangesKey(string log) => Key($"{log}/changes");
 
     public static bool IsKey(ReadOnlySpan<byte> key) => key.StartsWith(LogPrefix) || key.SequenceEqual(CatalogKey);
 

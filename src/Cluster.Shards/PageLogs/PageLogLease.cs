@@ -14,6 +14,7 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
 {
     private static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(10);
     private const int RetryStepsMax = 25;
+    private const int DispenseAfterMillis = 30_000;
 
     private readonly SemaphoreSlim _gate = new(1);
     private readonly byte[] _key = PageLogFormat.HeadKey(log.Name);
@@ -79,8 +80,13 @@ internal sealed class PageLogLease(PageLog log, WatchedValue stored, Cancellatio
 
     private async Task RepeatAsync(PageLogHead next, List<KeyChange> changes)
     {
+        long start = Environment.TickCount64;
         for (int attempt = 0; !await TryCommitAsync(next, changes).ConfigureAwait(false); attempt++)
+        {
+            if (Environment.TickCount64 - start > DispenseAfterMillis) changes.RemoveAll(static change => change.IsDispensable);
             await Task.Delay(RetryStep * Math.Min(attempt, RetryStepsMax), lifetime).ConfigureAwait(false);
+        }
+
         _problem = null;
     }
 

@@ -59,8 +59,10 @@ internal sealed class PageLogWriter : IDisposable
 
     /// <param name="note">Only at level 0. It appears and is trimmed with the entry.</param>
     /// <param name="steps">Only at level 0. They are read from the archived record, so each entry's replace those before.</param>
+    /// <param name="changeList">Only at level 0. Feeds read it from the record, so it too replaces the one before.</param>
     internal async Task AppendAsync(
-        PageLogEntry entry, Stream content, byte[]? note, IReadOnlyList<byte[]> steps, CancellationToken cancellation)
+        PageLogEntry entry, Stream content, byte[]? note, IReadOnlyList<byte[]> steps, CancellationToken cancellation,
+        byte[]? changeList = null)
     {
         bool continues = entry.Level == 0
             ? entry.First == Head.Position + 1
@@ -81,6 +83,8 @@ internal sealed class PageLogWriter : IDisposable
                 bool isLast = part + 1 == entry.Parts;
                 if (isLast && note is not null) changes.Add(new(PageLogFormat.NoteKey(_log.Name, entry.Last), note));
                 if (isLast && steps.Count > 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name), EntrySteps.Write(steps)));
+                if (isLast && changeList is not null)
+                    changes.Add(new(PageLogFormat.ChangesKey(_log.Name), changeList, changeList.Length > PageLogEntry.PartBytes));
                 return AddPart(head, entry, part, bytes, changes);
             }).ConfigureAwait(false);
         }
@@ -98,6 +102,7 @@ internal sealed class PageLogWriter : IDisposable
             await _lease.CommitAsync((head, changes) =>
             {
                 if (level == 0) changes.Add(new(PageLogFormat.StepsKey(_log.Name)));
+                if (level == 0) changes.Add(new(PageLogFormat.ChangesKey(_log.Name)));
                 return entries.Aggregate(head, (before, entry) => DropOldest(before, entry, changes));
             }).ConfigureAwait(false);
         }

@@ -39,7 +39,7 @@ internal sealed class RoutedShardKeys(ShardRouter router, int slot) : IShardKeys
     private static void AddTransaction(CommandBatch batch, byte[]? guard, WatchToken token, IReadOnlyList<KeyChange> changes)
     {
         var commands = CommandBatch.Rent();
-        foreach (var (key, value) in changes)
+        foreach (var (key, value, _) in changes)
             commands.Add(value is null ? CommandKind.Delete : CommandKind.Set, key, value.GetValueOrDefault().Span);
         batch.Arguments.BeginTransaction(watches: guard is null ? 0 : 1, writes: true);
         if (guard is not null) batch.Arguments.AddWatch(guard, token);

@@ -232,7 +232,7 @@ internal sealed class MoveKeeper(ReplicaContext context, ShardExecution executio
         {
             List<ReadOnlyMemory<byte>> slots = [];
             for (var from = new WireReader(body); from.Remaining > 0;) slots.Add(from.Bytes());
-            SlotHandover.Import(_store, term, context.Stamp(), slots);
+            SlotHandover.Import(_store, context.Router.Map[context.Shard].Keys, term, context.Stamp(), slots);
             (mark, body) = (mark with { Sequence = _store.LastLsn.Next.Value }, default);
         }
 

@@ -1,4 +1,5 @@
 using Cluster.Shards.Slots;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Wire;
 using Cluster.Storage.Slots;
 using Cluster.Storage.Store;
@@ -8,6 +9,7 @@ namespace Cluster.Shards.Resharding;
 /// <summary>
 /// Continues the parents' change feeds in a child (docs/design/slots.md#moves). Both halves run in a turn of that shard's leader.
 /// Invariant: a ready child has a slot for each of its sealed parents', which begins after the copy, or is invalid if one of those is.
+/// A slot with a source goes only to the child that gets its page log.
 /// </summary>
 internal static class SlotHandover
 {
@@ -41,6 +43,7 @@ internal static class SlotHandover
             to.I64(slot.Limits.Bytes);
             to.I64(slot.Limits.IdleMicros);
             to.U8((byte)slot.Invalidation);
+            if (slot.Kind == ReplicationSlotKind.Source) to.Text(slot.Source);
         }
 
         return to.ToArray();
@@ -48,10 +51,12 @@ internal static class SlotHandover
 
     /// <summary>Runs just before the record that makes the child ready, and again if that record is lost.</summary>
     /// <param name="exported">Of each parent that overlaps the child.</param>
-    public static void Import(ShardStore child, Term term, long timestamp, IReadOnlyList<ReadOnlyMemory<byte>> exported)
+    public static void Import(ShardStore child, KeyRange keys, Term term, long timestamp, IReadOnlyList<ReadOnlyMemory<byte>> exported)
     {
         // The driver has checked the room. Only an unsafe recovery can bring back more slots than it saw.
-        var slots = exported.SelectMany(Read).GroupBy(static slot => slot.Creation.Name)
+        var slots = exported.SelectMany(Read)
+            .Where(slot => slot.Creation.Source is not { } source || keys.Owns(0, SlotSource.Parse(source)!.Home))
+            .GroupBy(static slot => slot.Creation.Name)
             .Select(static same => same.MaxBy(static slot => slot.Loss)).Take(SlotsMax).ToArray();
         // Those of an earlier attempt would show the copy that has followed them.
         Append([.. FeedSlots.In(child.ReplicationSlots.Newest).Select(SlotOperation.Drop)]);
@@ -76,7 +81,9 @@ internal static class SlotHandover
         {
             var (name, kind) = (from.Text(), (ReplicationSlotKind)from.U8());
             var limits = new ReplicationSlotLimits(from.I64(), from.I64(), from.I64());
-            slots.Add((SlotOperation.Create(name, kind, Lsn.None, limits), (SlotInvalidation)from.U8()));
+            var loss = (SlotInvalidation)from.U8();
+            string? source = kind == ReplicationSlotKind.Source ? from.Text() : null;
+            slots.Add((SlotOperation.Create(name, kind, Lsn.None, limits, source), loss));
         }
 
         from.End();

@@ -6,6 +6,7 @@ using Cluster.Shards.Batches;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Wire;
 using Cluster.Storage.Errors;
 using Cluster.Storage.Slots;
@@ -73,7 +74,7 @@ internal sealed class ReplicaSlots(
             return;
         }
 
-        if (command.SlotKind.HasElements() && !command.Lsn.IsNone)
+        if ((command.SlotKind.HasElements() || command.Source is not null) && !command.Lsn.IsNone)
         {
             batch.Reject("ERR a slot of elements or edits starts from a copy: to begin at an LSN, give it the kind consumer"u8);
             return;
@@ -81,10 +82,18 @@ internal sealed class ReplicaSlots(
 
         var (verdict, slot, lsn) = Change(command.Kind switch
         {
-            SlotCommandKind.Create => new CreateSlot(name, command.SlotKind, command.Lsn, command.Limits),
+            SlotCommandKind.Create => new CreateSlot(name, command.SlotKind, command.Lsn, command.Limits, Source: command.Source),
             SlotCommandKind.Drop => new DropSlot(name),
             _ => new AdvanceSlot(name, command.Lsn, Record: command.Kind == SlotCommandKind.AdvanceNow),
         }, now);
+        // No slot has the name of a page log. That verdict shows that this shard leads and serves.
+        if (verdict == SlotVerdict.NoSuchSlot && command.Kind == SlotCommandKind.Demand)
+        {
+            batch.Replies.SetBulk(0, ReplyOf(Lsn.None, SlotSource.WantedBy(Table.Newest, name)?.Text));
+            waiting.Add(batch, ReplyDependency.Look(lsn));
+            return;
+        }
+
         if (verdict == SlotVerdict.Done && command.Kind == SlotCommandKind.Mark && FeedSlots.HasSeal(_store)) verdict = SlotVerdict.Moving;
         if (verdict == SlotVerdict.Done && command.Kind == SlotCommandKind.Position) verdict = VerdictOnPosition(slot!);
         if (verdict != SlotVerdict.Done)
@@ -107,7 +116,7 @@ internal sealed class ReplicaSlots(
 
         var answer = command.Kind switch { SlotCommandKind.Origin => slot!.Created, SlotCommandKind.Mark => lsn, _ => slot?.Restart };
         if (answer is null) batch.Replies.SetOk(0);
-        else batch.Replies.SetBulk(0, Encoding.ASCII.GetBytes(answer.Value.Value.ToString(CultureInfo.InvariantCulture)));
+        else batch.Replies.SetBulk(0, ReplyOf(answer.Value, IsOfFeed(command) ? slot!.Source : null));
         bool hasAppended = lsn > _store.CommitLsn;
         if (hasAppended) batch.Arguments[0].AppendedLsn = lsn.Value;
         waiting.Add(batch, hasAppended ? ReplyDependency.BlindWrite(lsn, WritePolicy.Quorum) : ReplyDependency.Look(lsn));
@@ -166,10 +175,15 @@ internal sealed class ReplicaSlots(
             reply.ReplyTo.Post(reply.Answer with { Verdict = SlotVerdict.OutcomeUnknown, Slot = null, Leader = null });
     }
 
+    private static bool IsOfFeed(SlotCommand command) => command.Kind is SlotCommandKind.Origin or SlotCommandKind.Mark;
+
+    private static byte[] ReplyOf(Lsn lsn, string? source) =>
+        Encoding.UTF8.GetBytes(lsn.Value.ToString(CultureInfo.InvariantCulture) + (string.IsNullOrEmpty(source) ? "" : $" {source}"));
+
     /// <summary>The archive's slot is not handed over by a move, and reaches into a child's copy. So it has no feed.</summary>
     private static string? FeedRefusal(SlotCommand command, ReplicationSlot? slot)
     {
-        if (command.Kind is not (SlotCommandKind.Origin or SlotCommandKind.Mark) || slot!.Kind.HasElements()) return null;
+        if (!IsOfFeed(command) || slot!.Kind.HasElements() || slot.Kind == ReplicationSlotKind.Source) return null;
         if (!FeedSlots.Is(slot)) return "ERR the archive's slot has no feed";
         return command == command.ForAnyKind ? null : SlotErrors.WithoutElements(slot.Name);
     }
@@ -199,7 +213,8 @@ internal sealed class ReplicaSlots(
             return new(SlotVerdict.InvalidName);
         if (Table.Newest.Find(request.Name) is { } existing)
         {
-            if (existing.Kind != request.Kind || existing.Limits != request.Limits) return new(SlotVerdict.NameTaken, existing);
+            if (existing.Kind != request.Kind || existing.Limits != request.Limits || existing.Source != (request.Source ?? ""))
+                return new(SlotVerdict.NameTaken, existing);
             if (!existing.IsValid) return new(SlotVerdict.Invalidated, existing);
             if (RefusesStart(request, _keeper.Newest(existing).Restart)) return new(SlotVerdict.StartUnavailable);
             // Nothing changes, but the record proves leadership. A deposed leader could otherwise confirm a dropped slot.
@@ -210,7 +225,7 @@ internal sealed class ReplicaSlots(
             return new(SlotVerdict.TooManySlots);
         var restart = FeedSlots.RestartOf(_store, context.IsChild, request);
         if (RefusesStart(request, Lsn.Max(restart, Table.Newest.FloorAt(_store.LastLsn.Next)))) return new(SlotVerdict.StartUnavailable);
-        var lsn = Append([SlotOperation.Create(request.Name, request.Kind, restart, request.Limits)]);
+        var lsn = Append([SlotOperation.Create(request.Name, request.Kind, restart, request.Limits, request.Source)]);
         var slot = Table.Newest.Find(request.Name)!;
         context.Logger.Info("replication slot {Slot} created at LSN {Lsn}; it holds the log from LSN {RestartLsn}",
             request.Name, lsn.Value, slot.Restart.Value);

@@ -128,7 +128,7 @@ internal sealed class SlotRetention(ShardDirectory directory, ISlotEffects effec
         {
             var last = recorded[name].LastOrDefault()?.Kind;
             if (last is null && events.Length == SlotHistory.EventsMax) continue; // Its events may have been too old to keep.
-            if (last is null or SlotEventKind.Dropped && standing.Slot.Kind.ReadsChanges())
+            if (last is null or SlotEventKind.Dropped && (standing.Slot.Kind.ReadsChanges() || standing.Slot.Source.Length > 0))
                 effects.Record(shard, SlotEventKind.Created, standing);
             if (KindOf(standing.State) != (last is SlotEventKind.AtRisk or SlotEventKind.Lost ? last : SlotEventKind.Reserved))
                 effects.Record(shard, KindOf(standing.State), standing);

@@ -9,7 +9,8 @@ namespace Cluster.Shards.Slots;
 
 /// <param name="Error">A RESP error text, or null on success.</param>
 /// <param name="Restart">The first LSN that the slot retains; 0 if the slot no longer exists.</param>
-internal readonly record struct SlotReply(string? Error, long Restart)
+/// <param name="Source">What the slot follows, in the reply to an Origin, Mark or Demand. Empty for keys.</param>
+internal readonly record struct SlotReply(string? Error, long Restart, string Source = "")
 {
     public RedisCode Code => RedisError.CodeOf(Error);
 }
@@ -52,13 +53,16 @@ internal sealed class SlotClient(ShardRouter router)
     }
 
     /// <summary>Sends the command to the serving shards, and a drop also to the retired ones. It follows a move on its way.</summary>
-    internal async Task<(int Shard, SlotReply Reply)[]> AskAllAsync(string name, SlotCommand command, CancellationToken cancellation)
+    /// <param name="home">If given, only the shard with this hash slot of database 0 is asked.</param>
+    internal async Task<(int Shard, SlotReply Reply)[]> AskAllAsync(
+        string name, SlotCommand command, CancellationToken cancellation, int? home = null)
     {
         bool drops = command.Kind == SlotCommandKind.Drop;
         for (int attempt = 1; ; attempt++)
         {
             var map = Map;
-            var rows = await Task.WhenAll((drops ? WithFeeds(map) : [.. map.Serving]).Select(async shard =>
+            int[] shards = home is { } slot ? [map.ShardOf(0, slot)] : drops ? WithFeeds(map) : [.. map.Serving];
+            var rows = await Task.WhenAll(shards.Select(async shard =>
             {
                 var reply = await Ask(shard, name, command).ConfigureAwait(false);
                 if (!drops || reply.Error is not null || !map.Is(shard, ShardLife.Serving)) return (Shard: shard, Reply: reply);
@@ -84,7 +88,7 @@ internal sealed class SlotClient(ShardRouter router)
 
     private static CommandBatch BatchOf(string name, SlotCommand command)
     {
-        Span<byte> value = stackalloc byte[SlotCommand.Bytes];
+        Span<byte> value = stackalloc byte[command.Bytes];
         command.Write(value);
         var batch = CommandBatch.Rent();
         batch.Add(CommandKind.ReplicationSlot, Encoding.UTF8.GetBytes(name), value);
@@ -106,9 +110,12 @@ internal sealed class SlotClient(ShardRouter router)
             _done.SetResult(kind switch
             {
                 ReplyKind.Error => new SlotReply(text, 0),
-                ReplyKind.Bulk => new SlotReply(null, long.Parse(text, CultureInfo.InvariantCulture)),
+                ReplyKind.Bulk => Parse(text.Split(' ', 2)),
                 _ => new SlotReply(null, 0),
             });
         }
+
+        private static SlotReply Parse(string[] words) =>
+            new(null, long.Parse(words[0], CultureInfo.InvariantCulture), words is [_, var source] ? source : "");
     }
 }

@@ -11,6 +11,7 @@ internal static class SlotLabels
         ReplicationSlotKind.Archiver => "archiver",
         ReplicationSlotKind.Elements => "elements",
         ReplicationSlotKind.Edits => "edits",
+        ReplicationSlotKind.Source => "source",
         _ => "consumer",
     };
 

@@ -12,7 +12,7 @@ internal abstract record SlotRequest(object? Tag);
 /// if that is later. The reply follows the commit, so the slot survives leader changes. Idempotent for the same kind and limits.
 /// </summary>
 internal sealed record CreateSlot(string Name, ReplicationSlotKind Kind, Lsn Restart, ReplicationSlotLimits Limits = default,
-    object? Tag = null) : SlotRequest(Tag);
+    object? Tag = null, string? Source = null) : SlotRequest(Tag);
 
 /// <summary>
 /// Releases the records up to <paramref name="Through"/>. It may be sent at any rate and is logged periodically, so the slot may move back

@@ -420,6 +420,7 @@ internal sealed class DatabaseCapture : IDisposable
         {
             PageSize = PageSize,
             Position = new CapturePosition(_index.Salt, _index.Frames, _index.Checksum, CountPages(reader), _inodes.Database), // I3
+            Commits = _index.Commits,
             FullCopyReason = fullCopyReason,
             Checksums = checkDigest is null ? _checksums : null,
             CheckDigest = checkDigest,

@@ -16,6 +16,9 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
 
     public required CapturePosition Position { get; init; }
 
+    /// <summary><see cref="WalIndex.Commits"/> after its last commit.</summary>
+    public uint Commits { get; init; }
+
     /// <summary>Null for a delta.</summary>
     public required string? FullCopyReason { get; init; }
 
@@ -49,11 +52,14 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
         var start = Position with { Frames = afterFrame, Pages = knownPages };
         var end = start;
         int transactions = 0;
-        foreach (var commit in ReadCommits())
+        List<CapturePosition> commits = [.. ReadCommits()];
+        uint counter = Commits - (uint)commits.Count;
+        foreach (var commit in commits)
         {
             if (transactions == transactionsMax || (transactions > 0 && commit.Frames - start.Frames > framesMax)) EndPiece();
             end = commit;
             transactions++;
+            counter++;
         }
 
         EndPiece();
@@ -64,6 +70,7 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
             pieces.Add(new(reader, start.Frames, start.Pages)
             {
                 PageSize = PageSize, Position = end, FullCopyReason = null, Checksums = Checksums, HasSeveralCommits = transactions > 1,
+                Commits = counter,
             });
             start = end;
             transactions = 0;

@@ -10,7 +10,11 @@ namespace Cluster.Sqlite.Capture;
 /// <param name="Pages">The size of the database. It is only set if there are frames.</param>
 /// <param name="Backfilled">The frames that checkpoints have copied to the database file.</param>
 /// <param name="MayBeBackfilling">A checkpoint has begun and not finished. SQLite also assumes so after it has rebuilt the index.</param>
-internal readonly record struct WalIndex(ulong Salt, uint Frames, ulong Checksum, uint Pages, uint Backfilled, bool MayBeBackfilling);
+internal readonly record struct WalIndex(ulong Salt, uint Frames, ulong Checksum, uint Pages, uint Backfilled, bool MayBeBackfilling)
+{
+    /// <summary>Rises by one with each commit, also across restarts of the WAL.</summary>
+    public uint Commits { get; init; }
+}
 
 /// <summary>
 /// The layout of the wal-index, which all versions of SQLite share. Each region lists the pages of 4,096 frames and ends with a hash table
@@ -54,7 +58,10 @@ internal readonly struct WalIndexMemory(DatabaseFile file)
         uint frames = BitConverter.ToUInt32(header[16..]), pages = BitConverter.ToUInt32(header[20..]);
         ulong salt = BinaryPrimitives.ReadUInt64BigEndian(header[32..]);
         return new WalIndex(
-            salt, frames, ReadChecksum(header[24..]), pages, Math.Min(backfilled, frames), attempted != backfilled || backfilled > frames);
+            salt, frames, ReadChecksum(header[24..]), pages, Math.Min(backfilled, frames), attempted != backfilled || backfilled > frames)
+        {
+            Commits = BitConverter.ToUInt32(header[8..]),
+        };
     }
 
     public uint PageOf(uint frame)

@@ -30,4 +30,7 @@ internal enum Feature
 
     /// <summary>A space with keys whose names are lost is retired. An older node would give it to a database again.</summary>
     RetiredSpaces = 1170,
+
+    /// <summary>A slot follows a database or a bucket, whose entries then have change lists.</summary>
+    SourceSlots = 1180,
 }

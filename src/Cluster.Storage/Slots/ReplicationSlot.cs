@@ -19,6 +19,8 @@ internal readonly record struct SlotProgress(Lsn Written, Lsn Flushed, Lsn Appli
 /// </summary>
 internal sealed record ReplicationSlot
 {
+    public const int SourceBytesMax = 4096;
+
     public required string Name { get; init; }
 
     public required ReplicationSlotKind Kind { get; init; }
@@ -41,6 +43,9 @@ internal sealed record ReplicationSlot
     public required long LastSeen { get; init; }
 
     public ReplicationSlotLimits Limits { get; init; }
+
+    /// <summary>What a slot of the kind <see cref="ReplicationSlotKind.Source"/> follows; otherwise empty.</summary>
+    public string Source { get; init; } = "";
 
     public SlotInvalidation Invalidation { get; init; }
 

@@ -17,6 +17,9 @@ internal enum ReplicationSlotKind : byte
 
     /// <summary>Like <see cref="Elements"/>, for a consumer that also knows changes within strings, and removals by value.</summary>
     Edits = 5,
+
+    /// <summary>Reads the rows of one database or the documents of one bucket. Only the shard with that page log has it.</summary>
+    Source = 6,
 }
 
 internal static class ReplicationSlotKinds

@@ -153,6 +153,7 @@ internal sealed class ReplicationSlotTable
             Confirmed = new SlotProgress(restart - 1, restart - 1, restart - 1),
             LastSeen = timestamp,
             Limits = operation.Limits,
+            Source = operation.Source ?? "",
         };
     }
 

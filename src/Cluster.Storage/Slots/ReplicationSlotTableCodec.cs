@@ -19,7 +19,7 @@ internal static class ReplicationSlotTableCodec
     {
         var length = HeaderBytes + 4;
         foreach (var slot in table.Slots)
-            length += SlotBytes + slot.Name.Length;
+            length += SlotBytes + slot.Name.Length + SlotSourceCodec.BytesOf(slot.Kind, slot.Source);
         var bytes = new byte[length];
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(4), Version);
@@ -30,6 +30,7 @@ internal static class ReplicationSlotTableCodec
         {
             Write(at, slot);
             at = at[(SlotBytes + slot.Name.Length)..];
+            SlotSourceCodec.Write(ref at, slot.Kind, slot.Source);
         }
 
         BinaryPrimitives.WriteUInt32LittleEndian(at, Crc32C.Compute(bytes.AsSpan(..^4)));
@@ -102,6 +103,7 @@ internal static class ReplicationSlotTableCodec
             Limits = new ReplicationSlotLimits(Number(at, 7), Number(at, 8), Number(at, 9)),
             InvalidatedBy = new Lsn(Number(at, 10)),
             InvalidatedAt = Number(at, 11),
+            Source = SlotSourceCodec.Read(ref rest, (ReplicationSlotKind)at[0]) ?? "",
         };
         if ((slot.Kind == ReplicationSlotKind.Replica) != (name == ReplicationSlotName.OfReplica(slot.Node)))
             throw new ReplicationSlotFormatException($"slot table: slot {name} has the wrong kind for its name");

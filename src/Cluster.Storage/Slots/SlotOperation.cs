@@ -30,6 +30,9 @@ internal readonly record struct SlotOperation
 
     public ReplicationSlotLimits Limits { get; init; }
 
+    /// <summary>Set for the creation of a slot of the kind <see cref="ReplicationSlotKind.Source"/>.</summary>
+    public string? Source { get; init; }
+
     /// <summary>Set for a creation and an advance. In a creation, None means the record's own LSN.</summary>
     public Lsn Restart { get; init; }
 
@@ -43,8 +46,8 @@ internal readonly record struct SlotOperation
     public SlotInvalidation Reason { get; init; }
 
     public static SlotOperation Create(
-        string name, ReplicationSlotKind kind, Lsn restart = default, ReplicationSlotLimits limits = default) =>
-        new() { Kind = SlotOperationKind.Create, Name = name, SlotKind = kind, Restart = restart, Limits = limits };
+        string name, ReplicationSlotKind kind, Lsn restart = default, ReplicationSlotLimits limits = default, string? source = null) =>
+        new() { Kind = SlotOperationKind.Create, Name = name, SlotKind = kind, Restart = restart, Limits = limits, Source = source };
 
     public static SlotOperation CreateReplica(Guid node, long incarnation, Lsn restart = default) => new()
     {

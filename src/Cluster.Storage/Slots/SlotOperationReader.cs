@@ -32,6 +32,7 @@ internal ref struct SlotOperationReader
             throw new ReplicationSlotFormatException("slot record: invalid slot name");
         operation = Read(kind, name, _rest.Slice(2 + _rest[1], length));
         _rest = _rest[(2 + _rest[1] + length)..];
+        operation = operation with { Source = SlotSourceCodec.Read(ref _rest, operation.SlotKind) };
         return true;
     }
 

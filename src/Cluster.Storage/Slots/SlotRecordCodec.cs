@@ -17,7 +17,7 @@ internal static class SlotRecordCodec
     {
         var length = 1;
         foreach (ref readonly var operation in operations)
-            length += 2 + operation.Name.Length + BodyBytes(operation.Kind);
+            length += 2 + operation.Name.Length + BodyBytes(operation.Kind) + SlotSourceCodec.BytesOf(operation.SlotKind, operation.Source);
         var bytes = new byte[length];
         bytes[0] = Version;
         var at = bytes.AsSpan(1);
@@ -28,6 +28,7 @@ internal static class SlotRecordCodec
             at = at[(2 + operation.Name.Length)..];
             WriteBody(at, operation);
             at = at[BodyBytes(operation.Kind)..];
+            SlotSourceCodec.Write(ref at, operation.SlotKind, operation.Source);
         }
 
         return bytes;

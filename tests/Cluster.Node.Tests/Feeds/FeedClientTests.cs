@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Cluster.Commands.Placement;
 using Cluster.Feed;
@@ -163,37 +161,6 @@ public sealed class FeedClientTests(RunningNode node) : MoveFixture(node)
         using var output = new StringWriter();
         Assert.Equal(0, await ClusterProgram.RunAsync(verb, output, output));
         Assert.Matches("""^\{"op":"sadd","db":0,"key":"k","args":\["2"\],"time":\d+\}\n$""", $"{output}");
-    }
-
-    [Fact]
-    public async Task The_outbox_of_the_guide_gets_each_committed_change_of_a_row_in_order()
-    {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = Http };
-        (await http.PutAsync("api/sqlite/shop", content: null)).EnsureSuccessStatusCode();
-        var blocks = Regex.Matches(Guide, "```sql\n(.+?)```", RegexOptions.Singleline).Select(block => block.Groups[1].Value).ToArray();
-        await SqlAsync(new
-        {
-            type = "sequence",
-            sql = blocks[0] + """
-                INSERT INTO orders VALUES (1, 'new'); BEGIN; INSERT INTO orders VALUES (2, 'never'); ROLLBACK;
-                UPDATE orders SET id = 3, state = 'paid'; DELETE FROM orders;
-                """,
-        });
-        Assert.Equal(["""1 {"id":1,"state":"new"}""", "1 ", """3 {"id":3,"state":"paid"}""", "3 "], await RowsAsync(after: 0));
-        await SqlAsync(new { type = "sequence", sql = "DELETE FROM outbox; INSERT INTO orders VALUES (4, 'new')" });
-        Assert.Equal(["""4 {"id":4,"state":"new"}"""], await RowsAsync(after: 4));
-
-        async Task<IEnumerable<string>> RowsAsync(int after) =>
-            (await SqlAsync(new { type = "execute", stmt = new { sql = blocks[1].Split(';')[0].Replace(":cursor", $"{after}") } }))
-            ["result"]!["rows"]!.AsArray().Select(row => $"{row![1]!["value"]} {row[2]!["value"]}");
-
-        async Task<JsonNode> SqlAsync(object request)
-        {
-            object[] requests = [request, new { type = "close" }];
-            using var reply = await http.PostAsJsonAsync("api/sqlite/shop/v3/pipeline", new { requests });
-            string text = await reply.Content.ReadAsStringAsync();
-            return JsonNode.Parse(text)?["results"]?[0]?["response"] ?? throw new InvalidOperationException(text);
-        }
     }
 
     [Fact]

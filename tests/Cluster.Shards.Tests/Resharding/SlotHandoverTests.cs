@@ -30,7 +30,7 @@ public sealed class SlotHandoverTests : IDisposable, ILogListener
         Assert.Throws<MoveRefusedException>(() => SlotHandover.CheckRoom(2, exported));
 
         using var child = Open(2);
-        SlotHandover.Import(child, Term, timestamp: 1, exported);
+        SlotHandover.Import(child, KeyRange.All, Term, timestamp: 1, exported);
 
         var names = Names(0).Concat(Names(1));
         Assert.Equal(127, names.Count(name => child.ReplicationSlots.Newest.Find(name) is { IsValid: true }));

@@ -68,12 +68,31 @@ internal static class SlotVerb
             HelpName = "N",
         };
         var idle = new DurationOption("--max-idle", "Idle time before the slot is invalidated; 0: the default limit.", TimeSpan.Zero);
+        var sqlite = new Option<string?>("--sqlite") { Description = "Follows the rows of this database.", HelpName = "NAME" };
+        var bucket = new Option<string?>("--bucket") { Description = "Follows the documents of this bucket.", HelpName = "NAME" };
+        var table = new Option<string[]>("--table", "--collection")
+        {
+            Description = "Follows only this table or collection. It may be repeated.", HelpName = "NAME",
+        };
         var command = new Command("create", "Creates a slot, which retains records across leader changes. "
-            + "Safe to repeat.") { name, node, shard, kind, from, bytes, records, idle };
+            + "Safe to repeat.") { name, node, shard, kind, sqlite, bucket, table, from, bytes, records, idle };
+        command.Validators.Add(result =>
+        {
+            int sources = ((Option[])[sqlite, bucket]).Count(option => result.GetResult(option) is not null);
+            if (sources + (result.GetResult(kind) is { Implicit: false } ? 1 : 0) > 1)
+                result.AddError("Give only one of --kind, --sqlite and --bucket.");
+            if (sources == 0 && result.GetResult(table) is not null) result.AddError("A table needs --sqlite, and a collection --bucket.");
+        });
         command.SetAction((parsed, cancellation) => ChangeAsync(
             parsed, HttpMethod.Post, parsed.GetValue(node)!, parsed.GetValue(name)!, cancellation,
-            ("shard", parsed.GetValue(shard)), ("kind", parsed.GetValue(kind)), ("from", parsed.GetValue(from)),
-            ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", idle.ReadSeconds(parsed))));
+            [
+                ("kind", parsed.GetValue(sqlite) is not null ? "sqlite"
+                    : parsed.GetValue(bucket) is null ? parsed.GetValue(kind) : "bucket"),
+                ("source", parsed.GetValue(sqlite) ?? parsed.GetValue(bucket)),
+                .. (parsed.GetValue(table) ?? []).Select(static only => ("only", (object?)only)),
+                ("shard", parsed.GetValue(shard)), ("from", parsed.GetValue(from)),
+                ("maxBytes", parsed.GetValue(bytes)), ("maxRecords", parsed.GetValue(records)), ("maxIdle", idle.ReadSeconds(parsed)),
+            ]));
         return command;
     }
 
@@ -164,7 +183,8 @@ internal static class SlotVerb
         var before = method == HttpMethod.Delete
             ? (await AskAsync<SlotList>(HttpMethod.Get, node, "", cancellation).ConfigureAwait(false)).Shards
             : [];
-        string text = string.Join('&', query.Where(part => part.Value is not null).Select(part => $"{part.Name}={part.Value}"));
+        string text = string.Join('&', query.Where(part => part.Value is not null)
+            .Select(part => $"{part.Name}={Uri.EscapeDataString($"{part.Value}")}"));
         var done = await AskAsync<SlotOutcome>(method, node, $"/{Uri.EscapeDataString(name)}?{text}", cancellation).ConfigureAwait(false);
         var (output, errors) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
         foreach (var (shard, error, restart, warning) in done.Shards)
@@ -184,7 +204,7 @@ internal static class SlotVerb
 
     private static string[] CellsOf(SlotList.ShardRow shard, SlotList.SlotRow slot) =>
     [
-        WithCause($"{shard.Shard}", shard.Life), slot.Node is null ? slot.Name : $"replica of {slot.Node}", slot.Kind,
+        WithCause($"{shard.Shard}", shard.Life), slot.Node is null ? slot.Name : $"replica of {slot.Node}", slot.Source ?? slot.Kind,
         WithCause(slot.State, slot.LostBecause),
         $"{slot.RestartLsn}", Megabytes(slot.RetainedBytes), slot.BytesBeforeLoss is { } left ? Megabytes(left) : "-", $"{slot.LastSeen:u}",
     ];

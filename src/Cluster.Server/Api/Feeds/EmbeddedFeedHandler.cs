@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Cluster.Server.Api.Feeds;
 
 /// <summary>Serves the requests of a feed's client within the process, with all rights. It needs no port.</summary>
-internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, StallRule stalls) : HttpMessageHandler
+internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, StallRule stalls, FeedSources sources) : HttpMessageHandler
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -38,8 +38,8 @@ internal sealed class EmbeddedFeedHandler(NodeHandle self, PeerClient peers, Sta
     {
         try
         {
-            var feed = new FeedEndpoint(self, peers, stalls, context);
-            var slots = new SlotsEndpoint(self, self.Backend!, peers, context);
+            var feed = new FeedEndpoint(self, peers, stalls, sources, context);
+            var slots = new SlotsEndpoint(self, self.Backend!, peers, sources, context);
             await (context.Request.Method switch
             {
                 "GET" => feed.ReadAsync(),

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.IO.Hashing;
 using System.Text;
@@ -16,12 +17,19 @@ namespace Cluster.Server.Api.Feeds;
 /// U2 An ended shard stays until its children are listed and its parents are not. So no shard begins twice.
 /// U3 The consumer has finished every ancestor of a listed shard.
 /// </summary>
-internal sealed class FeedCursor(ClusterLineage lineage, string slot)
+/// <param name="home">For a slot that follows a database or bucket, its hash slot. Only the shards that have had it count.</param>
+internal sealed class FeedCursor(ClusterLineage lineage, string slot, int? home = null)
 {
-    private const byte Version = 1;
+    private const byte Version = 1, VersionWithHome = 2;
     private const int HistoryBytes = 8, SlotBytes = 4, ChecksumBytes = 4, HeaderBytes = 1 + HistoryBytes + SlotBytes;
 
-    private readonly byte[] _header = [Version, .. lineage.Digest(), .. Crc32.Hash(Encoding.UTF8.GetBytes(slot))];
+    private readonly byte[] _header =
+    [
+        home is null ? Version : VersionWithHome, .. lineage.Digest(), .. Crc32.Hash(Encoding.UTF8.GetBytes(slot)),
+        .. home is { } number ? [(byte)number, (byte)(number >> 8)] : (byte[])[],
+    ];
+
+    public int? Home => home;
 
     public SortedDictionary<int, FeedPosition> Positions { get; } = [];
 
@@ -31,11 +39,13 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
     /// <exception cref="ChangeFeedException">It is of another history, or newer than this node's map.</exception>
     public static FeedCursor Parse(string text, ClusterLineage lineage, string slot, ShardMap map)
     {
-        var cursor = new FeedCursor(lineage, slot);
         ReadOnlySpan<byte> bytes = Base64Url.IsValid(text) ? Base64Url.DecodeFromChars(text) : [];
-        if (bytes.Length <= HeaderBytes + ChecksumBytes || !bytes.EndsWith(Crc32.Hash(bytes[..^ChecksumBytes])) || bytes[0] != Version)
+        if (bytes.Length <= HeaderBytes + ChecksumBytes || !bytes.EndsWith(Crc32.Hash(bytes[..^ChecksumBytes]))
+            || bytes[0] is not (Version or VersionWithHome))
             throw new FormatException("expected a cursor of this feed, whole and unchanged");
-        if (!bytes.StartsWith(cursor._header.AsSpan(..^SlotBytes)))
+        int? home = bytes[0] == Version ? null : BinaryPrimitives.ReadUInt16LittleEndian(bytes[HeaderBytes..]) % HashSlot.Count;
+        var cursor = new FeedCursor(lineage, slot, home);
+        if (!bytes.StartsWith(cursor._header.AsSpan(..(HeaderBytes - SlotBytes))))
         {
             throw new ChangeFeedException(
                 "the cursor is of another cluster, or from before a restore or an unsafe recovery: start again from a copy",
@@ -43,7 +53,9 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         }
 
         if (!bytes.StartsWith(cursor._header)) throw new FormatException($"the cursor is of another slot than '{slot}'");
-        cursor.ReadPositions(bytes[HeaderBytes..^ChecksumBytes]);
+        cursor.ReadPositions(bytes[..^ChecksumBytes], cursor._header.Length);
+        if (cursor.Positions.Count == 0 || (home is not null && cursor.Positions.Values.ToList() is not [{ Stage: < FeedStage.Ended }]))
+            throw new FormatException("the cursor is malformed");
         if (cursor.Positions.Keys.Last() >= map.Shards.Length)
             throw new ChangeFeedException("this node does not know all shards of the cursor yet", FeedFailure.Unavailable);
         return cursor.HasAllKeysOf(map) ? cursor : throw new FormatException("expected a cursor of all shards, not the position of one");
@@ -62,16 +74,25 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         ForgetEnded(map);
     }
 
+    /// <summary>A copy of a database or bucket needs nothing of a replaced shard.</summary>
+    public void MoveCopyToServingShard(ShardMap map)
+    {
+        if (home is not { } hashSlot || !IsCopying) return;
+        var position = Positions.Values.Single();
+        Positions.Clear();
+        Positions[map.ShardOf(0, hashSlot)] = position;
+    }
+
     /// <summary>U1: the children of an ended shard that can begin now.</summary>
-    public IEnumerable<int> DueAfter(int ended, ShardMap map) => map.ChildrenOf(ended).Where(child => map.ParentsOf(child).All(HasEnded));
+    public IEnumerable<int> DueAfter(int ended, ShardMap map) => ChildrenOf(ended, map).Where(child => ParentsOf(child, map).All(HasEnded));
 
     /// <summary>U2. A parent has a lower number than its children.</summary>
     public void ForgetEnded(ShardMap map)
     {
         foreach (int shard in Positions.Where(static one => one.Value.Stage == FeedStage.Ended).Select(static one => one.Key).ToList())
         {
-            if (map.ChildrenOf(shard) is [_, ..] children && children.All(Positions.ContainsKey)
-                && !map.ParentsOf(shard).Any(Positions.ContainsKey))
+            if (ChildrenOf(shard, map) is [_, ..] children && children.All(Positions.ContainsKey)
+                && !ParentsOf(shard, map).Any(Positions.ContainsKey))
                 Positions.Remove(shard);
         }
     }
@@ -95,19 +116,26 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         return Base64Url.EncodeToString(bytes.Span);
     }
 
-    private static HashSet<int> AncestorsOf(IEnumerable<int> shards, ShardMap map)
+    private HashSet<int> AncestorsOf(IEnumerable<int> shards, ShardMap map)
     {
         HashSet<int> ancestors = [];
         for (var open = new Stack<int>(shards); open.TryPop(out int shard);)
-            foreach (int parent in map.ParentsOf(shard).Where(ancestors.Add)) open.Push(parent);
+            foreach (int parent in ParentsOf(shard, map).Where(ancestors.Add)) open.Push(parent);
         return ancestors;
     }
+
+    private int[] ParentsOf(int shard, ShardMap map) => [.. map.ParentsOf(shard).Where(parent => Counts(parent, map))];
+
+    private int[] ChildrenOf(int shard, ShardMap map) => [.. map.ChildrenOf(shard).Where(child => Counts(child, map))];
+
+    private bool Counts(int shard, ShardMap map) => home is not { } hashSlot || map[shard].Keys.Owns(0, hashSlot);
 
     private bool HasEnded(int shard) => Positions.TryGetValue(shard, out var position) && position.Stage == FeedStage.Ended;
 
     /// <summary>The positions that /api/changes gave have the form of a cursor, but only one shard.</summary>
     private bool HasAllKeysOf(ShardMap map)
     {
+        if (home is not null) return Counts(Positions.Keys.Single(), map);
         HashSet<int> reached = [.. Positions.Keys];
         foreach (int shard in AncestorsOf(map.Serving, map).Concat(map.Serving).Order())
         {
@@ -121,11 +149,11 @@ internal sealed class FeedCursor(ClusterLineage lineage, string slot)
         return map.Serving.All(reached.Contains);
     }
 
-    private void ReadPositions(ReadOnlySpan<byte> bytes)
+    private void ReadPositions(ReadOnlySpan<byte> bytes, int start)
     {
         try
         {
-            for (int at = 0; at < bytes.Length;)
+            for (int at = start; at < bytes.Length;)
             {
                 var (shard, stage) = int.DivRem(checked((ushort)Varint.Read(bytes, ref at)), 4);
                 Positions.Add(shard, new FeedPosition((FeedStage)stage, Varint.Read(bytes, ref at), Varint.Read(bytes, ref at)));

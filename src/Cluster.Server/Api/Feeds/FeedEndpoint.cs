@@ -9,6 +9,7 @@ using Cluster.Server.Users;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Wire;
 using Cluster.Storage.Records;
 using ClusterConnections;
@@ -17,8 +18,8 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.Feeds;
 
-/// <summary>Serves one request for /api/feeds/SLOT: the elements of all shards under one cursor (docs/operations/feed.md).</summary>
-internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule stalls, HttpContext context)
+/// <summary>Serves one request for /api/feeds/SLOT: all that the slot follows, under one cursor (docs/operations/feed.md).</summary>
+internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule stalls, FeedSources sources, HttpContext context)
 {
     public const string Path = "/api/feeds/";
 
@@ -30,11 +31,14 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
 
     private SlotClient Slots => new(self.Backend!.Router);
 
-    public Task ReadAsync() =>
-        RunAsync(ReferenceEquals(Caller.Of(context), Caller.Node) && context.Query("shard") is not null ? ServeNodeAsync : StreamAsync);
+    private bool IsFromNode => ReferenceEquals(Caller.Of(context), Caller.Node);
+
+    public Task ReadAsync() => RunAsync(IsFromNode && context.Query("shard") is not null ? ServeNodeAsync : StreamAsync);
+
+    public Task ConfirmAsync() => RunAsync(IsFromNode && context.Query(FeedSources.ListParameter) is not null ? ListAsync : ReleaseAsync);
 
     /// <summary>Parents come first, so that a failure leaves no child ahead of its parent.</summary>
-    public Task ConfirmAsync() => RunAsync(async () =>
+    private async Task ReleaseAsync()
     {
         // Anyone can write a cursor, and an advance of this slot would leave a hole in the archive.
         if (_slot == ArchiveSource.SlotName && !Caller.Of(context).Has(Right.Admin))
@@ -45,21 +49,31 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         await Task.WhenAll(cursor.Positions.Where(static one => one.Value.Stage == FeedStage.Reading)
             .Select(one => AdvanceAsync(one.Key, one.Value.Lsn))).ConfigureAwait(false);
         await context.ReplyJsonAsync(new { confirmed = true }).ConfigureAwait(false);
-    });
+    }
 
-    private static (int Status, string Code) KindOf(Exception error) => (error as ChangeFeedException)?.Code switch
+    private async Task ListAsync()
+    {
+        await sources.ListHereAsync(SlotSource.Parse(context.Query(FeedSources.ListParameter)!)!, context.RequestAborted)
+            .ConfigureAwait(false);
+        await context.ReplyJsonAsync(new { lists = true }).ConfigureAwait(false);
+    }
+
+    public static (int Status, string Code) KindOf(Exception error) => (error as ChangeFeedException)?.Code switch
     {
         FeedFailure.Unavailable => (Status503ServiceUnavailable, HttpErrorCode.Unavailable),
         FeedFailure.OtherHistory => (Status409Conflict, HttpErrorCode.OtherHistory),
         FeedFailure.NoSlot => (Status409Conflict, HttpErrorCode.NoSlot),
         FeedFailure.Gap => (Status409Conflict, HttpErrorCode.Gap),
+        FeedFailure.Denied => (Status403Forbidden, HttpErrorCode.Invalid),
         _ => (Status400BadRequest, HttpErrorCode.Invalid),
     };
 
     /// <exception cref="ChangeFeedException">A shard has replied with an error.</exception>
     private static Dictionary<int, long> NumbersOf((int Shard, SlotReply Reply)[] rows)
     {
-        if (rows.Select(static row => row.Reply.Error).FirstOrDefault(static error => error is not null) is not { } failure)
+        // Only one shard has the slot of a database or bucket, so a missing slot counts only when all shards have answered.
+        var errors = rows.Select(static row => row.Reply).Where(static reply => reply.Error is not null);
+        if (errors.OrderBy(static reply => reply.Code == RedisCode.NoSlot).FirstOrDefault().Error is not { } failure)
             return rows.ToDictionary(static row => row.Shard, static row => row.Reply.Restart);
         throw ChangeFeedException.Of(SlotErrors.IsSealed(failure) ? PeerErrors.SlotsMoving : failure);
     }
@@ -94,15 +108,22 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
     {
         if (context.Query("from") is not (null or "copy" or "now") || context.Query("until") is not (null or "now"))
             throw new FormatException("expected from=copy or from=now, and until=now, each optional");
-        var cursor = context.Query("cursor") is { Length: > 0 } text ? Parse(text) : await BeginAsync().ConfigureAwait(false);
-        var ends = context.Query("until") is null ? null : NumbersOf(await MarkAsync(SlotCommand.Mark.ForAnyKind).ConfigureAwait(false));
-        var reading = new FeedReading(new ShardPieces(self, peers, Changes.Elements, _slot), Changes, Slots, _slot, cursor);
-        var json = new FeedJson(Caller.Of(context), _lines, SendAsync);
+        if (context.Query("documents") is not (null or "json" or "bson")) throw new FormatException("expected documents=json or bson");
+        var (cursor, source) = await (context.Query("cursor") is { Length: > 0 } text ? ResumeAsync(text) : BeginAsync())
+            .ConfigureAwait(false);
+        var ends = context.Query("until") is null
+            ? null
+            : NumbersOf(await MarkAsync(SlotCommand.Mark.ForAnyKind, cursor.Home).ConfigureAwait(false));
+        var reading = new FeedReading(
+            source is null ? PiecesOf(log: null).ReadAsync : PiecesOf(source).ReadAsync, Changes, Slots, _slot, cursor);
+        Func<byte[], Task> write = source is null
+            ? new FeedJson(Caller.Of(context), _lines, SendAsync).WriteAsync
+            : new SourceJson(Caller.Of(context), source, context.Query("documents") == "bson", _lines, SendAsync).WriteAsync;
         context.Response.ContentType = "application/x-ndjson; charset=utf-8";
         if (HttpMethods.IsHead(context.Request.Method)) return;
         await foreach (byte[] items in reading.ReadAsync(ends, context.RequestAborted).ConfigureAwait(false))
         {
-            await json.WriteAsync(items).ConfigureAwait(false);
+            await write(items).ConfigureAwait(false);
             _lines.Write(FeedJson.LineOf(new CursorLine(cursor.ToString(), cursor.IsCopying ? true : null, reading.Behind)));
             await SendAsync().ConfigureAwait(false);
         }
@@ -115,27 +136,57 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         context.TryNumber("shard", out long shard) && shard < (self.Backend?.Router.Shards ?? 0)
         && context.TryNumber("stage", out long stage) && context.TryNumber("lsn", out long lsn) && context.TryNumber("term", out long term)
             ? PieceFrames.WriteAsync(
-                context, Changes.Elements.ReadAsync((int)shard, _slot, new((FeedStage)stage, lsn, term), context.RequestAborted))
+                context,
+                Changes.Elements.ReadAsync(
+                    (int)shard, _slot, context.Query("log"), new((FeedStage)stage, lsn, term), context.RequestAborted))
             : throw new ChangeFeedException("this node does not know that shard yet", FeedFailure.Unavailable);
 
     private FeedCursor Parse(string text) => FeedCursor.Parse(text.Trim(), Changes.Elements.Lineage, _slot, Slots.Map);
 
+    private ShardPieces PiecesOf(string? log) => new(self, peers, Changes.Elements, _slot, log);
+
+    private SourcePieces PiecesOf(SlotSource source) => new(sources, PiecesOf(source.Log), Slots, _slot, source);
+
+    private async Task<(FeedCursor, SlotSource?)> ResumeAsync(string text)
+    {
+        var cursor = Parse(text);
+        if (cursor.Home is null) return (cursor, null);
+        cursor.MoveCopyToServingShard(Slots.Map);
+        int shard = cursor.Positions.Keys.Single();
+        var (_, _, source) = await Changes.Elements.OriginAsync(shard, _slot, context.RequestAborted).ConfigureAwait(false);
+        if (source?.Home != cursor.Home) throw ChangeFeedException.CreatedLater(shard);
+        FeedSources.RequireRight(Caller.Of(context), source!);
+        return (cursor, source);
+    }
+
+    private async Task<(FeedCursor, SlotSource?)> BeginAsync(int shard, SlotSource source)
+    {
+        FeedSources.RequireRight(Caller.Of(context), source);
+        var cursor = new FeedCursor(Changes.Elements.Lineage, _slot, source.Home);
+        cursor.Positions[shard] = context.Query("from") == "now"
+            ? await PiecesOf(source).NowAsync(shard, context.RequestAborted).ConfigureAwait(false)
+            : new(FeedStage.Uncopied);
+        return (cursor, source);
+    }
+
     /// <summary>A slot without elements begins at its position, unless the request says where to begin.</summary>
-    private async Task<FeedCursor> BeginAsync()
+    private async Task<(FeedCursor, SlotSource?)> BeginAsync()
     {
         var cursor = new FeedCursor(Changes.Elements.Lineage, _slot);
         string? from = context.Query("from");
         var marks = await MarkAsync(from is null ? SlotCommand.Mark : SlotCommand.Mark.ForAnyKind).ConfigureAwait(false);
+        foreach (var (shard, reply) in marks)
+            if (SlotSource.Parse(reply.Source) is { } source) return await BeginAsync(shard, source).ConfigureAwait(false);
         if (from is null && marks.Any(static row => SlotErrors.IsWithoutElements(row.Reply.Error)))
         {
             var map = Slots.Map;
             cursor.BeginAt(await ConfirmedAsync(map).ConfigureAwait(false), map);
-            return cursor;
+            return (cursor, null);
         }
 
         foreach (var (shard, now) in NumbersOf(marks))
             cursor.Positions[shard] = from == "now" ? new(FeedStage.Reading, now) : new(FeedStage.Uncopied);
-        return cursor;
+        return (cursor, null);
     }
 
     /// <summary>The last record that the slot has confirmed in each shard, except the replaced ones that it has finished.</summary>
@@ -148,7 +199,8 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         return NumbersOf(open).ToDictionary(static first => first.Key, static first => first.Value - 1);
     }
 
-    private Task<(int Shard, SlotReply Reply)[]> MarkAsync(SlotCommand mark) => Slots.AskAllAsync(_slot, mark, context.RequestAborted);
+    private Task<(int Shard, SlotReply Reply)[]> MarkAsync(SlotCommand mark, int? home = null) =>
+        Slots.AskAllAsync(_slot, mark, context.RequestAborted, home);
 
     private async Task AdvanceAsync(int shard, long through)
     {

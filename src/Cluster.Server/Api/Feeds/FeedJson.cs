@@ -16,12 +16,12 @@ namespace Cluster.Server.Api.Feeds;
 /// <param name="drain">Sends and empties the buffer.</param>
 internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Func<Task> drain)
 {
-    private const int DrainBytes = 64 << 10;
+    public const int DrainBytes = 64 << 10;
 
     /// <summary>A long argument is written in segments of this size. Escaping can make one six times as long.</summary>
     private const int SegmentBytes = 24 << 10;
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly JsonSerializerOptions Unescaped = new(ApiJson.Compact) { Encoder = Options.Encoder };
 
     private static readonly JsonEncodedText[] Names =

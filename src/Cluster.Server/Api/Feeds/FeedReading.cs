@@ -12,12 +12,15 @@ namespace Cluster.Server.Api.Feeds;
 /// when their parents have ended. So the changes of a key stay in order.
 /// </summary>
 /// <param name="cursor">It moves past each piece before that is returned.</param>
-internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotClient slots, string slot, FeedCursor cursor)
+internal sealed class FeedReading(
+    Func<int, FeedPosition, CancellationToken, IAsyncEnumerable<FeedPiece>> readShard, ChangeFeed changes, SlotClient slots, string slot,
+    FeedCursor cursor)
 {
     /// <summary>After this long without a piece, the consumer gets an empty one.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<int, Source> _sources = [];
+    private long? _reportedBehind;
 
     /// <summary>The records that the replicas have yet to send. Null until all of them have said that.</summary>
     public long? Behind => cursor.IsCopying || _sources.Values.Any(static source => source.Behind is null)
@@ -51,7 +54,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
                     var (stage, lsn, _) = piece.Position;
                     bool hasReachedEnd = stage == FeedStage.Reading && lsn >= ends?.GetValueOrDefault(shard);
                     if (stage == FeedStage.Ended || hasReachedEnd) ends?.Remove(shard);
-                    yield return piece.Items;
+                    if (IsNews(piece) || ends is { Count: 0 }) yield return piece.Items;
                 }
             }
         }
@@ -65,6 +68,18 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
                 await source.Pieces.DisposeAsync().ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>
+    /// A database shares its shard with other data, such as the consumer's own cursor. Their records must not cause batches, or storing
+    /// each cursor would cause the next.
+    /// </summary>
+    private bool IsNews(FeedPiece piece)
+    {
+        bool isNews = cursor.Home is null || piece.Items is not [] || piece.Position.Stage != FeedStage.Reading
+            || _reportedBehind is null || (_reportedBehind > 0 && Behind == 0);
+        if (isNews) _reportedBehind = Behind;
+        return isNews;
     }
 
     private async Task<FeedPiece> TakeAsync(int shard, Source source, CancellationToken cancellation)
@@ -94,7 +109,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
         await changes.AwaitChildrenAsync(parent, cancellation).ConfigureAwait(false);
         foreach (int child in cursor.DueAfter(parent, slots.Map).ToList())
         {
-            var (origin, _) = await changes.Elements.OriginAsync(child, slot, cancellation).ConfigureAwait(false);
+            var (origin, _, _) = await changes.Elements.OriginAsync(child, slot, cancellation).ConfigureAwait(false);
             cursor.Positions[child] = new(FeedStage.Reading, origin);
         }
 
@@ -109,7 +124,7 @@ internal sealed class FeedReading(ShardPieces pieces, ChangeFeed changes, SlotCl
             bool isCopy = position.Stage < FeedStage.Reading;
             if (position.Stage == FeedStage.Ended || _sources.ContainsKey(shard)) continue;
             if (isCopy && _sources.Values.Any(static source => source.IsCopy)) continue;
-            var reading = pieces.ReadAsync(shard, position, cancellation);
+            var reading = readShard(shard, position, cancellation);
             _sources[shard] = new Source(reading.GetAsyncEnumerator(cancellation), isCopy);
         }
     }

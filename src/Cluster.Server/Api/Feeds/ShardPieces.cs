@@ -13,7 +13,8 @@ namespace Cluster.Server.Api.Feeds;
 /// Invariant: a piece is passed on only when it is whole. So a broken stream splits no atomic write, and the next replica can continue
 /// at its position.
 /// </summary>
-internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed local, string slot)
+/// <param name="log">The page log that the slot follows. Null for keys.</param>
+internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed local, string slot, string? log)
 {
     /// <summary>How long another node may take to begin its reply.</summary>
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
@@ -26,7 +27,7 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed
         {
             var pieces = replicas.Dequeue() is { } other
                 ? ReadFromAsync(other, shard, from, cancellation)
-                : local.ReadAsync(shard, slot, from, cancellation);
+                : local.ReadAsync(shard, slot, log, from, cancellation);
             await using var reading = pieces.GetAsyncEnumerator(cancellation);
             for (long answers = 0; ; answers += from.Stage == FeedStage.Reading ? 1 : 0)
             {
@@ -95,6 +96,7 @@ internal sealed class ShardPieces(NodeHandle self, PeerClient peers, ElementFeed
     {
         string target = string.Create(CultureInfo.InvariantCulture,
             $"{FeedEndpoint.Path}{Uri.EscapeDataString(slot)}?shard={shard}&stage={(int)from.Stage}&lsn={from.Lsn}&term={from.Term}");
+        if (log is not null) target += $"&log={Uri.EscapeDataString(log)}";
         using var client = peers.CreateClient(ReplyTimeout);
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerClient.UrlOf(node, target));
         using var reply = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);

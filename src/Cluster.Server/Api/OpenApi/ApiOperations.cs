@@ -37,6 +37,10 @@ internal static class ApiOperations
     [
         Text("op", "What happened, such as set, hset or lpop."), Number("db", "The database."), Text("key", "The key."),
         new("args", "array", "The arguments, as strings."), Flag("base64", "The key and the arguments are in Base64."),
+        Text("table", "The table of a row."), Text("collection", "The collection of a document."),
+        new("primaryKey", "array", "The names of a row's key columns."), new("old", "object", "The row or document before the change."),
+        new("new", "object", "The row or document after it."), Text("sql", "The statement of a change of the schema."),
+        Text("reason", "Why a flush discards rows or documents.", "start", "import", "schema", "too-large", "unlisted", "drop"),
         Number("time", "µs since 1970; absent in a copy."), Flag("more", "The atomic write has further changes."),
         Text("cursor", "In place of a change: the end of a batch."), Flag("copying", "With a cursor: the copy is not complete."),
         Number("behind", "With a cursor: the records still to come."), Flag("end", "The last line of a stream with until=now."),
@@ -115,7 +119,8 @@ internal static class ApiOperations
             "streamFeed", "Stream a copy and the changes of all shards", Lines with { Fields = Element },
             Text("cursor", "Continue after it."),
             Text("from", "Where to begin without a cursor. The default is copy, or a consumer or archiver slot's position.", "copy", "now"),
-            Text("until", "End after the writes that were acknowledged before the request.", "now")),
+            Text("until", "End after the writes that were acknowledged before the request.", "now"),
+            Text("documents", "The default is json. With bson, a document is the Base64 of its bytes.", "json", "bson")),
         "PUT /api/feeds/{slot}" => new(
             "confirmFeed", "Release the changes through a cursor", Of(Flag("confirmed", "Always true.").Required()),
             Text("cursor", "One that the consumer has stored.").Required()),
@@ -125,7 +130,9 @@ internal static class ApiOperations
         "PUT /api/slots" => new(
             "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
         "POST /api/slots/{slot}" => OnSlot(
-            "createSlot", "Create a slot", Text("kind", "The default is elements.", "elements", "edits", "consumer", "archiver"),
+            "createSlot", "Create a slot",
+            Text("kind", "The default is elements.", "elements", "edits", "consumer", "archiver", "sqlite", "bucket"),
+            Text("source", "The database or bucket."), Text("only", "One of its tables or collections. It may be repeated."),
             Number("from", "The first LSN that a consumer or archiver slot needs."), MaxBytes, MaxRecords, MaxIdle),
         "PUT /api/slots/{slot}" => OnSlot(
             "advanceSlot", "Acknowledge changes", Number("through", "The last LSN that is no longer needed.").Required(),

@@ -4,6 +4,7 @@ using Cluster.Commands.Placement;
 using Cluster.Server.Http.Serving;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Slots;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Status;
 using Cluster.Shards.Topology;
 
@@ -25,10 +26,11 @@ internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
     }
 
     /// <summary>What is left before a loss is null without a limit.</summary>
+    /// <param name="Source">The database or bucket that it follows, with its tables.</param>
     public sealed record SlotRow(
         string Name, string Kind, [Optional] string? Node, string State, long CreatedLsn, long RestartLsn, long WrittenLsn, long FlushedLsn,
         long AppliedLsn, DateTime LastSeen, long RetainedBytes, long? BytesBeforeLoss, long? RecordsBeforeLoss,
-        double? IdleSecondsBeforeLoss, string? LostBecause = null, DateTime? LostAt = null);
+        double? IdleSecondsBeforeLoss, string? LostBecause = null, DateTime? LostAt = null, string? Source = null);
 
     public static ShardRow RowOf(ShardCell cell, bool leads, TopologyView topology) => new(
         cell.Shard, leads ? "leader" : cell.HasLocalReplica ? "replica" : "none",
@@ -43,7 +45,7 @@ internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
             DateTime.UnixEpoch.AddMicroseconds(slot.LastSeen), standing.RetainedBytes,
             Left(standing.BytesBeforeLoss), Left(standing.RecordsBeforeLoss), Left(standing.IdleBeforeLoss) / 1e6,
             slot.IsValid ? null : SlotLabels.Of(slot.Invalidation),
-            slot.IsValid ? null : DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt));
+            slot.IsValid ? null : DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt), SlotSource.Parse(slot.Source)?.ToString());
 
         static long? Left(long value) => value < 0 ? null : value;
     }

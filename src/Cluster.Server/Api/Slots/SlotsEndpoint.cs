@@ -1,4 +1,6 @@
 using Cluster.Archive.Upload;
+using Cluster.Commands.Placement;
+using Cluster.Server.Api.Feeds;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
@@ -6,6 +8,7 @@ using Cluster.Server.Users;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Slots;
 using Cluster.Shards.Slots.Changes;
+using Cluster.Shards.Sources;
 using Cluster.Storage.Slots;
 using Microsoft.AspNetCore.Http;
 using static Microsoft.AspNetCore.Http.StatusCodes;
@@ -16,7 +19,7 @@ namespace Cluster.Server.Api.Slots;
 /// Serves one request below /api/slots. A slot is changed on one shard (?shard=N) or all. The changes are idempotent, and any node forwards
 /// them to the leaders.
 /// </summary>
-internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerClient peers, HttpContext context)
+internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerClient peers, FeedSources sources, HttpContext context)
 {
     public const string Path = "/api/slots";
     private const string LocalView = Path + "?view=local";
@@ -26,8 +29,8 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     private const long LimitBytesMin = 1 << 20;
 
     private const string Usage =
-        "expected POST with kind=elements, edits, consumer or archiver, and optionally from=LSN, maxRecords=N, maxBytes=N, "
-        + "maxIdle=SECONDS; or PUT, or DELETE";
+        "expected POST with kind=elements, edits, consumer or archiver, or with kind=sqlite or bucket, source=NAME and any only=TABLE, "
+        + "and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; or PUT, or DELETE";
 
     private string Name => context.RouteValue("slot");
 
@@ -36,10 +39,14 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     public Task CreateAsync()
     {
         string? kind = context.Query("kind");
-        if (kind is not (null or "" or "archiver" or "consumer" or "elements" or "edits") || !context.TryNumber("from", out long from)
+        bool hasSource = kind is SlotSource.SqliteKind or SlotSource.BucketKind;
+        bool namesSource = context.Query("source") is not null || context.Query("only") is not null;
+        if (!(hasSource || kind is null or "" or "archiver" or "consumer" or "elements" or "edits") || hasSource != namesSource
+            || !context.TryNumber("from", out long from)
             || !TryLimits(out long records, out long bytes, out long idle))
             return InvalidAsync(Usage);
         var command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
+        if (hasSource) return CreateForSourceAsync(kind!, command with { SlotKind = ReplicationSlotKind.Source });
         return ChangeAsync(kind switch
         {
             "archiver" or "consumer" => command,
@@ -61,6 +68,32 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     public Task SetLimitsAsync() => context.Query("maxBytes") is not null && TryLimits(out long records, out long bytes, out long idle)
         ? SetLimitsAsync(records, bytes, idle)
         : InvalidAsync("expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
+
+    private async Task CreateForSourceAsync(string kind, SlotCommand command)
+    {
+        SlotSource source;
+        try
+        {
+            source = SlotSource.Of(kind, context.Query("source") ?? "", [.. context.Request.Query["only"].OfType<string>()]);
+            FeedSources.RequireRight(Caller.Of(context), source);
+            if (!self.Topology.Features.Allows(Feature.SourceSlots))
+                throw new FormatException($"a slot for a database or bucket needs {Features.Lacking(Feature.SourceSlots)}");
+            if (context.Query("shard") is not null || !command.Lsn.IsNone || Name == ArchiveSource.SlotName)
+                throw new FormatException("a slot for a database or bucket takes neither a shard, nor an LSN, nor the archive's name");
+
+            // A consumer creates its slot at each start, also while a migration has dropped a table.
+            var known = await new SlotClient(backend.Router).AskAllAsync(Name, SlotCommand.Origin, context.RequestAborted, source.Home)
+                .ConfigureAwait(false);
+            if (known is not [(_, { Error: null })]) await sources.CheckNewAsync(source, context.RequestAborted).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is ChangeFeedException or FormatException)
+        {
+            await context.FailAsync(FeedEndpoint.KindOf(e).Status, e.Message).ConfigureAwait(false);
+            return;
+        }
+
+        await ChangeAsync(command with { Source = source.Text }).ConfigureAwait(false);
+    }
 
     private async Task SetLimitsAsync(long records, long bytes, long idle)
     {
@@ -113,24 +146,39 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
             return;
         }
 
-        var refusal = command.SlotKind.HasElements() ? await GapInAsync(slots).ConfigureAwait(false) : null;
+        int? home = SlotSource.Parse(command.Source ?? "")?.Home;
+        var refusal = command.Kind == SlotCommandKind.Create ? await ObstacleAsync(slots, command, home).ConfigureAwait(false) : null;
         var replies = refusal is { } refused ? [refused]
-            : only < 0 ? await slots.AskAllAsync(Name, command, context.RequestAborted).ConfigureAwait(false)
+            : only < 0 ? await slots.AskAllAsync(Name, command, context.RequestAborted, home).ConfigureAwait(false)
             : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
         var rows = Array.ConvertAll(replies, row => SlotOutcome.ShardRow.Of(row.Shard, command, row.Reply));
         await context.ReplyJsonAsync(new SlotOutcome(Name, rows), rows.All(row => row.Error is null) ? Status200OK : Status409Conflict)
             .ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// A cursor in a replaced shard goes on where its children got the slot. If a child got it anew, that would skip its earlier changes.
-    /// </summary>
-    /// <returns>Null if the slot may be created.</returns>
-    private async Task<(int Shard, SlotReply Reply)?> GapInAsync(SlotClient slots)
+    /// <summary>Null if the slot may be created.</summary>
+    private async Task<(int Shard, SlotReply Reply)?> ObstacleAsync(SlotClient slots, SlotCommand command, int? home)
     {
+        if (!command.SlotKind.HasElements() && home is null) return null;
         var map = slots.Map;
         var rows = await Task.WhenAll(SlotClient.WithFeeds(map).Select(async shard =>
             (Shard: shard, Reply: await slots.Ask(shard, Name, SlotCommand.Origin).ConfigureAwait(false)))).ConfigureAwait(false);
+
+        // The slot of a database or bucket is in one shard, so the others cannot refuse its name.
+        foreach (var (shard, reply) in rows.Where(row => row.Reply.Error is null && row.Reply.Source != (command.Source ?? "")))
+        {
+            string other = SlotSource.Parse(reply.Source)?.ToString() ?? "the keys";
+            return (shard, new($"ERR the slot '{Name}' follows {other}: use another name, or first run `cluster slot drop {Name}`", 0));
+        }
+
+        return GapIn(Array.FindAll(rows, row => home is not { } hashSlot || map[row.Shard].Keys.Owns(0, hashSlot)), map);
+    }
+
+    /// <summary>
+    /// A cursor in a replaced shard goes on where its children got the slot. If a child got it anew, that would skip its earlier changes.
+    /// </summary>
+    private (int Shard, SlotReply Reply)? GapIn((int Shard, SlotReply Reply)[] rows, ShardMap map)
+    {
         var replaced = Array.FindAll(rows, row => !map.Serving.Contains(row.Shard));
         if (replaced is [] || rows.Except(replaced).Where(static row => row.Reply.Error is not null).ToList() is not [var lacking, ..])
             return null;

@@ -70,7 +70,7 @@ internal static class ReplicationSlotCommands
             return;
         }
 
-        Span<byte> value = stackalloc byte[SlotCommand.Bytes];
+        Span<byte> value = stackalloc byte[command.Bytes];
         command.Write(value);
         int batch = router.Round.NewBatch(shard, readOnly: false, router.Session.Policy);
         router.Round.Plan.AddSingle(batch, router.Round.Batch(batch).Add(CommandKind.ReplicationSlot, arguments[4], value));

@@ -183,8 +183,8 @@ internal sealed class PipelineRun(
             bool movesKeys = writes && !statement.IsTemporary && SeenKeys.Concerns(statement.Keyword);
             if (movesKeys && writer.Keys.Seen.Highest.Count > 0) await UntilUnlockedAsync(TryRaiseKeys).ConfigureAwait(false);
             StatementResult? result = null;
-            StatementResult? Run() => result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this);
-            await UntilUnlockedAsync(() => InSnapshot(statement.IsSetting, Run) is not null).ConfigureAwait(false);
+            bool Run() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
+            await UntilUnlockedAsync(() => InSnapshot(statement, Run)).ConfigureAwait(false);
             _hasReader |= result is { HasSnapshot: true };
             FollowKeys(statement, movesKeys);
             stream.IsReadOnlyTransaction |= beginsReadOnly;
@@ -210,7 +210,7 @@ internal sealed class PipelineRun(
         }
     }
 
-    private bool TryRaiseKeys() => InSnapshot(isSetting: false, () => stream.Connection.TryRaiseKeys(writer.Keys.Seen, this));
+    private bool TryRaiseKeys() => InSnapshot(statement: null, () => stream.Connection.TryRaiseKeys(writer.Keys.Seen, this));
 
     /// <summary>Call after each statement that has succeeded.</summary>
     private void FollowKeys(SqlStatement statement, bool movesKeys)
@@ -224,18 +224,20 @@ internal sealed class PipelineRun(
         else HasUncommittedKeys &= _mayHaveRolledBack;
     }
 
-    private T InSnapshot<T>(bool isSetting, Func<T> run)
+    /// <param name="statement">Null for one of the node's own.</param>
+    private bool InSnapshot(SqlStatement? statement, Func<bool> run)
     {
         var (snapshot, before) = (stream.Connection.Snapshot, States.Current);
         if (!snapshot.IsReading && !_hasReader) snapshot.State = before;
 
         // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
-        if (session.Holds && !snapshot.IsHeld && !isSetting && !snapshot.TryHold(_snapshot, States, limits.Transaction))
+        if (session.Holds && !snapshot.IsHeld && statement is not { IsSetting: true }
+            && !snapshot.TryHold(_snapshot, States, limits.Transaction))
             throw StatementException.SnapshotLost();
         (_isCommitting, _refusal) = (false, null);
         try
         {
-            return run();
+            return stream.HasTurn ? writer.Rows.Run(statement, run) : run();
         }
         catch (StatementException) when (_refusal is { } cause)
         {
@@ -287,7 +289,7 @@ internal sealed class PipelineRun(
         stream.Connection.KeepKeys(writer.Keys.Seen);
         await writer.Sql.CoverKeysAsync(cancellation).ConfigureAwait(false);
         stream.BeginSchemaChange();
-        await UntilUnlockedAsync(() => stream.Connection.TryImport(source, replaces, this)).ConfigureAwait(false);
+        await UntilUnlockedAsync(() => writer.Rows.RunImport(() => stream.Connection.TryImport(source, replaces, this))).ConfigureAwait(false);
         writer.Keys.Seen.ForgetSchema();
         writer.Sql.RetireConnections();
     }
@@ -334,6 +336,7 @@ internal sealed class PipelineRun(
 
         // The last turn may have ended without a commit.
         writer.Keys.Seen.Undo();
+        writer.Rows.BeginTurn(stream.Connection);
         if (writer.IsThrottled) await AwaitAdmissionAsync().ConfigureAwait(false);
 
         // Otherwise the queue could keep a release waiting for ever.

@@ -1,3 +1,4 @@
+using Cluster.Server.Sqlite.Rows;
 using Cluster.Sqlite.Client;
 using static SQLitePCL.raw;
 
@@ -42,11 +43,18 @@ internal sealed class SqlAuthorizer(bool mayWrite)
     /// <summary>A trigger calls changes(), which counts the rows of that trigger's last step.</summary>
     public bool CountsInTrigger { get; private set; }
 
+    /// <summary>The one that it sets, releases or rolls back to.</summary>
+    public string? Savepoint { get; private set; }
+
+    public SchemaTarget? Target { get; private set; }
+
     public void BeginCompiling(string keyword, bool hasZone)
     {
         (_keyword, _hasZone, _isRunning, _stackStart) = (keyword, hasZone, false, StackPosition());
         (Refusal, Pragma, Answer, IsTemporary) = (null, null, null, null);
         CreatesTemporary = CreatesView = CountsInTrigger = ReadsTable = false;
+        Savepoint = null;
+        Target = null;
         Decimals.Begin();
     }
 
@@ -77,6 +85,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         CreatesTemporary |= action == SQLITE_INSERT && isTemporary && _keyword == "CREATE";
         CreatesView |= action is SQLITE_CREATE_VIEW or SQLITE_CREATE_TEMP_VIEW;
         CountsInTrigger |= action == SQLITE_FUNCTION && trigger is not null && second == "changes";
+        if (action == SQLITE_SAVEPOINT) Savepoint = second;
+        Target ??= SchemaTarget.Of(action, first, second, database);
         string? refusal = (action, first, second) switch
         {
             _ when _stackStart - StackPosition() > SqlThreads.StackBytes / 4 => "the statement nests too deeply",

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Cluster.Platform.Memory;
 using Cluster.Server.Settings;
+using Cluster.Server.Sqlite.Rows;
 using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Client;
 using SQLitePCL;
@@ -26,6 +27,7 @@ internal sealed class SqlConnection : IDisposable
     private readonly ChangeCounters _counters;
     private readonly CostlyFunctions _functions;
     private PipelineRun? _committer;
+    private RowHook? _rows;
     private bool _servesRewrite;
     private string? _schemaStamp;
 
@@ -81,6 +83,12 @@ internal sealed class SqlConnection : IDisposable
     public StreamState State => _authorizer.State;
 
     public bool HasUsedTemporary => _authorizer.HasUsedTemporary;
+
+    /// <inheritdoc cref="SqlAuthorizer.Savepoint"/>
+    public string? Savepoint => _authorizer.Savepoint;
+
+    /// <summary>Of the statement that was prepared last.</summary>
+    public SchemaTarget? SchemaTarget => _authorizer.Target;
 
     /// <summary>It must not serve another stream.</summary>
     public bool IsRetired { get => field || _authorizer.HasUsedTemporary || _functions.HasReplacedPatterns; set; }
@@ -271,9 +279,36 @@ internal sealed class SqlConnection : IDisposable
         RowRewrite.SwitchOffTriggersAndForeignKeys(_db);
     }
 
+    /// <param name="capture">Null ends the reports. A connection has only one capture in its life.</param>
+    public void ReportRowsTo(RowCapture? capture)
+    {
+        if (capture is null == _rows is null) return;
+        _rows?.Dispose();
+        _rows = capture is null ? null : new(_db, capture);
+
+        // This makes SQLite compile a prepared statement again. Without the hook, it compiles a DELETE of all rows so that none is seen.
+        sqlite3_set_authorizer(_db, (strdelegate_authorizer)_authorizer.Authorize, null);
+    }
+
+    /// <summary>Runs the node's own SQL, which the rules for clients do not concern.</summary>
+    public void RunOwn(Action<sqlite3> run)
+    {
+        _authorizer.IsOwnSql = true;
+        try
+        {
+            run(_db);
+        }
+        finally
+        {
+            _authorizer.IsOwnSql = false;
+        }
+    }
+
     /// <summary>Rolls back.</summary>
     public void Dispose()
     {
+        if (_rows is not null && Snapshot.IsWriting) _rows.Capture.Restart();
+        Interlocked.Exchange(ref _rows, null)?.Dispose();
         Snapshot.Release();
         _connection.Dispose();
         _functions?.Dispose();
@@ -335,18 +370,13 @@ internal sealed class SqlConnection : IDisposable
 
     private void ReadKeys(Action read)
     {
-        _authorizer.IsOwnSql = true;
         try
         {
-            read();
+            RunOwn(_ => read());
         }
         catch (ClusterSqliteException e)
         {
             throw new StatementException(SQLITE_IOERR, $"the counters of keys cannot be read: {e.Message}");
-        }
-        finally
-        {
-            _authorizer.IsOwnSql = false;
         }
     }
 

@@ -86,6 +86,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
         bool IsOfClient(CallNames names) => names.Client == client;
     }
 
+    /// <inheritdoc cref="SqlStreams.AwaitTurnsAsync"/>
+    public Task AwaitTurnsAsync(TimeSpan patience) => _streams.AwaitTurnsAsync(patience);
+
     /// <inheritdoc cref="SqlStreams.RetireConnections"/>
     public void RetireConnections() => _streams.RetireConnections();
 

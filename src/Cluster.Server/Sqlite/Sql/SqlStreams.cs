@@ -67,6 +67,15 @@ internal sealed class SqlStreams : IDisposable
         }
     }
 
+    /// <summary>Returns when the streams that have the turn, or wait for it, have ended their transactions, or after that time.</summary>
+    public async Task AwaitTurnsAsync(TimeSpan patience)
+    {
+        if (await _turn.TryTakeAsync(patience, CancellationToken.None).ConfigureAwait(false)) _turn.Release();
+
+        // The turn comes on a thread for SQL.
+        await Task.Yield();
+    }
+
     /// <summary>A baton works once. Another user can neither use nor end its stream.</summary>
     public SqlStream Resume(string baton, SqlUser user)
     {

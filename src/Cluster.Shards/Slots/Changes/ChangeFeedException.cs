@@ -18,6 +18,9 @@ internal enum FeedFailure
 
     /// <summary>The shard has refused what was asked of the slot.</summary>
     Invalid,
+
+    /// <summary>The user may not read what the slot follows.</summary>
+    Denied,
 }
 
 /// <summary>The feed cannot continue on this node. The message says what to do.</summary>
@@ -46,6 +49,9 @@ internal sealed class ChangeFeedException(string message, FeedFailure code) : Ex
             _ => otherwise,
         });
     }
+
+    internal static ChangeFeedException CreatedLater(int shard) =>
+        new($"the slot was created after the cursor in shard {shard}: start again from a copy", FeedFailure.Gap);
 
     internal static ChangeFeedException Passed(int shard) => new(
         $"a move has replaced shard {shard}, and the slot no longer holds its changes after the cursor: start again from a copy",

@@ -42,6 +42,9 @@ internal sealed class ElementReader
         }
     }
 
+    public static bool Seals(in KeyOperationView put) =>
+        put.Key.SequenceEqual(MoveMark.Key) && MoveMark.Read(put.Value).Phase == MovePhase.Sealed;
+
     /// <summary>At least one piece.</summary>
     /// <param name="position">Where the records begin.</param>
     /// <exception cref="ChangeFeedException">E1.</exception>
@@ -112,7 +115,7 @@ internal sealed class ElementReader
             bool isPut = operation.Kind == KeyOperationKind.Put;
             if (SystemKeys.Contains(operation.Key))
             {
-                seals |= isPut && operation.Key.SequenceEqual(MoveMark.Key) && MoveMark.Read(operation.Value).Phase == MovePhase.Sealed;
+                seals |= isPut && Seals(operation);
                 bool lacksEvents = !hasNote && JournalKeys.Split(operation.Key, out _, out _) == JournalKeys.Events;
                 if (lacksEvents && (isPut || TakesEdits)) return Outcome.Unnoted;
                 if (isPut && IsLibrary(records, operation.Key, out var library))

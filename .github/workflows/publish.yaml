@@ -13,7 +13,9 @@ defaults:
     shell: bash
 
 env:
-  NUGET_SOURCE: https://api.nuget.org/v3/index.json
+  NUGET_SOURCE: nuget.org
+  # GitHub may leave GITHUB_REF_NAME empty in a run that a release starts.
+  TAG: ${{ github.event.release.tag_name }}
 
 jobs:
   push:
@@ -24,8 +26,9 @@ jobs:
       packages: write
       id-token: write # for NuGet's trusted publishing
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          ref: refs/tags/${{ env.TAG }}
           persist-credentials: false
       - uses: ./.github/actions/published-files
       - name: Push the images and the chart
@@ -37,7 +40,7 @@ jobs:
           TOKEN: ${{ github.token }}
       # The packages come last, because they cannot be taken back.
       - id: nuget
-        uses: NuGet/login@v1
+        uses: NuGet/login@8d196754b4036150537f80ac539e15c2f1028841 # v1.2.0
         with:
           user: ${{ vars.NUGET_USER }}
       - run: .ci/publish push artifacts/release packages
@@ -49,9 +52,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          ref: refs/tags/${{ env.TAG }}
           persist-credentials: false
       - uses: ./.github/actions/published-files
       - run: .ci/publish check artifacts/release
-      - run: docker run --rm "$IMAGE_REPOSITORY:${GITHUB_REF_NAME#v}" version
+      - run: docker run --rm "$IMAGE_REPOSITORY:${TAG#v}" version

@@ -14,6 +14,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
 {
     private const int MergesMax = 20_000_000, AffinityMask = 0x47, IsPermuted = 1, IsRootInRegister = 0x10;
 
+    /// <summary>A collation only compares texts, so the cast makes this right for SQLite's numbers too.</summary>
+    private const string AsDecimal = "CAST(a AS TEXT) COLLATE DECIMAL";
+
     /// <summary>The columns of json_each and json_tree that hold an element.</summary>
     private const int ValueColumn = 1, AtomColumn = 3;
 
@@ -355,8 +358,8 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
     private void CheckNumericCast(DecimalOrigin operand)
     {
         if (operand.Description is not { } value) return;
-        _refusal ??= $"a cast to NUMERIC or DECIMAL would turn {value} into floating point. Leave it out, and put COLLATE DECIMAL after "
-            + $"the value{operand.AdviceForIntegers}";
+        _refusal ??= $"a cast to NUMERIC, or to a type that SQLite lacks, would turn {value} into floating point. Write "
+            + $"{AsDecimal}, or decimal_round(a, places) to round it{operand.AdviceForIntegers}";
     }
 
     private void CheckArithmetic(DecimalOrigin operands, string exact)
@@ -369,10 +372,9 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
     /// <param name="sides">All that may stand on either side.</param>
     private void CheckComparison(DecimalOrigin sides, string collation)
     {
-        bool isAsText = sides.Source is not null && !collation.Contains(RuleCollations.Decimal, StringComparison.Ordinal);
-        if (sides.Description is not { } value || !(isAsText || sides.IsNumber)) return;
+        bool isInexact = collation.Contains(RuleCollations.Decimal, StringComparison.Ordinal) ? sides.IsUntyped : sides.Source is not null;
+        if (sides.Description is not { } value || !(isInexact || sides.IsNumber)) return;
         _refusal ??= $"SQLite would compare {value} as text. Write decimal_cmp(a, b) > 0 for a > b. To sort or group it, and in IN, min, "
-            + "max or nullif, put COLLATE DECIMAL after it and numbers in quotes: coalesce(a, '0') COLLATE DECIMAL"
-            + sides.AdviceForIntegers;
+            + $"max or nullif, write each operand as {AsDecimal}{sides.AdviceForIntegers}";
     }
 }

@@ -5,9 +5,11 @@ namespace Cluster.Sqlite.Client;
 /// <param name="Suspect">What may be a decimal or a string: a value in JSON, or a parameter whose text is a number.</param>
 /// <param name="IsNumber">It may be one of SQLite's numbers, which are less than any text.</param>
 /// <param name="Row">It is a record with these fields.</param>
-internal sealed record DecimalOrigin(string? Source = null, string? Suspect = null, bool IsNumber = false, RowOrigins? Row = null)
+/// <param name="IsUntyped">It comes from JSON, where it may be a number or text.</param>
+internal sealed record DecimalOrigin(
+    string? Source = null, string? Suspect = null, bool IsNumber = false, RowOrigins? Row = null, bool IsUntyped = false)
 {
-    public static readonly DecimalOrigin Other = new(), Number = new(IsNumber: true), InJson = new(Suspect: "JSON");
+    public static readonly DecimalOrigin Other = new(), Number = new(IsNumber: true), InJson = new(Suspect: "JSON", IsUntyped: true);
 
     /// <summary>For a message. Null if it is certainly no decimal.</summary>
     public string? Description => Source is not null ? $"the decimal from {Source}"
@@ -15,16 +17,16 @@ internal sealed record DecimalOrigin(string? Source = null, string? Suspect = nu
         : null;
 
     /// <summary>Ends a message.</summary>
-    public string AdviceForIntegers => Source is null ? ". If it is a whole number, write CAST(a AS INTEGER)" : "";
+    public string AdviceForIntegers => Source is null ? ". For a whole number or a boolean, write CAST(a AS INTEGER)" : "";
 
     public DecimalOrigin Or(DecimalOrigin other) => this == other
         ? this
-        : new(Source ?? other.Source, Suspect ?? other.Suspect, IsNumber || other.IsNumber, Row ?? other.Row);
+        : new(Source ?? other.Source, Suspect ?? other.Suspect, IsNumber || other.IsNumber, Row ?? other.Row, IsUntyped || other.IsUntyped);
 
     /// <param name="affinity">SQLite's letter: B turns numbers into text, and those after it turn text into numbers.</param>
     public DecimalOrigin With(char affinity) => affinity switch
     {
-        'B' => this with { IsNumber = false },
+        'B' => this with { IsNumber = false, IsUntyped = false },
         > 'B' => Number,
         _ => this,
     };

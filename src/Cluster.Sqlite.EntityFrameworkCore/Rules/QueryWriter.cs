@@ -17,12 +17,12 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     [return: NotNullIfNotNull(nameof(node))]
     public override Expression? Visit(Expression? node)
     {
-        if (node is JsonScalarExpression or ColumnExpression { Column: null, Name: "value" } && NumberTypeOf(node) is { } number)
+        if (node is JsonScalarExpression or ColumnExpression { Column: null, Name: "value" } && CastOf(node) is { } ending)
         {
-            // A value from JSON may be a decimal, unless the query says what it is.
+            // JSON can spell a number in two ways, and SQLite cannot know which are decimals.
             Sql.Append("CAST(");
             base.Visit(node);
-            Sql.Append($" AS {number})");
+            Sql.Append(ending);
             return node;
         }
 
@@ -144,11 +144,12 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
         return updateExpression;
     }
 
-    /// <summary>Null unless SQLite stores the value as one of its numbers.</summary>
-    private static string? NumberTypeOf(Expression value) => ((SqlExpression)value).TypeMapping?.StoreType switch
+    /// <summary>The end of a cast to the value's type. Null unless that is a number.</summary>
+    private static string? CastOf(Expression value) => ((SqlExpression)value).TypeMapping?.StoreType switch
     {
-        "REAL" => "REAL",
-        { } type when type.Contains("INT", StringComparison.Ordinal) => "INTEGER",
+        "REAL" => " AS REAL)",
+        { } type when type.Contains("INT", StringComparison.Ordinal) => " AS INTEGER)",
+        { } type when StoredType.Named(type)?.Kind == ValueKind.Decimal => $" AS TEXT) COLLATE {RuleCollations.Decimal}",
         _ => null,
     };
 

@@ -117,7 +117,7 @@ internal sealed class ServerMappings(
     private sealed class DecimalMapping : SqliteDecimalTypeMapping
     {
         public DecimalMapping(string storeType)
-            : base(storeType, System.Data.DbType.Decimal)
+            : base(new(new(typeof(decimal), jsonValueReaderWriter: DecimalInJson.Instance), storeType, dbType: System.Data.DbType.Decimal))
         {
         }
 

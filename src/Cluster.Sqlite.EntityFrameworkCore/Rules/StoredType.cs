@@ -96,9 +96,9 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
             + $"OR ({column} GLOB '{TimePattern}.*[1-9]' AND substr({column}, 21) NOT GLOB '*[^0-9]*')",
         ValueKind.OffsetTime => $"{column} GLOB '{TimePattern}*[-+][01][0-9]:[0-5][0-9]'",
         ValueKind.Guid => $"{column} GLOB '????????-????-????-????-????????????' AND {column} NOT GLOB '*[^-0-9A-Fa-f]*'",
-        ValueKind.Int16 => $"{column} BETWEEN -32768 AND 32767",
-        ValueKind.Int32 => $"{column} BETWEEN -2147483648 AND 2147483647",
-        _ => $"typeof({column}) IN ('integer', 'null')",
+        ValueKind.Int16 => $"{column} BETWEEN -32768 AND 32767 AND {IsWhole(column)}",
+        ValueKind.Int32 => $"{column} BETWEEN -2147483648 AND 2147483647 AND {IsWhole(column)}",
+        _ => IsWhole(column),
     };
 
     /// <summary>What a write stores for a provider's value.</summary>
@@ -119,6 +119,8 @@ internal sealed record StoredType(ValueKind Kind, int? Size = null, int? Scale =
 
         int? NumberAt(int index) => index < parts.Length ? int.Parse(parts[index], CultureInfo.InvariantCulture) : null;
     }
+
+    private static string IsWhole(string column) => $"typeof({column}) IN ('integer', 'null')";
 
     private long ToNearestUnit(long ticks) => RuleFunctions.ToNearestUnit(ticks, Size!.Value);
 

@@ -63,7 +63,9 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT DISTINCT Money FROM Plain WHERE Money > 9 ORDER BY 1", "10.00 100.00"),
         ("SELECT Id FROM Doubled WHERE Id = 1", "1"),
         ("SELECT decimal_sum(Receipt ->> 'Fee') FROM Payments", "9.3"),
-        ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' COLLATE DECIMAL > @d", "1"),
+        ("SELECT Id FROM Payments WHERE CAST(Receipt ->> 'Fee' AS TEXT) COLLATE DECIMAL > @d", "1"),
+        ("SELECT Id FROM Payments WHERE CAST(Receipt ->> 'Weight' AS TEXT) COLLATE DECIMAL < @d ORDER BY 1", "1 2"),
+        ("SELECT min(CAST(Amount AS TEXT) COLLATE DECIMAL, CAST(Count AS TEXT) COLLATE DECIMAL) FROM Payments WHERE Id = 1", "3"),
         ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' = '0.1' AND CAST(Receipt ->> 'Took' AS INTEGER) + 1 = 1", "2"),
         ("SELECT decimal_sum(value) FROM Payments, json_each(Parts)", "0.3"),
         ("SELECT Id FROM Payments WHERE Count IN (SELECT value FROM json_each('[1, 2]')) ORDER BY 1", "3 4"),
@@ -82,7 +84,7 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT round(Amount, 1) FROM Payments", "decimal_round("),
         ("SELECT abs(Amount) FROM Payments", "decimal_abs("),
         ("SELECT sqrt(Amount) FROM Payments", "Write CAST(a AS REAL)"),
-        ("SELECT CAST(Amount AS numeric(6, 2)) FROM Payments", "Leave it out"),
+        ("SELECT CAST(Amount AS numeric(6, 2)) FROM Payments", "decimal_round(a, places)"),
         ("SELECT avg(DISTINCT Amount) FROM Payments", "decimal_avg("),
         ("SELECT Count FROM Payments GROUP BY Count HAVING sum(Amount) > @d", Sum),
         ("SELECT sum(Amount) OVER (ORDER BY Count) FROM Payments", Sum),
@@ -124,7 +126,8 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT json_extract(Receipt, '$.Fee') * 2 FROM Payments", "CAST(a AS INTEGER)"),
         ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' > 9", Compare),
         ("SELECT Id FROM Payments WHERE Receipt ->> 'Fee' = @d", Compare),
-        ("SELECT Id FROM Payments ORDER BY CAST(Receipt ->> 'Fee' AS numeric)", "put COLLATE DECIMAL after the value"),
+        ("SELECT Id FROM Payments ORDER BY CAST(Receipt ->> 'Fee' AS numeric)", "CAST(a AS TEXT) COLLATE DECIMAL"),
+        ("SELECT Id FROM Payments WHERE Receipt ->> 'Weight' COLLATE DECIMAL < @d", "CAST(a AS TEXT) COLLATE DECIMAL"),
         ("SELECT sum(value) FROM Payments, json_each(Parts)", Sum),
         ("UPDATE Payments SET Receipt = json_set(Receipt, '$.Fee', Receipt ->> 'Fee' + 1)", Add),
         ("UPDATE Payments SET Amount = Amount + @d", Add),
@@ -278,6 +281,16 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
             db.Payments.FromSql($"SELECT * FROM Payments WHERE Receipt ->> 'Zip' = {zip}"),
         ];
         Assert.All(queries, query => Assert.Equal([1], query.Select(p => p.Id)));
+    }
+
+    [Fact]
+    public void A_decimal_in_JSON_keeps_its_places_and_may_be_written_as_a_number()
+    {
+        using var db = new Ledger(File, DatabaseServer.PostgreSql).With(new Payment { Receipt = new() { Fee = 10.00m } });
+        Assert.Equal("10.00", db.Payments.Select(p => p.Receipt!.Fee.ToString()).Single());
+        db.Database.ExecuteSqlRaw("UPDATE Payments SET Receipt = json_set(Receipt, '$.Fee', 12.5), Parts = '[1.5, 20]'");
+        var payment = db.Payments.Single(p => p.Receipt!.Fee > 9m && p.Parts.Contains(20.0m));
+        Assert.Equal([12.5m, 1.5m, 20], [payment.Receipt!.Fee, .. payment.Parts]);
     }
 
     [Fact]

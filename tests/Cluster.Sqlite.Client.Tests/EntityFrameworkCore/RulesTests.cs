@@ -71,6 +71,7 @@ public sealed class RulesTests(TestNode node) : IDisposable
     [InlineData("At = '2024-01-31 12:00:00.50'")]
     [InlineData("Term = '01:00:00'")]
     [InlineData("Count = 2147483647 + 1")]
+    [InlineData("Count = 1.5")]
     public void Plain_SQL_cannot_store_what_the_type_excludes(string assignment)
     {
         using var db = new Ledger(File, PostgreSql).With(new Payment { Payer = "12345678", Amount = -9999.99m });

@@ -135,6 +135,7 @@ internal sealed class NodeGuardian : UntypedActor, IWithTimers
         _node.Shards = shards;
         _node.ShowClocks(content);
         _peers.Broker = shards.Router.Broker;
+        _peers.Router = shards.Router;
         var gate = Context.ActorOf(
             PeerGate.Props(
                 new PeerSettings

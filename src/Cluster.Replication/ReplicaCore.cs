@@ -277,14 +277,35 @@ internal sealed class ReplicaCore
     /// </summary>
     public long RequestRead(long now) => _roles.ServingLeader?.RequestRead(now) ?? 0;
 
+    /// <summary>R28: the term and incarnation that the links may report. A change must be published before any effect is executed.</summary>
+    internal (Term Term, long Incarnation) Standing => (Term, EndorsementFor(Term));
+
+    /// <summary>
+    /// R27: the configuration whose voters the links may ask. Null before the no-op is committed, for a leader that is no voter or the
+    /// only one, and with leases, which need echoes.
+    /// </summary>
+    internal Configuration? VotersToAsk => _roles.ServingLeader?.Reads.VotersToAsk;
+
+    internal ReplicaSettings Settings => _replica.Settings;
+
+    /// <summary>Like <see cref="RequestRead"/>, but the owner asks <see cref="VotersToAsk"/>, and reports their answer.</summary>
+    internal long TakeReadTicket(long now) => _roles.ServingLeader?.Reads.NextTicketForLinks(now) ?? 0;
+
+    /// <summary>A majority has answered questions that left after this ticket was taken in that term.</summary>
+    internal void RoundAnswered(Term term, long ticket)
+    {
+        if (term == Term)
+            _roles.ServingLeader?.Reads.AnsweredByLinks(ticket);
+    }
+
+    /// <summary>The tickets that wait may get no answer, so all voters get a stamp.</summary>
+    internal void AskAllVoters(long now) => _roles.ServingLeader?.AskAllVoters(now);
+
     /// <summary>
     /// Before this time a read needs no round: under a lease, or for good as the only voter. Any input may shorten it, and that must be
     /// known before the input's effects are executed.
     /// </summary>
     internal long ConfirmedUntil => _roles.Leader?.Reads.ConfirmedUntil ?? long.MinValue;
-
-    /// <inheritdoc cref="ReplicaSettings.RenewalMicros"/>
-    internal long RenewalMicros => _replica.Settings.RenewalMicros;
 
     /// <summary>
     /// Whether the reads that were evaluated so far need no round. It renews a lease that is half over. Not for writes that changed
@@ -452,7 +473,7 @@ internal sealed class ReplicaCore
         if (_replica.IsStopped)
             return;
         Unpark(now);
-        _roles.ServingLeader?.AskAllVoters(now);
+        AskAllVoters(now);
         if (_timer.LinkClosed(peer, now))
             _election.Campaign(now);
         Finish();

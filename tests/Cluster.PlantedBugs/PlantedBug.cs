@@ -84,4 +84,34 @@ internal enum PlantedBug
 
     /// <summary>Voters obey a transfer that their leader has given up.</summary>
     VoidTransferObeyed,
+
+    /// <summary>A read counts on a question that has left before it began.</summary>
+    ReadJoinsSentQuestion,
+
+    /// <summary>The answer of a voter in a later term confirms a read.</summary>
+    AnswerOfLaterTermCounts,
+
+    /// <summary>The answer of a voter that has lost its folder confirms a read.</summary>
+    AnswerOfLostIncarnationCounts,
+
+    /// <summary>A round asks learners too, and counts their answers.</summary>
+    AnswerOfLearnerCounts,
+
+    /// <summary>An answer to a question of earlier rounds counts for the one with the same number.</summary>
+    AnswerOfEarlierSeriesCounts,
+
+    /// <summary>One answer confirms a read, also among five voters.</summary>
+    OneAnswerIsEnough,
+
+    /// <summary>Rounds go on with the voters that the term began with.</summary>
+    RoundsKeepOldVoters,
+
+    /// <summary>The links confirm reads before the no-op is committed.</summary>
+    RoundBeforeNoOp,
+
+    /// <summary>A replica publishes its old term until it has a record of the new one.</summary>
+    TermWithdrawnLate,
+
+    /// <summary>An answer counts as an echo, so a stuck replica looks alive.</summary>
+    AnswerCountsAsEcho,
 }

@@ -23,7 +23,7 @@ const string Usage = """
     Run options:
       [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
       [--feeds yes] [--full-disks yes|no] [--readers yes|no] [--bug NAME]
-      [--reads Quorum|Lease] [--unequal-timeouts yes|no] [--frozen-clocks yes|no]
+      [--reads Quorum|Lease] [--unequal-timeouts yes|no] [--frozen-clocks yes|no] [--level-raised-at SECONDS]
 
     Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.
     """;
@@ -80,6 +80,7 @@ SimulationOptions OptionsOf(ulong seed)
         Reads = arguments.TryGetValue("--reads", out string? reads) ? Enum.Parse<ReadMode>(reads, ignoreCase: true) : options.Reads,
         HasUnequalTimeouts = arguments.TryGetValue("--unequal-timeouts", out string? differ) ? differ == "yes" : options.HasUnequalTimeouts,
         FreezesClocks = arguments.TryGetValue("--frozen-clocks", out string? frozen) ? frozen == "yes" : options.FreezesClocks,
+        LevelRaisedAt = arguments.ContainsKey("--level-raised-at") ? Number("--level-raised-at", 0) * 1_000_000 : options.LevelRaisedAt,
         HasFeeds = arguments.GetValueOrDefault("--feeds") == "yes",
         Recovers = arguments.TryGetValue("--recovers", out string? recovers) ? recovers == "yes" : options.Recovers,
     };

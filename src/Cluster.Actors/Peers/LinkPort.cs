@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Replication;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Threads;
@@ -101,7 +103,7 @@ internal sealed class LinkPort(IActorRef link, long waitingBytesMax) : IThreadPo
     public static bool IsUrgent(IShardMessage message) =>
         message is Pull or Ack or VoteRequest or VoteReply or ArgumentsHeld or LeaderNotice or TimeoutNow or SnapshotRequest
             or ReplicaStatusMessage or RollCallMessage or PullAnswerMessage { Bytes: null } or StreamPiece { IsUrgent: true }
-            or ForwardReply { Outcome: ForwardOutcome.Pending };
+            or ForwardReply { Outcome: ForwardOutcome.Pending } or ReadRounds.PendingQuestion or ReadAnswer;
 
     private bool TryTake(
         ConcurrentQueue<(int Shard, IShardMessage Message, int Bytes)> from, out int shard, out IShardMessage message, out int bytes)

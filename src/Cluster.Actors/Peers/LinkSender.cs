@@ -191,6 +191,14 @@ internal sealed class LinkSender(
         EndItem(start);
     }
 
+    /// <summary>Adds a message to the next frame, whatever the window. For answers, whose number the peer's own window bounds.</summary>
+    public void Append(int shard, IShardMessage message)
+    {
+        int kindAt = _out.Length, start = BeginItem(default, shard);
+        _out.PatchU8(kindAt, (byte)PeerItem.Write(message, _out));
+        EndItem(start);
+    }
+
     public void Dispose()
     {
         _large.DropAll(port);
@@ -231,13 +239,6 @@ internal sealed class LinkSender(
 
         _sincePiece += bytes;
         AppendAndRelease(shard, message);
-    }
-
-    private void Append(int shard, IShardMessage message)
-    {
-        int kindAt = _out.Length, start = BeginItem(default, shard);
-        _out.PatchU8(kindAt, (byte)PeerItem.Write(message, _out));
-        EndItem(start);
     }
 
     private void AppendLargePiece()

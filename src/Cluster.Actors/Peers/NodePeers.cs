@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Cluster.Actors.Shards;
 using Cluster.Replication;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.PubSub;
 using Cluster.Shards.Replica.Parking;
@@ -25,6 +26,9 @@ internal sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShard
 
     /// <summary>Set before the first link starts.</summary>
     public Broker Broker { get; set; } = new();
+
+    /// <summary>Has the rounds of reads, and the terms that answer them. Set before the first link starts, if the node has shards.</summary>
+    internal ShardRouter? Router { get; set; }
 
     internal TimeProvider Time { get; } = time;
 

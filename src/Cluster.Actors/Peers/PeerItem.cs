@@ -1,7 +1,9 @@
 using Cluster.Actors.Peers.Requests;
 using Cluster.Replication;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Execution.Blocking;
 using Cluster.Shards.Followers.Snapshots;
@@ -55,6 +57,10 @@ internal enum PeerItemKind : byte
     /// <summary>A ForwardRequest with its sender's endorsement.</summary>
     EndorsedRead = 24,
 
+    /// <summary>Link-level: a round of a shard's reads, and what the replica has published.</summary>
+    ReadQuestion = 25,
+    ReadAnswer = 26,
+
     Repair = 30,
     RollCall = 40,
 
@@ -95,6 +101,9 @@ internal static partial class PeerItem
         switch (message)
         {
             case StreamPiece piece: return piece.Write(to);
+            case ReadRounds.PendingQuestion pending: return RoundItems.Write(pending.Depart(), to);
+            case ReadQuestion question: return RoundItems.Write(question, to);
+            case ReadAnswer answer: return RoundItems.Write(answer, to);
             case Pull pull:
                 Write(pull, to);
                 return PeerItemKind.Pull;
@@ -185,6 +194,8 @@ internal static partial class PeerItem
             PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()), VoidFrom = ReadOrZero(ref from) },
             PeerItemKind.ForwardRequest or PeerItemKind.ForwardRequestWithoutArguments or PeerItemKind.EndorsedRead =>
                 ReadForwardRequest(ref from, kind),
+            PeerItemKind.ReadQuestion => RoundItems.ReadQuestion(ref from),
+            PeerItemKind.ReadAnswer => RoundItems.ReadAnswer(ref from),
             PeerItemKind.RollCall => RollCallMessage.Read(ref from),
             PeerItemKind.NotAMember => new NotAMemberMessage(from.I64(), from.I64()),
             PeerItemKind.ForwardReply => ReadForwardReply(ref from),

@@ -4,6 +4,7 @@ using Akka.Remote;
 using Cluster.Actors.Dispatch;
 using Cluster.Actors.Peers.Requests;
 using Cluster.Actors.Peers.Security;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.Contracts;
 using Cluster.Shards.Replica.Opening;
@@ -463,7 +464,16 @@ internal sealed class PeerLink : UntypedActor, IWithTimers
         }
 
         if (kind == PeerItemKind.StreamPiece) _status.Requests.Receive(StreamPiece.Read(body));
+        else if (kind is PeerItemKind.ReadQuestion or PeerItemKind.ReadAnswer) OnRoundItem(shard, kind, body);
         else Deliver(shard, kind, body);
+    }
+
+    private void OnRoundItem(int shard, PeerItemKind kind, ReadOnlyMemory<byte> body)
+    {
+        if (_peers.Router is not { } router) return;
+        var message = PeerItem.Read(kind, body);
+        if (message is ReadQuestion question) _sender.Append(shard, router.Answer(shard, question));
+        else router.Receive(_address.Node, shard, (ReadAnswer)message);
     }
 
     private void Deliver(int shard, PeerItemKind kind, ReadOnlyMemory<byte> body)

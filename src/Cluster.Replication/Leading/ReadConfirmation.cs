@@ -3,17 +3,19 @@ namespace Cluster.Replication.Leading;
 /// <summary>
 /// Proves to a read that no later leader existed when it began (R7). A leader that is cut off does not know of its successor, so it needs
 /// the word of a majority. There are three ways to get it:
-/// a round, which is Raft's ReadIndex: the read takes a stamp as its ticket, and voters echo a later one;
+/// a round, which is Raft's ReadIndex: the read takes a stamp as its ticket, and voters echo a later one, or their links answer (R27);
 /// an endorsement, which the voter that forwards the read sends along (R22);
 /// a lease, which rests on the voters' promise not to vote for a while (R21).
 /// Invariants:
 /// I1. Nothing is confirmed before the no-op is committed. Until then the leader may not know what its predecessors have committed (R3).
-/// I2. A ticket is confirmed only by later stamps that a majority has echoed. Which voters a round asks affects only its speed (R23).
+/// I2. A ticket is confirmed only by later stamps that a majority has echoed, or by the owner's <see cref="Rounds.RoundTally"/>.
+///     Which voters a round asks affects only its speed (R23).
 /// I3. Before the lease ends, no other replica is elected. Each voter of a majority has heard this leader after a stamp was issued, and
 ///     then grants no vote for <see cref="ReplicaSettings.PromiseMicros"/>, even after a restart. The lease is shorter, and starts at the
 ///     stamp. Any electing majority contains one of these voters or the leader, which does not vote while it leads.
 /// I4. A lease rests on no echo from a voter that would still obey an order to elect (R25). A leader that is no voter has no lease, because
 ///     the only remaining voter could elect itself.
+/// I5. The answer of a link is no echo. It comes from a stuck replica too, so neither a lease nor check-quorum may rest on it (R29).
 /// </summary>
 internal sealed class ReadConfirmation(LocalReplica replica, ProgressTracker tracker, SendStamps stamps, Lsn noOp)
 {
@@ -48,13 +50,19 @@ internal sealed class ReadConfirmation(LocalReplica replica, ProgressTracker tra
     {
         get
         {
-            if (_log.Commit < noOp || !replica.IsVoter)
+            if (!IsNoOpCommitted || !replica.IsVoter)
                 return long.MinValue;
             if (_log.Configuration.Voters.Length == 1)
                 return long.MaxValue;
             return _settings.Reads == ReadMode.Lease ? LeaseUntil() : long.MinValue;
         }
     }
+
+    /// <inheritdoc cref="ReplicaCore.VotersToAsk"/>
+    public Configuration? VotersToAsk =>
+        IsNoOpCommitted && _settings.Reads == ReadMode.Quorum && replica.IsVoter && !replica.IsSoleVoter ? _log.Configuration : null;
+
+    private bool IsNoOpCommitted => _log.Commit >= noOp;
 
     /// <summary>Returns a ticket for all reads that were evaluated so far.</summary>
     public long NextTicket(long now)
@@ -64,6 +72,26 @@ internal sealed class ReadConfirmation(LocalReplica replica, ProgressTracker tra
         if (!wasWaiting)
             _oldest = _requested;
         return _requested;
+    }
+
+    /// <summary>Like <see cref="NextTicket"/>, but the links ask for it. Pull replies do so only once a round is overdue.</summary>
+    public long NextTicketForLinks(long now)
+    {
+        if (now < OverdueAt)
+        {
+            foreach (MemberProgress member in tracker.Members)
+                member.IsSpared = true;
+        }
+
+        return NextTicket(now);
+    }
+
+    /// <summary>I5.</summary>
+    public void AnsweredByLinks(long ticket)
+    {
+        Invariant.Check(ticket <= _requested, "only an issued ticket is answered");
+        if (ticket > _confirmed)
+            Confirm(ticket);
     }
 
     /// <summary>A read waits, its round asks this member, and the member has not yet returned a stamp that counts for it.</summary>
@@ -81,14 +109,12 @@ internal sealed class ReadConfirmation(LocalReplica replica, ProgressTracker tra
     /// <summary>I1, I2. Returns true if it has confirmed tickets. The next round spares the voters that were not needed for that.</summary>
     public bool TryConfirm()
     {
-        if (!IsWaiting || _log.Commit < noOp)
+        if (!IsWaiting || !IsNoOpCommitted)
             return false;
         long confirmed = Math.Min(tracker.MajorityEcho - 1, _requested);
         if (confirmed < _oldest)
             return false;
-        _confirmed = confirmed;
-        _oldest = confirmed + 1;
-        replica.Effects.Add(EffectKind.ReadsConfirmed).Ticket = confirmed;
+        Confirm(confirmed);
         foreach (MemberProgress member in tracker.Members)
             member.IsSpared = member.Echo <= confirmed;
         return true;
@@ -113,6 +139,13 @@ internal sealed class ReadConfirmation(LocalReplica replica, ProgressTracker tra
     {
         if (HasOrderedElection)
             _leaseFrom = Math.Max(_leaseFrom, stamp + 1);
+    }
+
+    private void Confirm(long ticket)
+    {
+        _confirmed = ticket;
+        _oldest = ticket + 1;
+        replica.Effects.Add(EffectKind.ReadsConfirmed).Ticket = ticket;
     }
 
     /// <summary>I3.</summary>

@@ -27,6 +27,6 @@ internal struct BatchProgress
     /// <summary>Its sender has endorsed it (R22), so the commit of this LSN confirms the leadership. Otherwise none.</summary>
     public Lsn ConfirmedBy;
 
-    /// <summary>Set while the batch is queued with replies from this reader, which lack the confirmation of the leadership.</summary>
+    /// <summary>The batch has replies from this reader, and has had to wait for the confirmation of the leadership.</summary>
     public DirectReader? ReadBy;
 }

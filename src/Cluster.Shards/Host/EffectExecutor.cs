@@ -96,8 +96,10 @@ internal sealed class EffectExecutor(
             return true;
         }
 
-        long ticket = _core.RequestRead(now);
+        var rounds = _directReads.Rounds;
+        long ticket = rounds is null ? _core.RequestRead(now) : _core.TakeReadTicket(now);
         if (ticket == 0) return false;
+        rounds?.AddTicket(ticket, now);
         if (forBatches) _waiting.TicketTaken(ticket);
         if (forMeta) meta!.TicketTaken(ticket);
         return true;

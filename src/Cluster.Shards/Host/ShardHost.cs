@@ -451,7 +451,7 @@ internal sealed class ShardHost
 
     private void CloseReplica()
     {
-        _services.QueueOf(_local.Shard)?.Reader = null;
+        _services.QueueOf(_local.Shard)?.WithdrawReplica();
         _repair?.Close();
         _repair = null;
         if (_replica is { } replica)

@@ -1,5 +1,6 @@
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
@@ -106,7 +107,7 @@ internal sealed class ShardReplica
         // A wake-up only extends the burst. A failed log cannot flush it.
         if (message is not (Wake or FlushFailed)) _effects.Announce(now);
         if (Core.Parked) UnparkFor(message, now);
-        if (message is not (Wake or EndBurst or ShardInbound or FlushMoved)) _parts.Status.KeysMayChange();
+        if (message is not (Wake or EndBurst or ShardInbound or FlushMoved or RoundAnswered)) _parts.Status.KeysMayChange();
         bool handled = Route(message, now);
         _effects.Announce(now);
         _effects.Settle(now);
@@ -163,6 +164,9 @@ internal sealed class ShardReplica
                 var flushed = _local.TakeFlushed();
                 Core.FlushedThrough(flushed, now);
                 _execution.Waiting.FlushedThrough(flushed);
+                break;
+            case RoundAnswered round:
+                Core.RoundAnswered(round.Term, round.Ticket);
                 break;
             case EndBurst:
                 _endBurstPosted = false;
@@ -360,12 +364,14 @@ internal sealed class ShardReplica
             case PeerUp up:
                 Core.LinkedWith(up.Node, up.ProcessId);
                 Core.LinkRestored(up.Node, now);
+                _parts.Reads.Direct.Rounds?.AskAll(now);
                 _parts.Registry.ResendStatus();
                 if (_follower.Resync.LinkRestored(up.Node, now)) _parts.Status.Broadcast(now);
                 _proxy.Sender.LinkRestored(up.Node);
                 break;
             case PeerBroken broken:
                 _proxy.Sender.LinkBroken(broken.Node);
+                _parts.Reads.Direct.Rounds?.AskAll(now);
                 // A closed connection most likely means that the peer's process has ended.
                 if (broken.Closed) Core.LinkBroken(broken.Node, now);
                 break;

@@ -13,26 +13,38 @@ internal sealed class DirectReadGate(ReplicaContext context, ShardServices servi
 {
     private readonly ShardQueue? _queue = services.QueueOf(context.Shard);
     private readonly Leadership _leadership = context.Leadership;
+    private readonly RoundKeeper? _rounds = services.QueueOf(context.Shard) is { } own ? new(context, services, own) : null;
+
+    /// <summary>Null while the core must ask the voters itself.</summary>
+    public ReadRounds? Rounds => _queue?.Rounds;
 
     public void Review()
     {
         if (_queue is null) return;
+        ReviewReader(_queue);
+        _rounds!.Review();
+    }
+
+    public void Close() => _rounds?.Close();
+
+    private void ReviewReader(ShardQueue queue)
+    {
         if (_leadership.IsFenced || !freshness.IsComplete || services.Clocks is { IsAgreed: false }
             || !move.ServesCommitted || (_leadership.IsLeading && !move.Serves))
         {
-            _queue.Reader = null;
+            queue.Reader = null;
             return;
         }
 
         var term = _leadership.CanAppend && context.Core.Term == _leadership.Term ? _leadership.Term : Term.None;
-        if (_queue.Reader is not { } reader || reader.Term != term)
+        if (queue.Reader is not { } reader || reader.Term != term)
         {
             var cell = context.Cell;
             reader = new DirectReader(services.Router, services.Hybrid, services.Time, context.Store, cell.Counters, cell.Traffic, term)
             {
-                RenewalMicros = context.Core.RenewalMicros,
+                RenewalMicros = context.Core.Settings.RenewalMicros,
             };
-            _queue.Reader = reader;
+            queue.Reader = reader;
         }
 
         if (!term.IsNone) reader.ConfirmedUntil = context.Core.ConfirmedUntil;

@@ -76,7 +76,11 @@ internal sealed class LocalReads(
 
     public override void Tick(long now) => bookmarks.Settle(now);
 
-    public override void Close() => bookmarks.RejectAll(ShardErrors.Stopping);
+    public override void Close()
+    {
+        Direct.Close();
+        bookmarks.RejectAll(ShardErrors.Stopping);
+    }
 
     /// <summary>In µs; null if unknown.</summary>
     private long? Staleness(long now) => _leadership.IsLeading ? 0 : _freshness.AgeAt(now);

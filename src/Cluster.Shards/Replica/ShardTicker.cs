@@ -40,7 +40,10 @@ internal sealed class ShardTicker : IDisposable
     }
 
     /// <summary><paramref name="tick"/> is called on the timer's thread and only passes a message on.</summary>
-    public Entry Add(Action tick)
+    public Entry Add(Action tick) => Add(_ => tick());
+
+    /// <summary>Likewise, for brief work that needs no turn of a shard. The first tick may come before this call returns.</summary>
+    public Entry Add(Action<Entry> tick)
     {
         var entry = new Entry(this, tick);
         lock (_changes) _entries = [.. _entries, entry];
@@ -99,7 +102,7 @@ internal sealed class ShardTicker : IDisposable
         }
     }
 
-    public sealed class Entry(ShardTicker ticker, Action tick)
+    public sealed class Entry(ShardTicker ticker, Action<Entry> tick)
     {
         private long _dueAt;
         private int _posted;
@@ -133,7 +136,7 @@ internal sealed class ShardTicker : IDisposable
         {
             if (Interlocked.Exchange(ref _posted, 1) != 0) return;
             Volatile.Write(ref _postedAt, now);
-            tick();
+            tick(this);
         }
     }
 }

@@ -1,5 +1,6 @@
 using Cluster.Actors.Peers;
 using Cluster.Replication;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Followers.Snapshots;
 using Cluster.Shards.Replica;
@@ -33,7 +34,7 @@ public sealed class PeerItemTests
                     Assert.Equal(a.Answer with { Copies = default }, b.Answer with { Copies = default });
                     Assert.Equal(a.Answer.Copies.ToArray(), b.Answer.Copies.ToArray());
                     break;
-                case (Ack a, Ack b): Assert.Equal(a, b); break;
+                case (Ack or ReadQuestion or ReadAnswer, _): Assert.Equal(message, back); break;
                 case (VoteRequest a, VoteRequest b): Assert.Equal(a, b); break;
                 case (VoteReply a, VoteReply b): Assert.Equal(a, b); break;
                 case (ReplicaStatusMessage a, ReplicaStatusMessage b):
@@ -133,6 +134,8 @@ public sealed class PeerItemTests
         };
         yield return new VoteReply { PreVote = true, Term = Epoch(), Incarnation = Number(), Round = Number(), Granted = true };
         yield return new LeaderNotice { Term = Epoch(), SentAt = Number(), Resigned = true };
+        yield return new ReadQuestion((ulong)Number(), Number());
+        yield return new ReadAnswer((ulong)Number(), Number(), Epoch(), Number());
         yield return new ForwardRequest(Number(), Number(), Number(), Commands());
         yield return new NotAMemberMessage(Number(), Number());
         yield return new ReplicaStatusMessage(ShardState.Leading, Number(), Number(), Number(), Number()) { IsDiskFull = true };

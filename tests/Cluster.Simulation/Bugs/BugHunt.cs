@@ -31,7 +31,7 @@ internal static class BugHunt
         options = options with { HasDatabases = DatabaseBugs.Includes(options.SeamBug), ExpiresFields = false };
         options = options with { Moves = MoveBugs.Includes(options.SeamBug), FillsDisks = options.SeamBug == SeamBug.MarkNeedsSpace };
         options = options with { HasReaders = options.CoreBug == PlantedBug.ReaderCountsForQuorum };
-        options = options with { HasUnequalTimeouts = false, FreezesClocks = false };
+        options = options with { HasUnequalTimeouts = false, FreezesClocks = false, LevelRaisedAt = long.MaxValue };
         if (ReadCases.ByBug.TryGetValue(bug, out var scripted))
             return scripted with { Seed = seed, CoreBug = options.CoreBug, SeamBug = options.SeamBug };
         options = options with { Evicts = options.SeamBug is SeamBug.PendingEvictionsForgotten or SeamBug.WatchSurvivesEviction };

@@ -1,5 +1,6 @@
 using Cluster.PlantedBugs;
 using Cluster.Platform.Files;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches.Forwarding;
 using Cluster.Shards.Execution;
 using Cluster.Shards.Execution.Reading;
@@ -26,6 +27,7 @@ internal sealed class BugInjector(SimulationOptions options)
     private readonly MoveBugs _moves = new(options.SeamBug);
     private readonly Dictionary<SessionStamp, WritePolicy> _policies = [];
     private readonly Dictionary<SimulatedReplica, Effect> _installations = [];
+    private readonly Dictionary<SimulatedReplica, PublishedTerm> _published = [];
 
     public ClockBugs Clocks { get; } = new(options.SeamBug);
 
@@ -40,7 +42,7 @@ internal sealed class BugInjector(SimulationOptions options)
     {
         _databases.Submitting(client.Batch);
         bool isLarge = client.Batch.ArgumentBytes >= DrawnSettings.LargeBatchBytes;
-        if (_bug == SeamBug.LargeWriteOvertaken && isLarge)
+        if ((_bug == SeamBug.LargeWriteOvertaken && isLarge) || _bug == SeamBug.WaitingReadOvertaken)
             client.Lane = client;
     }
 
@@ -144,6 +146,8 @@ internal sealed class BugInjector(SimulationOptions options)
     {
         _databases.AfterMessage(replica);
         _moves.AfterMessage(replica);
+        if (_bug == SeamBug.TermKeptAfterClosing)
+            KeepPublishedTerm(replica);
         if (replica.Core is not { } core)
             return;
         var store = replica.Local.Store;
@@ -201,6 +205,15 @@ internal sealed class BugInjector(SimulationOptions options)
 
     private static ForwardReply With(ForwardReply reply, long number, ForwardOutcome outcome) =>
         new(reply.Stream, number, outcome, reply.Term, reply.Leader, null, reply.Replies);
+
+    private void KeepPublishedTerm(SimulatedReplica replica)
+    {
+        var queue = replica.Process.Router.QueueOf(replica.Shard.Id);
+        if (replica.Core is not null)
+            _published[replica] = queue.Published;
+        else
+            queue.Published = _published.GetValueOrDefault(replica, PublishedTerm.None);
+    }
 
     private IShardMessage Receiving(IShardMessage message)
     {

@@ -15,7 +15,7 @@ internal sealed class ReadCases(Script script)
     public static readonly SimulationOptions Quorum = Script.Defaults with { Reads = ReadMode.Quorum, DamagesFiles = false };
     public static readonly SimulationOptions Lease = Quorum with { Reads = ReadMode.Lease };
 
-    public static readonly IReadOnlyDictionary<string, SimulationOptions> ByBug = new Dictionary<string, SimulationOptions>
+    public static readonly Dictionary<string, SimulationOptions> ByBug = new(RoundCases.ByBug)
     {
         [nameof(PlantedBug.LeaseFromOwnTimeout)] = Of(Lease, static run => run.VotersHaveShorterTimeouts()),
         [nameof(PlantedBug.CampaignDuringPromise)] = Of(Lease, static run => run.OneVoterIsFreeWhenLinksClose()),

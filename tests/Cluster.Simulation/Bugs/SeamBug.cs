@@ -179,6 +179,12 @@ internal enum SeamBug : byte
     /// <summary>R24: the lease confirms a write that changed nothing.</summary>
     LeaseConfirmsWrite,
 
+    /// <summary>R28: a replica that has closed leaves its term published.</summary>
+    TermKeptAfterClosing,
+
+    /// <summary>C73: a connection's next batch passes its read that waits for a round.</summary>
+    WaitingReadOvertaken,
+
     /// <summary>C39: the result of a read beside the shard counts although one of its keys was written meanwhile.</summary>
     ConflictOverlooked,
 

@@ -34,6 +34,8 @@ internal sealed class ShardChecker(SimulatedWorld world, ShardGroup shard)
 
     public ReadChecker Reads => field ??= new ReadChecker(world, shard, _leaders);
 
+    public RoundChecker Rounds => field ??= new RoundChecker(world);
+
     public SessionChecker Sessions { get; } = new(world);
 
     public int Elections => _leaders.Count;

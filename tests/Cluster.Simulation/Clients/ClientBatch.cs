@@ -15,6 +15,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     private const int ForwardsMax = 100;
 
     private int _forwards;
+    private long _submittedAt;
     private bool _isCombined;
     private bool _isSubmitting;
     private bool _isOrdered;
@@ -46,6 +47,7 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
             return;
         var queue = connection.Process.Router.QueueOf(shard);
         _isSubmitting = true;
+        _submittedAt = world.Loop.Now;
         bool isTaken = connection.Pipeline.Peek() == this ? queue.ReadOrSubmit(batch, out _) : queue.Submit(batch);
         _isSubmitting = false;
         if (isTaken && !IsComplete && batch.Progress.ReadBy is not null)
@@ -72,6 +74,8 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         bool isRerouted = batch.Attempt.IsExplicit && world.Moves?.Checker.IsSealed(shard) == true;
         if (isDirect || (batch.Progress.Order > 0 && !isRerouted && replica.Current is not ShardInbound { Message: ForwardReply }))
             replica.Checker.Replies(batch);
+        if (batch.Progress.ReadBy is not null)
+            CheckRound(replica);
         // Only a part that was submitted by itself has a stamp.
         world.Coverage.CombinedWrites += _isCombined && !batch.Stamp.IsPresent ? 1 : 0;
         world.Coverage.CombinedWritesDeferred += _isCombined && batch.Stamp.IsPresent ? 1 : 0;
@@ -105,6 +109,12 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         RejectReorderedReads();
         Done(batch);
         batch.Release();
+    }
+
+    private void CheckRound(SimulatedReplica replica)
+    {
+        replica.Shard.Checker.Rounds.Confirmed(replica, _submittedAt);
+        replica.Checker.Replies(batch);
     }
 
     /// <summary>In a run with moves. It goes behind the connection's deferred commands, or past a shard that serves no more.</summary>

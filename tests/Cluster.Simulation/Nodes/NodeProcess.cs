@@ -11,6 +11,7 @@ using Cluster.Simulation.Clients;
 using Cluster.Simulation.World;
 using Cluster.Storage.Integrity.Scrubbing;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Log;
 using Cluster.Storage.Log.Sharing;
 using Cluster.Storage.State;
@@ -86,6 +87,10 @@ internal sealed class NodeProcess
 
     public bool IsPaused => _isPaused;
 
+    /// <summary>The nodes learn of a raise one after the other.</summary>
+    private bool KnowsRaisedLevel =>
+        _world.Settings.LevelRaisedAt == 0 || _world.Loop.Now - Node.Index * 200_000 >= _world.Settings.LevelRaisedAt;
+
     public ShardCell CellOf(ShardGroup shard) => _directory[shard.Id];
 
     public void StartActors()
@@ -110,6 +115,7 @@ internal sealed class NodeProcess
             Time = Node.Clock,
             SlotPolicies = _world.Settings.Slots,
             NextSeed = _world.Random.Next,
+            Allows = feature => feature == Feature.LinkRounds && KnowsRaisedLevel,
         };
         Replicas = [];
         AddReplicas();

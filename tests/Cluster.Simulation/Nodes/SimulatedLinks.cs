@@ -1,5 +1,7 @@
 using Cluster.Actors.Peers;
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches.Forwarding;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Clocks;
 using Cluster.Shards.Replica.Parking;
 using Cluster.Shards.Topology.Bootstrap;
@@ -41,18 +43,10 @@ internal sealed class SimulatedLinks : IShardPeers
         var link = _links[SimulatedWorld.IndexOf(to)];
         if (message is TimeoutNow)
             _world.Faults.TimeoutNowSent(Node, link.Peer);
-        if (link.Remote != 0 && !Node.Disk.HasCrashed)
-        {
-            var writer = _world.Network.Writer;
-            writer.Clear();
-            var packet = PacketTo(link);
-            (packet.Shard, packet.Kind, packet.Body) = (replica.Shard.Index, PeerItem.Write(message, writer), writer.ToArray());
-            packet.Source = new(_world.Loop.Now, replica.Core?.Term ?? default, replica.Core?.Incarnation ?? 0);
-            packet.IsData = !LinkPort.IsUrgent(message);
-            _world.Network.Send(packet);
-        }
-
-        message.Release();
+        if (message is ReadRounds.PendingQuestion)
+            _world.Loop.After(_world.Faults.Sometimes(0.1) ? _world.Random.Around(5_000) : 5, new Queued(this, link, replica, message));
+        else
+            Write(link, replica, message);
     }
 
     public void Receive(Packet packet)
@@ -75,9 +69,24 @@ internal sealed class SimulatedLinks : IShardPeers
         if (packet.Shard >= _process.Replicas.Length)
             return;
         var replica = _process.Replicas[packet.Shard];
+        var message = PeerItem.Read(packet.Kind, packet.Body);
+        if (message is ReadQuestion question)
+        {
+            var given = _process.Router.Answer(replica.Shard.Id, question);
+            replica.Shard.Checker.Rounds.Answers(replica, given);
+            Write(link, replica, given);
+            return;
+        }
+
+        if (message is ReadAnswer answer)
+        {
+            replica.Shard.Checker.Rounds.AnswerArrives(packet);
+            _process.Router.Receive(link.Peer.Id, replica.Shard.Id, answer);
+            return;
+        }
+
         if (packet.Kind != PeerItemKind.ReplicaStatus)
             Parking.Disturb(replica.Shard.Id);
-        var message = PeerItem.Read(packet.Kind, packet.Body);
         if (message is ForwardRequest request)
             replica.Shard.Checker.Reads.Arrives(request.Batch, packet.Source);
         replica.Post(new ShardInbound(link.Peer.Id, message));
@@ -114,6 +123,22 @@ internal sealed class SimulatedLinks : IShardPeers
     public void ClosedBy(SimulatedNode peer) => Break(_links[peer.Index], closed: true);
 
     private SimulatedReplica ReplicaOf(int shard) => _process.Replicas[shard == ShardId.Meta ? _world.DataShards : shard];
+
+    private void Write(Link link, SimulatedReplica replica, IShardMessage message)
+    {
+        if (link.Remote != 0 && !Node.Disk.HasCrashed)
+        {
+            var writer = _world.Network.Writer;
+            writer.Clear();
+            var packet = PacketTo(link);
+            (packet.Shard, packet.Kind, packet.Body) = (replica.Shard.Index, PeerItem.Write(message, writer), writer.ToArray());
+            packet.Source = new(_world.Loop.Now, replica.Core?.Term ?? default, replica.Core?.Incarnation ?? 0);
+            packet.IsData = !LinkPort.IsUrgent(message);
+            _world.Network.Send(packet);
+        }
+
+        message.Release();
+    }
 
     private Packet PacketTo(Link link) => new(_world.Network, Node, link.Peer)
     {
@@ -191,6 +216,16 @@ internal sealed class SimulatedLinks : IShardPeers
             return;
         foreach (var (shard, term) in _vouched.Where(change => change.Shard < _process.Replicas.Length))
             ReplicaOf(shard).Post(new ShardVouched(link.Peer.Id, term, link.HeardAt));
+    }
+
+    /// <summary>As in the product, reads join a question until the link writes it.</summary>
+    private sealed class Queued(SimulatedLinks links, Link link, SimulatedReplica replica, IShardMessage question) : SimulationEvent
+    {
+        public override void Run()
+        {
+            if (links._process.MayRun(this) && links._process.Links == links)
+                links.Write(link, replica, question);
+        }
     }
 
     private sealed class Link(SimulatedNode peer, NodePair pair)

@@ -57,6 +57,9 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
     /// <summary>The dispatcher is busy until then, while timers and links continue.</summary>
     public long StalledUntil { get; set; }
 
+    /// <summary>The messages that the host has processed.</summary>
+    public long Turns { get; private set; }
+
     public bool HasMessages => _mailbox.Count > 0;
 
     public void Post(object message)
@@ -127,6 +130,7 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
         Current = message = _world.Bugs?.Receiving(this, message) ?? message;
         if (_world.Options.TracesMessages)
             _world.Trace(this, $"< {MessageText.Of(message)}");
+        Turns++;
         _world.Coverage.Count(message);
         Checker.BeforeMessage(message);
         if (message is ShardRequest { Message: SlotRequest or ProposeTopology } request)
@@ -172,6 +176,8 @@ internal sealed class SimulatedReplica : SimulationEvent, IShardMailbox, IShardL
         if (effect is { Kind: EffectKind.RoleChanged, Role: ReplicaRole.Candidate } && Current is ShardInbound { Message: RollCallMessage })
             _world.Coverage.ShardsContinued++;
         Checker.BeforeEffect(effect);
+        if (effect.Kind == EffectKind.PersistState)
+            Shard.Checker.Rounds.Saves(this, effect.State);
         _world.Bugs?.BeforeEffect(this, effect);
         if (effect.Kind is EffectKind.TruncateAfter or EffectKind.InstallSnapshot)
             _world.Faults.RewritesFiles(Node);

@@ -84,10 +84,11 @@ internal sealed class Script(SimulatedWorld world)
         return shard.Leader!;
     }
 
-    /// <summary>Sends a batch on a new connection. The function that it returns waits for the first reply.</summary>
-    public Func<string> Send(SimulatedNode node, Action<CommandBatch> fill, Action<CommandBatch?>? done = null, ShardGroup? shard = null)
+    /// <summary>Sends a batch, by default on a new connection. The function that it returns waits for the first reply.</summary>
+    public Func<string> Send(
+        SimulatedNode node, Action<CommandBatch> fill, Action<CommandBatch?>? done = null, ShardGroup? shard = null, Connection? on = null)
     {
-        var (connection, batch) = (new Connection(world, node.Process!), CommandBatch.Rent());
+        var (connection, batch) = (on ?? new Connection(world, node.Process!), CommandBatch.Rent());
         (batch.Session, batch.Policy) = (connection.Session, WritePolicy.Quorum);
         fill(batch);
         (ReplyKind Kind, string Text)? reply = null;

@@ -19,7 +19,7 @@ internal sealed class Coverage
     // Clients.
     public long FieldsExpired, FieldsHidden;
     public long FalseHints;
-    public long DirectReads, DirectReadsUnconfirmed;
+    public long DirectReads, DirectReadsUnconfirmed, ReadsConfirmedByLinks;
     public long Operations, Succeeded, Rejected, Unknown, Transactions, Expiries, ReplicaReads, ReadRounds, LeaseReads, EndorsedReads;
     public long AcknowledgedQuorum, AcknowledgedLocal, AcknowledgedAckN, AcknowledgedAll, AcknowledgedRegions, PoliciesImpossible;
     public long SessionRetries, SessionRepeats, SessionGaps, WatchesInherited;

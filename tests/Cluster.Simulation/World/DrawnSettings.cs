@@ -38,6 +38,12 @@ internal sealed class DrawnSettings
         _mixesReads = isWild && options.Reads is null && options.Seed % 5 < 2;
         _hasUnequalTimeouts = options.HasUnequalTimeouts ?? (isWild && options.Seed % 19 < 5);
         FreezesClocks = options.FreezesClocks ?? (isWild && options.Seed % 23 < 6);
+        LevelRaisedAt = options.LevelRaisedAt ?? (isWild ? (long)(options.Seed % 29) : -1) switch
+        {
+            >= 0 and < 4 => long.MaxValue,
+            >= 4 and < 10 and var step => options.FaultMicros * (step - 3) / 7,
+            _ => 0,
+        };
         DamagesFiles = options.DamagesFiles ?? (isWild && options.Seed % 2 == 0);
         FillsDisks = options.FillsDisks ?? (isWild && options.Seed % 11 < 4);
         bool hasSmallPages = options.HasSmallPages ?? (isWild && options.Seed % 3 == 2);
@@ -100,6 +106,9 @@ internal sealed class DrawnSettings
     public bool FillsDisks { get; }
 
     public bool FreezesClocks { get; }
+
+    /// <inheritdoc cref="SimulationOptions.LevelRaisedAt"/>
+    public long LevelRaisedAt { get; }
 
     public bool SharesSyncs { get; }
 

@@ -68,6 +68,12 @@ internal sealed record SimulationOptions
     /// <summary>A suspended machine's monotonic clock stands still. Null: in six of twenty-three seeds with all faults.</summary>
     public bool? FreezesClocks { get; init; }
 
+    /// <summary>
+    /// The virtual time before which some nodes lack the rounds of the links, as the last release does. Null: with all faults, the whole
+    /// run in four of twenty-nine seeds, and a part of it in six.
+    /// </summary>
+    public long? LevelRaisedAt { get; init; }
+
     /// <summary>Some clients use, flush and swap numbered databases.</summary>
     public bool? HasDatabases { get; init; }
 

@@ -1,3 +1,4 @@
+using Cluster.Replication.Rounds;
 using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Clocks;
 
@@ -15,6 +16,8 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
     private readonly MonotonicClock _clock = new(time);
     private Action? _wake;
     private volatile DirectReader? _reader;
+    private volatile ReadRounds? _rounds;
+    private volatile PublishedTerm _published = PublishedTerm.None;
     private int _count;
     private int _interruptedCount;
     private long _bytes;
@@ -33,6 +36,12 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
     /// <summary>Null while no replica on this node may be read. The shard's actor sets it.</summary>
     internal DirectReader? Reader { get => _reader; set => _reader = value; }
 
+    /// <summary>Null while the shard must confirm reads itself. The shard's actor sets it.</summary>
+    internal ReadRounds? Rounds { get => _rounds; set => _rounds = value; }
+
+    /// <summary>What the links answer to other nodes' questions (R28). The shard's actor sets it.</summary>
+    internal PublishedTerm Published { get => _published; set => _published = value; }
+
     internal ShardRouter? Router { get; init; }
 
     /// <summary>A move has dropped the shard, so no actor will serve the queue again.</summary>
@@ -50,6 +59,7 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
         batch.Progress.SubmittedAt = _clock.Now;
         // A rejected batch needs it too: an unknown outcome names its shard.
         (batch.Shard, batch.Router) = (Shard, Router);
+        if (Rounds?.TryRecall(batch.Owner.Lane) == true) Wake();
         if (!IsServed) return false;
         lock (_gate)
         {
@@ -60,8 +70,7 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
             _count++;
         }
 
-        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
-        RefuseIfAbandoned(); // the actor may have ended since the first check
+        Wake();
         return true;
     }
 
@@ -83,9 +92,42 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
         }
 
         batch.Progress.ReadBy = reader;
-        if (Submit(batch)) return true;
+        if (TryAwaitRound(batch, reader) || Submit(batch)) return true;
         ForgetRead(batch);
         return false;
+    }
+
+    /// <summary>Takes a batch that no limit may refuse. The caller wakes the shard.</summary>
+    internal void Enqueue(CommandBatch batch)
+    {
+        lock (_gate)
+        {
+            _bytes += batch.ArgumentBytes;
+            _batches.Enqueue(batch);
+            _count++;
+        }
+    }
+
+    /// <summary>Follows a put. The actor may have ended meanwhile.</summary>
+    internal void Wake()
+    {
+        WakeActor();
+        RefuseIfAbandoned();
+    }
+
+    internal void CloseRounds()
+    {
+        // In this order: a later batch of a lane must find the waiting one in the rounds or in the queue.
+        Rounds?.Close();
+        Rounds = null;
+    }
+
+    /// <summary>The replica is about to close. Nothing reads or speaks for it from here on.</summary>
+    internal void WithdrawReplica()
+    {
+        Reader = null;
+        Published = PublishedTerm.None;
+        CloseRounds();
     }
 
     /// <summary>Drops replies that will never be confirmed, so that the batch goes on like any other.</summary>
@@ -115,7 +157,7 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
     {
         lock (_gate) _interrupted.Enqueue(call);
         Interlocked.Increment(ref _interruptedCount);
-        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+        WakeActor();
     }
 
     internal bool TryTakeInterrupted(out BlockedCall call)
@@ -145,19 +187,26 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
         var batch = call.Batch!;
         call.LeaveFor(this);
         (batch.Shard, batch.Progress.SubmittedAt) = (Shard, _clock.Now);
-        lock (_gate)
-        {
-            _bytes += batch.ArgumentBytes;
-            _batches.Enqueue(batch);
-            _count++;
-        }
-
-        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+        Enqueue(batch);
+        WakeActor();
     }
 
     internal void RefuseIfAbandoned()
     {
         while (!IsServed && TryTake(onlyIfAbandoned: true, out var batch)) batch.RejectAsStopped();
+    }
+
+    private void WakeActor()
+    {
+        if (Interlocked.Exchange(ref _wakePending, 1) == 0) Volatile.Read(ref _wake)?.Invoke();
+    }
+
+    private bool TryAwaitRound(CommandBatch batch, DirectReader reader)
+    {
+        if (Rounds is not { } rounds || batch.ReadOnly) return false;
+        batch.Router = Router;
+        if (Router?.ReplyMemory.AccountFor(batch.Replies.ExpectedBytes) is { } account) batch.Replies.ChargeTo(account);
+        return rounds.TryAdd(batch, reader, batchesMax);
     }
 
     private bool TryTake(bool onlyIfAbandoned, out CommandBatch batch)

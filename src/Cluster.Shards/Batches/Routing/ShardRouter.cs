@@ -1,3 +1,4 @@
+using Cluster.Replication.Rounds;
 using Cluster.Shards.PubSub;
 using Cluster.Storage.Time;
 
@@ -57,6 +58,12 @@ internal sealed class ShardRouter
     /// <summary><see cref="ShardId.Meta"/>: administrative commands, which the node's topology actor takes.</summary>
     public ShardQueue QueueOf(int shard) => shard == ShardId.Meta ? _administration : _queues[shard] ?? NewQueue(shard);
 
+    /// <summary>For a link: answers a peer's question without a turn of the shard, which stays parked if it is (R27).</summary>
+    internal ReadAnswer Answer(int shard, in ReadQuestion question) => (Find(shard)?.Published ?? PublishedTerm.None).AnswerTo(question);
+
+    /// <summary>For a link: completes the reads that this answer confirms.</summary>
+    internal void Receive(Guid from, int shard, in ReadAnswer answer) => Find(shard)?.Rounds?.Receive(from, answer);
+
     /// <summary>Takes that map, unless the present one is of a later stage.</summary>
     internal void Adopt(ShardMap map)
     {
@@ -93,6 +100,9 @@ internal sealed class ShardRouter
         Combiners.Forget(shard);
         lock (_gate) _queues[shard] = null;
     }
+
+    /// <summary>A peer may name a shard that this node does not know yet, or any longer.</summary>
+    private ShardQueue? Find(int shard) => _queues is var queues && (uint)shard < (uint)queues.Length ? queues[shard] : null;
 
     private ShardQueue NewQueue(int shard) => new(shard, _settings.QueueBatchesMax, _settings.QueueBytesMax, _time) { Router = this };
 }

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace Cluster.Twins.Tests;
 
 /// <summary>Seeded programs beside their references and beside the last release: docs/twins.md.</summary>
-[Trait("Needs", "cultures postgresql redis releases valkey")]
+[Trait("Needs", "cultures postgresql redis redis-releases releases valkey")]
 public class TwinTests(ITestOutputHelper output)
 {
     /// <summary>So many random calls must include a query of the replica file.</summary>

@@ -23,6 +23,7 @@ internal static class Programs
         // Valkey 9 refuses other commands in a transaction than Redis, whose replies the cluster gives.
         new("redis.keys", 2, KeysProgram.RunAsync, "redis-server"),
         new("redis.types", 2, TypesProgram.RunAsync, TypesProgram.OtherPeer ?? "valkey-server"),
+        new("redis.streams", 2, StreamsProgram.RunAsync, StreamsProgram.Peer) { IsInRelease = false },
         new("redis.costs", 1, RedisCosts.RunAsync),
         new("sql.calls", 2, RandomCalls.RunAsync),
         new("sql.readers", 1, ReadersProgram.RunAsync),

@@ -45,6 +45,7 @@ internal static class KeyUses
         (ReadWrite | Insert, null, "append hsetnx linsert lpush lpushx rpush rpushx sadd pfadd xgroup|create xgroup|createconsumer"),
         (ReadWrite | Update, null, "expire expireat pexpire pexpireat persist setrange hset hmset lset zadd geoadd"),
         (ReadWrite | Update, null, "xack xadd xclaim xsetid xgroup|setid hexpire hexpireat hpexpire hpexpireat hpersist hsetex"),
+        (ReadWrite | Update, null, "xnack xcfgset xidmprecord"),
         (ReadWrite | Delete, null, "hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore"),
         (ReadWrite | Delete, null, "xautoclaim xdel xdelex xackdel xtrim xgroup|delconsumer xgroup|destroy"),
         (Remove | Delete, null, "del unlink"),

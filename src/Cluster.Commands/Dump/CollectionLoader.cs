@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Cluster.Commands.Collections;
 using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
+using Cluster.Storage.Levels;
 using static Cluster.Commands.Dump.DumpFormatException;
 
 namespace Cluster.Commands.Dump;
@@ -9,6 +10,8 @@ namespace Cluster.Commands.Dump;
 /// <summary>Adds the content of a payload to a collection. A member that it has already makes the payload invalid.</summary>
 internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : IValueSink
 {
+    private const string IdempotentStream = "a stream with idempotent producers";
+
     private readonly SortedSet _sorted = new(keys, to);
     private readonly ByteBuffer _group = keys.RentBuffer();
 
@@ -17,6 +20,7 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
 
     private StoredStream _stream = to.Type == KeyType.Stream ? new(keys, to) : default;
     private ulong _consumer;
+    private IdempotentIds? _ids;
 
     /// <summary>The collection can be empty all the same, if its fields have expired.</summary>
     private bool _hasContent;
@@ -58,17 +62,42 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
     public void Consumer(scoped ReadOnlySpan<byte> name, long seenAt, long activeAt)
     {
         ConsumerGroup.TryFind(_stream, _group.Span, out var group);
-        if (group.TryFindConsumer(name, out var consumer)) ThrowUnless(to.Existed || name.IsEmpty);
+        if (group.TryFindConsumer(name, out var consumer)) ThrowUnless(to.Existed);
         else consumer = group.AddConsumer(ref _stream, name);
         group.SaveConsumer(name, consumer with { SeenAt = seenAt, ActiveAt = activeAt });
         _consumer = consumer.Number;
     }
 
-    public readonly void Pending(StreamId id, long deliveredAt, long deliveries)
+    public readonly void Pending(StreamId id, long deliveredAt, long deliveries) =>
+        SetPending(id, new PendingEntry(_consumer, deliveredAt, deliveries));
+
+    public readonly void Released(StreamId id, long deliveries)
+    {
+        keys.Require(Feature.StreamOptions, "a stream with released entries");
+        SetPending(id, PendingEntry.Released(deliveries));
+    }
+
+    public void Producers(ProducerState state)
+    {
+        if (state != ProducerState.Default) keys.Require(Feature.StreamOptions, IdempotentStream);
+        // The counters follow the IDs, and a stream that has IDs must have counted them.
+        _stream.SetProducers(state with { Added = Math.Max(state.Added, _ids?.Count ?? 0) });
+        _ids = null;
+    }
+
+    public void Idempotent(scoped IdempotentId id)
+    {
+        keys.Require(Feature.StreamOptions, IdempotentStream);
+        ThrowUnless(!id.Producer.IsEmpty && !id.Name.IsEmpty);
+        _ids ??= new IdempotentIds(_stream);
+        if (!_ids.Value.HasExpired(id.Entry)) _ids.Value.Add(id);
+    }
+
+    private readonly void SetPending(StreamId id, PendingEntry pending)
     {
         ConsumerGroup.TryFind(_stream, _group.Span, out var group);
         // No change can say that a deleted entry is pending.
         if (to.Notes.IsOn && !_stream.TryFind(id, out _)) to.Notes.IsReplaced = true;
-        group.SetPending(id, new PendingEntry(_consumer, deliveredAt, deliveries));
+        group.SetPending(id, pending);
     }
 }

@@ -21,7 +21,7 @@ internal static class DumpFormat
     public const byte Length14 = 0x40, Length32 = 0x80, Length64 = 0x81, Int8 = 0xc0, Int16 = 0xc1, Int32 = 0xc2, Compressed = 0xc3;
 
     // The versions of the format, by the first release that writes them.
-    public const int Redis26 = 6, Redis4 = 8, Redis5 = 9, Redis70 = 10, Redis72 = 11, Redis74 = 12, Valkey9 = 80;
+    public const int Redis26 = 6, Redis4 = 8, Redis5 = 9, Redis70 = 10, Redis72 = 11, Redis74 = 12, Redis88 = 14, Valkey9 = 80;
 
     public static void AppendFooter(Keyspace? keys, ByteBuffer payload, int version = Redis70)
     {

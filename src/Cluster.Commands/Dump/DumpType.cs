@@ -59,6 +59,11 @@ internal static class DumpTypes
     public static bool HasFieldTimes(this DumpType type) =>
         type is (>= DumpType.EarlyExpiringHash and <= DumpType.ExpiringHashInListpack) or DumpType.ValkeyExpiringHash;
 
+    public static DumpType OfPayload(ReadOnlySpan<byte> payload) => Of(payload[0], DumpFormat.VersionOf(payload));
+
+    /// <summary>Whether it can hold a stream's idempotent IDs, and perhaps its released entries.</summary>
+    public static bool HasStreamOptions(this DumpType type) => type is DumpType.StreamWithProducers or DumpType.StreamWithReleases;
+
     /// <summary>The encoding that is written for a reader of that version.</summary>
     public static DumpType For(KeyType type, bool hasFieldTimes, int version = DumpFormat.Valkey9) => type switch
     {
@@ -80,6 +85,7 @@ internal static class DumpTypes
         DumpType.StreamWithoutActiveTimes => DumpFormat.Redis70,
         DumpType.Stream => DumpFormat.Redis72,
         DumpType.ExpiringHash => DumpFormat.Redis74,
+        DumpType.StreamWithReleases => DumpFormat.Redis88,
         DumpType.ValkeyExpiringHash => DumpFormat.Valkey9,
         _ => DumpFormat.Redis26,
     };

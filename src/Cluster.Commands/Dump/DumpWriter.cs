@@ -110,11 +110,14 @@ internal sealed class DumpWriter
         return true;
     }
 
-    /// <summary>The cursor counts the entries, and then the groups, consumers and pending entries in the order of the payload.</summary>
+    /// <summary>The cursor counts the entries, and then the groups, consumers, pending entries and idempotent IDs, in order.</summary>
     private bool TryWriteStream(StoredStream stream, bool isForRedis)
     {
         bool isPlain = stream.Groups.Count == 0 && stream.EntriesAdded == stream.Length && stream.MaxDeletedId == StreamId.Zero;
-        _to.Begin(!isForRedis ? DumpType.Stream : isPlain ? DumpType.StreamWithoutCounters : DumpType.StreamWithoutActiveTimes);
+        _to.Begin(HasOptions(stream) ? DumpType.StreamWithReleases
+            : !isForRedis ? DumpType.Stream
+            : isPlain ? DumpType.StreamWithoutCounters : DumpType.StreamWithoutActiveTimes);
+        _to.Producers(stream.Producers);
         foreach (var entry in stream.Entries.Read(Math.Min(_cursor, stream.Length)))
         {
             if (!Takes(entry.ValueLength)) return false;
@@ -130,10 +133,24 @@ internal sealed class DumpWriter
             if ((end += 1 + group.Consumers.Count + group.Pending.Count) > _cursor && !TryWriteGroup(group, start)) return false;
         }
 
+        var ids = new IdempotentIds(stream);
+        foreach (var entry in ids.Stored.Skip(_cursor - end))
+        {
+            if (IdempotentIds.Read(entry.Key) is var id && !ids.HasExpired(id.Entry)) _to.Idempotent(id);
+            if (!Passes()) return false;
+        }
+
         return true;
     }
 
-    /// <summary>It asks for room after an item, so that a part which repeats long names still advances.</summary>
+    /// <summary>Only Redis 8.8 reads the type that holds them, so no other stream gets it.</summary>
+    private static bool HasOptions(StoredStream stream)
+    {
+        foreach (var entry in stream.Groups)
+            if (new ConsumerGroup(stream, entry).Order.Released.Count > 0) return true;
+        return stream.HasProducers;
+    }
+
     private bool TryWriteGroup(ConsumerGroup group, long place)
     {
         _to.Group(group.Name, group.LastId, group.EntriesRead);
@@ -146,7 +163,7 @@ internal sealed class DumpWriter
             if ((place += 1 + owned.Count) <= _cursor) continue;
             _to.Consumer(OwnedRange.NameOf(entry), consumer.SeenAt, consumer.ActiveAt);
             if (start == _cursor && !Passes()) return false;
-            foreach (var item in owned with { Start = owned.Start + _cursor - start - 1, Count = place - _cursor })
+            foreach (var item in owned.Skip(_cursor - start - 1))
             {
                 var pending = group.GetPending(OwnedRange.IdOf(item));
                 _to.Pending(OwnedRange.IdOf(item), pending.DeliveredAt, pending.Deliveries);
@@ -154,12 +171,20 @@ internal sealed class DumpWriter
             }
         }
 
-        return true;
-
-        bool Passes()
+        foreach (var item in group.Order.Released.Skip(_cursor - place))
         {
-            _cursor++;
-            return _to.Bytes <= _bytesMax;
+            var id = DeliveryOrder.IdOf(item);
+            _to.Released(id, group.GetPending(id).Deliveries);
+            if (!Passes()) return false;
         }
+
+        return true;
+    }
+
+    /// <summary>It asks for room after an item, so that a part which repeats long names still advances.</summary>
+    private bool Passes()
+    {
+        _cursor++;
+        return _to.Bytes <= _bytesMax;
     }
 }

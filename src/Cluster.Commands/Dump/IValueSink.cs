@@ -8,6 +8,7 @@ internal readonly record struct StreamCounters(StreamId Last, StreamId MaxDelete
 /// <summary>
 /// Receives the content of one value, whatever its encoding. Spans are valid during the call. Times are ms since 1970.
 /// A stream is its entries, its counters, and its groups. Each group is followed by its consumers, and each consumer by what it owns.
+/// Its released entries come last. After the groups follow the state of the producers, which may come again, and their IDs.
 /// A later part of a stream has counters again, and may repeat the last group and consumer.
 /// </summary>
 internal interface IValueSink
@@ -27,4 +28,12 @@ internal interface IValueSink
     void Consumer(scoped ReadOnlySpan<byte> name, long seenAt, long activeAt);
 
     void Pending(StreamId id, long deliveredAt, long deliveries);
+
+    /// <summary>A pending entry of the group that has no owner. They come in the order of their release.</summary>
+    void Released(StreamId id, long deliveries);
+
+    void Producers(ProducerState state);
+
+    /// <summary>Those of one producer come together, oldest first.</summary>
+    void Idempotent(scoped IdempotentId id);
 }

@@ -16,7 +16,7 @@ internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text
 
     private record struct Delivery(StreamId Id, long At, long Count) : IComparable<Delivery>
     {
-        /// <summary>The count once a consumer has named the entry.</summary>
+        /// <summary>The count once a consumer, or the list of released entries, has named the entry.</summary>
         public const long Owned = -1;
 
         public readonly int CompareTo(Delivery other) => Id < other.Id ? -1 : Id == other.Id ? 0 : 1;
@@ -37,7 +37,7 @@ internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text
         _last = counters.Last;
         to.Counters(counters);
         for (ulong groups = input.Length(); groups > 0; groups--) ReadGroup(ref input, ref to);
-        if (type >= DumpType.StreamWithProducers) SkipProducers(ref input);
+        if (type >= DumpType.StreamWithProducers) ReadProducers(ref input, ref to);
     }
 
     private static StreamId ReadId(ref DumpInput input) => new(input.Length(), input.Length());
@@ -48,15 +48,14 @@ internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text
         return new StreamId(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[sizeof(ulong)..]));
     }
 
-    private static void ReadOwned<T>(ulong count, Span<Delivery> deliveries, scoped ref DumpInput input, ref T to) where T : IValueSink
+    /// <summary>Reads an ID, and returns its delivery. Each can be taken once.</summary>
+    private static Delivery Take(scoped Span<Delivery> deliveries, scoped ref DumpInput input)
     {
-        for (; count > 0; count--)
-        {
-            int index = deliveries.BinarySearch(new Delivery(IdOf(input.Take(IdBytes)), 0, 0));
-            ThrowUnless(index >= 0 && deliveries[index].Count >= 0);
-            to.Pending(deliveries[index].Id, deliveries[index].At, deliveries[index].Count);
-            deliveries[index].Count = Delivery.Owned;
-        }
+        int index = deliveries.BinarySearch(new Delivery(IdOf(input.Take(IdBytes)), 0, 0));
+        ThrowUnless(index >= 0 && deliveries[index].Count >= 0);
+        var delivery = deliveries[index];
+        deliveries[index].Count = Delivery.Owned;
+        return delivery;
     }
 
     private void ReadNode<T>(ref DumpInput input, ref T to) where T : IValueSink
@@ -119,29 +118,39 @@ internal struct StreamDumpReader(DumpType type, ByteBuffer node, ByteBuffer text
             name = input.String(text);
             long seenAt = input.Integer(sizeof(long));
             to.Consumer(name, seenAt, type >= DumpType.Stream ? input.Integer(sizeof(long)) : seenAt);
-            ReadOwned(input.Length(), deliveries, ref input, ref to);
+            for (ulong owned = input.Length(); owned > 0; owned--)
+            {
+                var (id, at, count) = Take(deliveries, ref input);
+                to.Pending(id, at, count);
+            }
         }
 
-        // XNACK leaves entries without an owner. Here each needs one, and Redis shows them under the empty name too.
-        if (type == DumpType.StreamWithReleases && input.Length() is > 0 and var released)
+        for (ulong released = type == DumpType.StreamWithReleases ? input.Length() : 0; released > 0; released--)
         {
-            to.Consumer([], seenAt: 0, Consumer.Never);
-            ReadOwned(released, deliveries, ref input, ref to);
+            var (id, _, count) = Take(deliveries, ref input);
+            to.Released(id, count);
         }
 
         foreach (var delivery in deliveries) ThrowUnless(delivery.Count == Delivery.Owned);
     }
 
-    /// <summary>What XADD with IDMP remembers: two limits, each producer's recent entries, and two counts.</summary>
-    private readonly void SkipProducers(ref DumpInput input)
+    private readonly void ReadProducers<T>(ref DumpInput input, ref T to) where T : IValueSink
     {
-        _ = (input.Length(), input.Length());
+        var state = new ProducerState((long)input.Length(), (long)input.Length());
+        ThrowUnless(state.IsValid);
+        to.Producers(state);
         for (ulong producers = input.Length(); producers > 0; producers--)
         {
-            input.String(text);
-            for (ulong entries = input.Length(); entries > 0; entries--, ReadId(ref input)) input.String(text);
+            var producer = fields.Assign(input.String(text));
+            for (ulong ids = input.Length(); ids > 0; ids--)
+            {
+                var name = items.Assign(input.String(text));
+                to.Idempotent(new IdempotentId(producer, name, ReadId(ref input)));
+            }
         }
 
-        _ = (input.Length(), input.Length());
+        state = state with { Added = (long)input.Length(), Duplicates = (long)input.Length() };
+        ThrowUnless(state.IsValid);
+        to.Producers(state);
     }
 }

@@ -7,7 +7,8 @@ namespace Cluster.Commands.Dump;
 /// <summary>
 /// A stream is its nodes, its counters and its groups. A node is the ID that its entries are relative to, and a listpack. That begins with
 /// the numbers of live and deleted entries and with the fields that entries may share. A group lists its pending entries with their
-/// deliveries, and then its consumers with the IDs that they own.
+/// deliveries, then its consumers with the IDs that they own, and then the released IDs. The producers come last: two limits, each
+/// producer's idempotent IDs, and two counts. An older type has no producers, and gives the released entries to a consumer of their own.
 /// </summary>
 internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
 {
@@ -16,6 +17,9 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
     private readonly ListpackWriter _pack = new(new ByteBuffer());
     private readonly ByteBuffer _shared = new();
     private readonly CountedBytes _groups = new(), _pending = new(), _consumers = new(), _owned = new();
+    private readonly CountedBytes _released = new(), _producers = new(), _ids = new();
+    private byte[]? _producer;
+    private bool _hasUnnamedConsumer;
     private (byte[] Name, StreamId Last, long EntriesRead)? _group;
     private (byte[] Name, long SeenAt, long ActiveAt)? _consumer;
     private StreamId _first, _origin;
@@ -24,7 +28,10 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
 
     public StreamCounters Counters { get; set; }
 
-    public long GroupBytes => (long)_groups.Length + _pending.Length + _consumers.Length + _owned.Length;
+    public ProducerState Producers { get; set; } = ProducerState.Default;
+
+    public long GroupBytes =>
+        (long)_groups.Length + _pending.Length + _consumers.Length + _owned.Length + _released.Length + _producers.Length + _ids.Length;
 
     public void Entry(StreamId id, ReadOnlySpan<byte> items)
     {
@@ -52,7 +59,7 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
     {
         if (_group is { } open && name.SequenceEqual(open.Name)) return;
         EndGroup();
-        (_group, _consumer) = ((name.ToArray(), last, entriesRead), null);
+        (_group, _consumer, _hasUnnamedConsumer) = ((name.ToArray(), last, entriesRead), null, false);
     }
 
     public void Consumer(ReadOnlySpan<byte> name, long seenAt, long activeAt)
@@ -60,14 +67,24 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
         if (_consumer is { } open && name.SequenceEqual(open.Name)) return;
         EndConsumer();
         _consumer = (name.ToArray(), seenAt, activeAt);
+        _hasUnnamedConsumer |= name.IsEmpty;
     }
 
-    public void Pending(StreamId id, long deliveredAt, long deliveries)
+    public void Pending(StreamId id, long deliveredAt, long deliveries) => AddPending(_owned, id, deliveredAt, deliveries);
+
+    public void Released(StreamId id, long deliveries) => AddPending(_released, id, deliveredAt: 0, deliveries);
+
+    public void Idempotent(IdempotentId id)
     {
-        AppendRawId(_owned.Next(), id);
-        AppendRawId(_pending.Next(), id);
-        _pending.AppendInteger(deliveredAt, sizeof(long));
-        _pending.AppendLength((ulong)deliveries);
+        if (type != DumpType.StreamWithReleases) return;
+        if (_producer is null || !id.Producer.SequenceEqual(_producer))
+        {
+            EndProducer();
+            _producer = id.Producer.ToArray();
+        }
+
+        _ids.Next().AppendString(id.Name);
+        AppendId(_ids, id.Entry);
     }
 
     /// <summary>Appends what follows the nodes. A further part continues with the same group and consumer.</summary>
@@ -86,6 +103,13 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
         EndGroup();
         _groups.MoveTo(nodes);
         _length = 0;
+        if (type != DumpType.StreamWithReleases) return;
+        EndProducer();
+        nodes.AppendLength((ulong)Producers.Seconds);
+        nodes.AppendLength((ulong)Producers.IdsMax);
+        _producers.MoveTo(nodes);
+        nodes.AppendLength((ulong)Producers.Added);
+        nodes.AppendLength((ulong)Producers.Duplicates);
     }
 
     private static void AppendId(ByteBuffer to, StreamId id)
@@ -131,23 +155,47 @@ internal sealed class StreamEncoder(DumpType type, CountedBytes nodes)
         _inNode = 0;
     }
 
-    private void EndConsumer()
+    private void AddPending(CountedBytes owner, StreamId id, long deliveredAt, long deliveries)
     {
-        if (_consumer is not var (name, seenAt, activeAt)) return;
+        AppendRawId(owner.Next(), id);
+        AppendRawId(_pending.Next(), id);
+        _pending.AppendInteger(deliveredAt, sizeof(long));
+        _pending.AppendLength((ulong)deliveries);
+    }
+
+    private void EndProducer()
+    {
+        if (_producer is null) return;
+        _producers.Next().AppendString(_producer);
+        _ids.MoveTo(_producers);
+        _producer = null;
+    }
+
+    private void AddConsumer(ReadOnlySpan<byte> name, long seenAt, long activeAt, CountedBytes owned)
+    {
         _consumers.Next().AppendString(name);
         _consumers.AppendInteger(seenAt, sizeof(long));
-        if (type == DumpType.Stream) _consumers.AppendInteger(activeAt, sizeof(long));
-        _owned.MoveTo(_consumers);
+        if (type >= DumpType.Stream) _consumers.AppendInteger(activeAt, sizeof(long));
+        owned.MoveTo(_consumers);
+    }
+
+    private void EndConsumer()
+    {
+        if (_consumer is var (name, seenAt, activeAt)) AddConsumer(name, seenAt, activeAt, _owned);
     }
 
     private void EndGroup()
     {
         if (_group is not var (name, last, entriesRead)) return;
         EndConsumer();
+        // Redis shows released entries under the empty name too.
+        if (type != DumpType.StreamWithReleases && _released.Count > 0)
+            AddConsumer(_hasUnnamedConsumer ? Guid.NewGuid().ToByteArray() : [], seenAt: 0, Streams.Consumer.Never, _released);
         _groups.Next().AppendString(name);
         AppendId(_groups, last);
         if (type != DumpType.StreamWithoutCounters) _groups.AppendLength((ulong)entriesRead);
         _pending.MoveTo(_groups);
         _consumers.MoveTo(_groups);
+        if (type == DumpType.StreamWithReleases) _released.MoveTo(_groups);
     }
 }

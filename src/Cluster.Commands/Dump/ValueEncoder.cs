@@ -69,6 +69,20 @@ internal sealed class ValueEncoder(Keyspace? keys = null, DumpPartHandler? earli
         _stream!.Pending(id, deliveredAt, deliveries);
     }
 
+    public void Released(StreamId id, long deliveries)
+    {
+        MakeRoom(0);
+        _stream!.Released(id, deliveries);
+    }
+
+    public void Producers(ProducerState state) => _stream!.Producers = state;
+
+    public void Idempotent(scoped IdempotentId id)
+    {
+        MakeRoom(id.Producer.Length + id.Name.Length);
+        _stream!.Idempotent(id);
+    }
+
     /// <summary>Completes <see cref="Body"/>.</summary>
     public void End() => _stream?.End();
 

@@ -59,8 +59,8 @@ internal static class BlockingCalls
 
     /// <summary>Waits for entries that are new to a group. The command also runs again when a stream is deleted or replaced.</summary>
     /// <param name="group">The argument that names the group.</param>
-    public static void WaitInGroup(this ref CommandCall call, int group, int firstKey, int keys, long count) =>
-        Wait(ref call, new WaitTerms(WaitKind.Group, KeyType.Stream, firstKey, keys, group, count));
+    public static void WaitInGroup(this ref CommandCall call, int group, int firstKey, int keys, long count, ClaimTerms? claim) =>
+        Wait(ref call, new WaitTerms(WaitKind.Group, KeyType.Stream, firstKey, keys, group, count, claim));
 
     /// <summary>Replaces an argument in later tries, like XREAD's `$` by an ID. Calls must come in the order of the arguments.</summary>
     public static void RetryWith(this ref CommandCall call, int index, scoped ReadOnlySpan<byte> argument) =>

@@ -3,6 +3,7 @@ using Cluster.Commands.Scripting;
 using Cluster.Commands.Streams;
 using Cluster.Storage.Keys.Expiry;
 using Cluster.Storage.Keys.Pages;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Commands.Execution;
 
@@ -63,6 +64,9 @@ internal sealed class Keyspace
     /// <summary>Whether a string gets a head when its expiry is renewed (C38).</summary>
     internal Func<bool> SplitsRenewed { get; set; } = static () => true;
 
+    /// <summary>What the cluster's feature level allows.</summary>
+    internal Func<Feature, bool> Allows { get; set; } = static _ => true;
+
     /// <inheritdoc cref="StringHead.PageBits"/>
     internal int StringPageBits { get; set; } = StoredString.DefaultPageBits;
 
@@ -102,6 +106,9 @@ internal sealed class Keyspace
     /// <summary>The expiry times that the running command sets are held (<see cref="HeldExpiry"/>).</summary>
     internal bool HoldsExpiry { get; set; }
 
+    /// <summary>An import repeats a command of its source, which has judged the command's conditions by its own clock.</summary>
+    internal bool IsReplaying => HoldsExpiry;
+
     /// <summary>The last command has left a collection that can be kept once its version is known. See <see cref="NoteStored"/>.</summary>
     public bool HasUnstored => _kept is { StoredVersion: 0 };
 
@@ -121,6 +128,12 @@ internal sealed class Keyspace
         if ((_steps += steps) < StepsPerCheckpoint) return;
         (long checkpoints, _steps) = Math.DivRem(_steps, StepsPerCheckpoint);
         for (; checkpoints > 0; checkpoints--) Staged.Checkpoint();
+    }
+
+    /// <summary>Ends the command, and its transaction or script, if an older node could not read what it would write.</summary>
+    public void Require(Feature feature, string subject)
+    {
+        if (!Allows(feature)) throw new CommandLimitException($"ERR {subject} needs {Features.Lacking(feature)}");
     }
 
     /// <summary>An empty buffer that is the caller's until the command ends, or until a script calls its next command.</summary>

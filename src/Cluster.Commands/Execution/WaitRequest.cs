@@ -18,7 +18,12 @@ internal enum WaitKind : byte
 
 /// <summary>What a blocking command waits for. Keys and group are given as indexes of its arguments.</summary>
 /// <param name="Count">The most elements that it takes from one key.</param>
-internal readonly record struct WaitTerms(WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1);
+internal readonly record struct WaitTerms(
+    WaitKind Kind, KeyType Type, int FirstKey, int Keys, int Group = 0, long Count = 1, ClaimTerms? Claim = null);
+
+/// <summary>A consumer also waits for pending entries that have been idle for <paramref name="MinIdle"/> ms.</summary>
+/// <param name="IdleIn">The ms until one may be so, even if no key changes. The maximum for never.</param>
+internal readonly record struct ClaimTerms(long MinIdle, long IdleIn);
 
 /// <summary>The order of the clients that wait at a shard's leader.</summary>
 internal interface IWaitOrder

@@ -7,7 +7,7 @@ namespace Cluster.Commands.Import;
 internal sealed class OptionCheck
 {
     // Only scripts and commands without keys call the shard.
-    private readonly Keyspace _keys = new(new NoKeys(), commands: null!);
+    private readonly Keyspace _keys = new(new NoKeys(), commands: null!) { HoldsExpiry = true };
     private readonly ReplyBuffer _reply;
 
     public OptionCheck() => _reply = new ReplyBuffer(_keys);

@@ -47,4 +47,9 @@ internal enum NoteCode : byte
     // Only for slots of edits.
     SetRange = 37,
     LRem = 38,
+
+    // For all slots.
+    XNack = 39,
+    XCfgSet = 40,
+    XIdmpRecord = 41,
 }

@@ -22,6 +22,12 @@ internal struct AddOptions
     /// <summary>The ID has the form `millis-*`.</summary>
     public bool ChoosesSequence { get; private set; }
 
+    /// <summary>The argument after IDMP or IDMPAUTO, or 0.</summary>
+    public int Producer { get; private set; }
+
+    /// <summary>IDMPAUTO: the fields stand for the idempotent ID, which otherwise follows the producer.</summary>
+    public bool NamesByFields { get; private set; }
+
     private readonly bool Trims => _maxLength is not null || _minId is not null;
 
     public bool TryParse(ref CommandCall call, bool isAdd)
@@ -42,8 +48,13 @@ internal struct AddOptions
             else if (_rule is null && EntryReferences.RuleAt(call, i) is { } rule) _rule = rule;
             else if (!isAdd) return call.FailSyntax();
             else if (call.Is(i, "NOMKSTREAM"u8)) NeedsStream = true;
-            else if (TryNewId(call[i])) break;
-            else return call.Fail(StreamArguments.InvalidId);
+            else if (call.HasOption(i, "IDMPAUTO"u8) || (call.Is(i, "IDMP"u8) && i + 2 < call.Count))
+            {
+                if (!TryProducer(ref call, ref i)) return false;
+            }
+            else if (!TryNewId(call[i])) return call.Fail(StreamArguments.InvalidId);
+            else if (Producer == 0 || call.Keys.IsReplaying) break;
+            else return call.Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"u8);
         }
 
         IdIndex = i;
@@ -79,6 +90,16 @@ internal struct AddOptions
         if (!call.TryInteger(i, out long length)) return false;
         _maxLength = length;
         return length >= 0 || call.Fail("ERR The MAXLEN argument must be >= 0."u8);
+    }
+
+    private bool TryProducer(ref CommandCall call, scoped ref int i)
+    {
+        if (Producer > 0) return call.Fail("ERR syntax error, IDMP/IDMPAUTO specified multiple times"u8);
+        NamesByFields = call.Is(i, "IDMPAUTO"u8);
+        Producer = ++i;
+        if (call[i].IsEmpty)
+            return call.Fail($"ERR syntax error, {(NamesByFields ? "IDMPAUTO" : "IDMP")} requires a non-empty producer ID");
+        return NamesByFields || !call[++i].IsEmpty || call.Fail("ERR syntax error, IDMP requires a non-empty idempotent ID"u8);
     }
 
     private bool TryNewId(ReadOnlySpan<byte> text)

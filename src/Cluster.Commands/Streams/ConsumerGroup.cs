@@ -18,23 +18,9 @@ internal readonly record struct Consumer(ulong Number, long SeenAt, long ActiveA
     public PackedNumbers Pack() => new(Number, (ulong)SeenAt, (ulong)(ActiveAt + 1));
 }
 
-/// <summary>An entry that was delivered to a consumer and is not yet acknowledged.</summary>
-internal readonly record struct PendingEntry(ulong Consumer, long DeliveredAt, long Deliveries)
-{
-    public static PendingEntry Of(Entry entry)
-    {
-        var value = new PackedReader(entry.Value);
-        return new PendingEntry(value.Number(), (long)value.Number(), (long)value.Number());
-    }
-
-    public long IdleAt(long now) => Math.Max(0, now - DeliveredAt);
-
-    public PackedNumbers Pack() => new(Consumer, (ulong)DeliveredAt, (ulong)Deliveries);
-}
-
 /// <summary>
 /// A consumer group of an open stream. A change of its position takes effect with <see cref="Save"/>.
-/// Invariant: each of its pending entries is also listed under the one consumer that owns it.
+/// Invariant: each of its pending entries is also listed under the one consumer that owns it, unless it is released.
 /// </summary>
 internal ref struct ConsumerGroup
 {
@@ -54,6 +40,7 @@ internal ref struct ConsumerGroup
         Name = name;
         var value = new PackedReader(stored);
         (_number, LastId, EntriesRead) = (value.Number(), value.Id(), (long)value.Number() - 1);
+        IsOrdered = value.OptionalNumber() != 0;
     }
 
     private ConsumerGroup(StoredStream stream, ReadOnlySpan<byte> name, ulong number)
@@ -69,6 +56,11 @@ internal ref struct ConsumerGroup
 
     /// <summary>May be <see cref="StoredStream.Unknown"/>.</summary>
     public long EntriesRead { get; set; }
+
+    /// <summary>Its <see cref="Order"/> lists the entries with owners too. Only a group that is read with CLAIM pays for that.</summary>
+    public bool IsOrdered { get; private set; }
+
+    public readonly DeliveryOrder Order => new(_stream, _number);
 
     public readonly OwnedRange Consumers => OwnedRange.Of(_stream.Consumers, _number);
 
@@ -108,7 +100,24 @@ internal ref struct ConsumerGroup
     public readonly void Save()
     {
         _stream.Notes.Begin(NoteCode.XGroup)?.AddPosition(Name, LastId, EntriesRead);
-        _stream.Groups.Set(Name, new PackedNumbers(_number, LastId.Millis, LastId.Sequence, (ulong)(EntriesRead + 1)).Span);
+        Store();
+    }
+
+    /// <summary>The first call lists all pending entries.</summary>
+    public void BeginOrder()
+    {
+        if (IsOrdered) return;
+        foreach (var entry in Pending) Order.Add(OwnedRange.IdOf(entry), PendingEntry.Of(entry));
+        IsOrdered = true;
+        Store();
+    }
+
+    public void EndOrder()
+    {
+        if (!IsOrdered) return;
+        Order.Owned.Remove();
+        IsOrdered = false;
+        Store();
     }
 
     public readonly void Destroy()
@@ -117,6 +126,7 @@ internal ref struct ConsumerGroup
         foreach (var entry in Consumers) Forget(Consumer.Of(entry));
         Consumers.Remove();
         Pending.Remove();
+        Order.All.Remove();
         _stream.Groups.Remove(Name);
     }
 
@@ -168,6 +178,8 @@ internal ref struct ConsumerGroup
     public long RemoveConsumer(scoped ReadOnlySpan<byte> name, Consumer consumer)
     {
         _stream.Notes.Begin(NoteCode.XGroup)?.Add("DELCONSUMER"u8).Add(Name).Add(name);
+        if (IsOrdered)
+            foreach (var id in PendingOf(consumer).CopyIds(_stream.Keys)) Order.Remove(id, GetPending(id));
         var pending = PendingOf(consumer);
         RemoveFromGroup(pending);
         Forget(consumer);
@@ -175,10 +187,11 @@ internal ref struct ConsumerGroup
         return pending.Count;
     }
 
+    /// <summary>Empty for a released entry.</summary>
     public readonly ReadOnlySpan<byte> OwnerOf(PendingEntry pending) =>
-        _stream.ConsumerNames.TryFind(new PackedNumbers(pending.Consumer).Span, out var entry)
-            ? entry.Value
-            : throw new InvalidDataException($"consumer {pending.Consumer} of a stream has no name");
+        pending.IsReleased ? default
+        : _stream.ConsumerNames.TryFind(new PackedNumbers(pending.Consumer).Span, out var entry) ? entry.Value
+        : throw new InvalidDataException($"consumer {pending.Consumer} of a stream has no name");
 
     public readonly OwnedRange PendingBetween(StreamId first, StreamId last) => OwnedRange.Of(_stream.PendingByGroup, _number, first, last);
 
@@ -202,12 +215,15 @@ internal ref struct ConsumerGroup
     /// <summary>Takes the entry from its previous owner, if it had another one.</summary>
     public readonly void SetPending(StreamId id, PendingEntry pending)
     {
-        _stream.Notes.Begin(NoteCode.XClaim)?.AddClaim(Name, OwnerOf(pending), id, pending);
+        if (pending.IsReleased) _stream.Notes.Begin(NoteCode.XNack)?.AddRelease(Name, id, pending);
+        else _stream.Notes.Begin(NoteCode.XClaim)?.AddClaim(Name, OwnerOf(pending), id, pending);
         bool existed = TryFindPending(id, out var old);
+        if (existed && IsInOrder(old)) Order.Remove(id, old);
+        pending = IsInOrder(pending) ? Order.Append(id, pending) : pending with { Place = 0 };
         _stream.PendingByGroup.Set(OwnedRange.KeyOf(_number, id).Span, pending.Pack().Span);
         if (existed && old.Consumer == pending.Consumer) return;
-        if (existed) _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(old.Consumer, id).Span);
-        _stream.PendingByConsumer.Set(OwnedRange.KeyOf(pending.Consumer, id).Span, default);
+        if (existed && !old.IsReleased) _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(old.Consumer, id).Span);
+        if (!pending.IsReleased) _stream.PendingByConsumer.Set(OwnedRange.KeyOf(pending.Consumer, id).Span, default);
     }
 
     /// <summary>Returns false if the entry is not pending.</summary>
@@ -216,7 +232,8 @@ internal ref struct ConsumerGroup
         if (!TryFindPending(id, out var pending)) return false;
         _stream.Notes.Begin(NoteCode.XAck)?.Add(Name).Add(id);
         _stream.PendingByGroup.Remove(OwnedRange.KeyOf(_number, id).Span);
-        _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
+        if (!pending.IsReleased) _stream.PendingByConsumer.Remove(OwnedRange.KeyOf(pending.Consumer, id).Span);
+        if (IsInOrder(pending)) Order.Remove(id, pending);
         return true;
     }
 
@@ -225,8 +242,22 @@ internal ref struct ConsumerGroup
     {
         if (_stream.Notes.IsOn)
             foreach (var entry in PendingBetween(first, last)) _stream.Notes.Begin(NoteCode.XAck)!.Add(Name).Add(OwnedRange.IdOf(entry));
+        if (Order.All.Count > 0)
+        {
+            foreach (var entry in PendingBetween(first, last))
+                if (PendingEntry.Of(entry) is var pending && IsInOrder(pending)) Order.Remove(OwnedRange.IdOf(entry), pending);
+        }
+
         foreach (var entry in Consumers) PendingOf(Consumer.Of(entry), first, last).Remove();
         PendingBetween(first, last).Remove();
+    }
+
+    private readonly bool IsInOrder(PendingEntry pending) => IsOrdered || pending.IsReleased;
+
+    private readonly void Store()
+    {
+        ReadOnlySpan<ulong> numbers = [_number, LastId.Millis, LastId.Sequence, (ulong)(EntriesRead + 1), 1];
+        _stream.Groups.Set(Name, new PackedNumbers(IsOrdered ? numbers : numbers[..^1]).Span);
     }
 
     /// <summary>Finds the long runs of one consumer's entries by halving, and removes those as ranges.</summary>
@@ -245,7 +276,7 @@ internal ref struct ConsumerGroup
         {
             long half = owned.Count / 2;
             RemoveFromGroup(owned.Take(half));
-            RemoveFromGroup(owned with { Start = owned.Start + half, Count = owned.Count - half });
+            RemoveFromGroup(owned.Skip(half));
         }
     }
 

@@ -28,13 +28,25 @@ internal readonly record struct OwnedRange(Tree Tree, long Start, long Count)
 
     public OwnedRange Take(long count) => this with { Count = Math.Min(Count, count) };
 
+    public OwnedRange Skip(long count) => this with { Start = Start + Math.Min(Count, count), Count = Math.Max(0, Count - count) };
+
     public Tree.Enumerator GetEnumerator() => Tree.Read(Start, Count);
 
     public void Remove() => Tree.RemoveRange(Start, Count);
 
-    private static OwnedRange Between(Tree tree, in PackedNumbers from, in PackedNumbers before)
+    /// <summary>A copy, which stays valid while the tree changes.</summary>
+    public Span<StreamId> CopyIds(Keyspace keys)
     {
-        long start = tree.RankOf(from.Span, out _);
-        return new OwnedRange(tree, start, Math.Max(0, tree.RankOf(before.Span, out _) - start));
+        var ids = keys.RentBuffer();
+        foreach (var entry in this) IdOf(entry).AppendTo(ids);
+        return StreamId.AllIn(ids);
+    }
+
+    public static OwnedRange Between(Tree tree, in PackedNumbers from, in PackedNumbers before) => Between(tree, from.Span, before.Span);
+
+    public static OwnedRange Between(Tree tree, scoped ReadOnlySpan<byte> from, scoped ReadOnlySpan<byte> before)
+    {
+        long start = tree.RankOf(from, out _);
+        return new OwnedRange(tree, start, Math.Max(0, tree.RankOf(before, out _) - start));
     }
 }

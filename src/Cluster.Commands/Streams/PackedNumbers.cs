@@ -49,5 +49,8 @@ internal ref struct PackedReader(ReadOnlySpan<byte> bytes)
         return number;
     }
 
+    /// <summary>A number that is left out while it is 0.</summary>
+    public ulong OptionalNumber() => Rest.IsEmpty ? 0 : Number();
+
     public StreamId Id() => new(Number(), Number());
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Table.KeyPositions;
 
@@ -108,11 +107,11 @@ internal static class PendingCommands
             if (count >= most) break;
             var id = OwnedRange.IdOf(entry);
             var pending = entry.ValueLength > 0 ? PendingEntry.Of(entry) : group.GetPending(id);
-            if (pending.IdleAt(now) < minIdle) continue;
+            if (!pending.IsIdleFor(minIdle, now)) continue;
             call.Reply.ArrayHeader(4);
             id.WriteTo(ref call.Reply);
             call.Reply.Bulk(group.OwnerOf(pending));
-            call.Reply.Integer(pending.IdleAt(now));
+            call.Reply.Integer(pending.IsReleased ? -1 : pending.IdleAt(now));
             call.Reply.Integer(pending.Deliveries);
             count++;
         }
@@ -147,7 +146,7 @@ internal static class PendingCommands
         {
             var id = call.IdAt(i);
             if (!stream.TryFind(id, out _)) group.RemovePending(id);
-            else if (group.TryFindPending(id, out var pending) ? pending.IdleAt(now) >= minIdle : options.Forces)
+            else if (group.TryFindPending(id, out var pending) ? pending.IsIdleFor(minIdle, now) : options.Forces)
             {
                 Transfer(ref call, stream, group, id, consumer, options);
                 claimed++;
@@ -184,8 +183,8 @@ internal static class PendingCommands
             }
 
             bool exists = stream.TryFind(id, out _);
-            if (exists && PendingEntry.Of(entry).IdleAt(now) < minIdle) continue;
-            (exists ? idle : deleted).Append(MemoryMarshal.AsBytes([id]));
+            if (exists && !PendingEntry.Of(entry).IsIdleFor(minIdle, now)) continue;
+            id.AppendTo(exists ? idle : deleted);
             most--;
         }
 
@@ -193,23 +192,22 @@ internal static class PendingCommands
         group.Touch(call[3], consumer, isActive: idle.Length > 0);
         call.Reply.ArrayHeader(3);
         cursor.WriteTo(ref call.Reply);
-        call.Reply.ArrayHeader(IdsIn(idle).Length);
-        foreach (var id in IdsIn(idle)) Transfer(ref call, stream, group, id, consumer, options);
-        call.Reply.ArrayHeader(IdsIn(deleted).Length);
-        foreach (var id in IdsIn(deleted))
+        call.Reply.ArrayHeader(StreamId.AllIn(idle).Length);
+        foreach (var id in StreamId.AllIn(idle)) Transfer(ref call, stream, group, id, consumer, options);
+        call.Reply.ArrayHeader(StreamId.AllIn(deleted).Length);
+        foreach (var id in StreamId.AllIn(deleted))
         {
             group.RemovePending(id);
             id.WriteTo(ref call.Reply);
         }
     }
 
-    private static Span<StreamId> IdsIn(ByteBuffer buffer) => MemoryMarshal.Cast<byte, StreamId>(buffer.Span);
-
     /// <summary>Gives an entry of the stream to the consumer, and writes it. One that was not pending counts as delivered once.</summary>
     private static void Transfer(
         ref CommandCall call, StoredStream stream, scoped ConsumerGroup group, StreamId id, Consumer consumer, ClaimOptions options)
     {
-        long deliveries = (group.TryFindPending(id, out var old) ? old.Deliveries : 1) + (options.OnlyIds ? 0 : 1);
+        if (!group.TryFindPending(id, out var old)) old = old with { Deliveries = 1 };
+        long deliveries = options.OnlyIds ? old.Deliveries : old.NextDeliveries;
         group.SetPending(id, new PendingEntry(consumer.Number, options.DeliveredAt, options.Deliveries ?? deliveries));
         if (!options.OnlyIds && stream.TryFind(id, out var entry)) StoredStream.WriteEntry(ref call.Reply, entry);
         else id.WriteTo(ref call.Reply);

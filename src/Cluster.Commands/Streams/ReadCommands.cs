@@ -1,3 +1,5 @@
+using Cluster.Commands.Collections;
+using Cluster.Storage.Levels;
 using static Cluster.Commands.Table.CommandTraits;
 
 namespace Cluster.Commands.Streams;
@@ -14,7 +16,7 @@ internal static class ReadCommands
         new("xread", -4, ReadOnly | Blocking, AfterStreams, $"[COUNT count] [BLOCK milliseconds] {Streams}",
             "Returns the entries of streams after the given IDs, or waits for some.", (ref call) => Read(ref call, inGroup: false)),
         new("xreadgroup", -7, Write | Blocking | Moves, AfterStreams,
-            $"GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] {Streams}",
+            $"GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] {Streams}",
             "Delivers new entries to a consumer of a group, or its pending ones again.", (ref call) => Read(ref call, inGroup: true)),
     ];
 
@@ -22,17 +24,23 @@ internal static class ReadCommands
     {
         var options = default(ReadOptions);
         if (!options.TryParse(ref call, inGroup)) return;
+        if (options.MinIdle is not null) call.Keys.Require(Feature.StreamOptions, "XREADGROUP with CLAIM");
         int end = options.FirstKey + options.Keys;
         for (int key = options.FirstKey; key < end; key++)
             if (!TryCheck(ref call, options, key)) return;
 
         int mark = call.BeginArray(), served = 0;
+        long idleIn = long.MaxValue;
         for (int key = options.FirstKey; key < end; key++)
-            served += (inGroup ? ServeGroup(ref call, options, key) : Serve(ref call, options, key)) ? 1 : 0;
+            served += (inGroup ? ServeGroup(ref call, options, key, ref idleIn) : Serve(ref call, options, key)) ? 1 : 0;
         if (served > 0) call.EndArray(mark, served, call.Reply.Protocol == 3 ? '%' : '*');
         else if (!options.Waits) call.Reply.NilArray();
-        else if (inGroup) call.WaitInGroup(options.Group, options.FirstKey, options.Keys, options.Count);
-        else call.WaitToRead(options.FirstKey, options.Keys);
+        else if (!inGroup) call.WaitToRead(options.FirstKey, options.Keys);
+        else
+        {
+            ClaimTerms? claim = options.MinIdle is { } minIdle ? new ClaimTerms(minIdle, idleIn) : null;
+            call.WaitInGroup(options.Group, options.FirstKey, options.Keys, options.Count, claim);
+        }
     }
 
     /// <summary>Checks one stream and its ID.</summary>
@@ -74,7 +82,8 @@ internal static class ReadCommands
     }
 
     /// <inheritdoc cref="Serve"/>
-    private static bool ServeGroup(ref CommandCall call, ReadOptions options, int key)
+    /// <param name="idleIn">Is lowered to the ms after which CLAIM may find an entry in this stream.</param>
+    private static bool ServeGroup(ref CommandCall call, ReadOptions options, int key, scoped ref long idleIn)
     {
         var stream = Reopen(ref call, key);
         ConsumerGroup.TryFind(stream, call[options.Group], out var group);
@@ -89,36 +98,66 @@ internal static class ReadCommands
             return true;
         }
 
-        long start = stream.CountUpTo(group.LastId), count = Math.Min(options.Count, stream.Length - start);
+        Span<StreamId> idle = default;
+        if (options.MinIdle is { } minIdle)
+        {
+            group.BeginOrder();
+            idle = group.Order.FindIdle(minIdle, options.Count, out long nextIn);
+            idleIn = Math.Min(idleIn, nextIn);
+        }
+
+        long start = stream.CountUpTo(group.LastId), count = Math.Min(options.Count - idle.Length, stream.Length - start);
         if (count > 0 && !call.MayDeliver(key, options.Group, spare: stream.Length - start - count)) count = 0;
-        group.Touch(name, consumer, isActive: count > 0 && !options.NeedsNoAck);
-        if (count == 0) return false;
+        group.Touch(name, consumer, isActive: !idle.IsEmpty || (count > 0 && !options.NeedsNoAck));
+        if (idle.Length + count == 0) return false;
         WriteKey(ref call, key);
-        call.Reply.ArrayHeader(count);
+        call.Reply.ArrayHeader(idle.Length + count);
+        Claim(ref call, stream, group, consumer, idle);
         var pending = new PendingEntry(consumer.Number, call.Keys.NowMillis, Deliveries: 1);
         for (var entries = stream.Entries.Read(start, count); entries.MoveNext();)
         {
-            StoredStream.WriteEntry(ref call.Reply, entries.Current);
+            if (options.MinIdle is null) StoredStream.WriteEntry(ref call.Reply, entries.Current);
+            else WriteWithHistory(ref call.Reply, entries.Current, idle: 0, deliveries: 0);
             group.Advance(StoredStream.IdOf(entries.Current), isFirstEntry: entries.Rank == 0);
             if (!options.NeedsNoAck) group.SetPending(group.LastId, pending);
         }
 
-        group.Save();
+        if (count > 0) group.Save();
         return true;
+    }
+
+    /// <summary>The entries stay pending even with NOACK.</summary>
+    private static void Claim(
+        ref CommandCall call, StoredStream stream, scoped ConsumerGroup group, Consumer consumer, scoped ReadOnlySpan<StreamId> ids)
+    {
+        long now = call.Keys.NowMillis;
+        foreach (var id in ids)
+        {
+            var pending = group.GetPending(id);
+            stream.TryFind(id, out var entry);
+            WriteWithHistory(ref call.Reply, entry, pending.IdleAt(now), pending.Deliveries);
+            group.SetPending(id, new PendingEntry(consumer.Number, now, pending.NextDeliveries));
+        }
+    }
+
+    private static void WriteWithHistory(ref RespOutput reply, scoped Entry entry, long idle, long deliveries)
+    {
+        StoredStream.WriteEntry(ref reply, entry, further: 2);
+        reply.Integer(idle);
+        reply.Integer(deliveries);
     }
 
     /// <summary>An entry that was deleted meanwhile has a nil array for its fields.</summary>
     private static void DeliverAgain(ref CommandCall call, StoredStream stream, scoped ConsumerGroup group, OwnedRange owned)
     {
         call.Reply.ArrayHeader(owned.Count);
-        foreach (var listed in owned)
+        foreach (var id in owned.CopyIds(call.Keys))
         {
-            var id = OwnedRange.IdOf(listed);
             if (stream.TryFind(id, out var entry))
             {
                 StoredStream.WriteEntry(ref call.Reply, entry);
                 var pending = group.GetPending(id);
-                group.SetPending(id, pending with { DeliveredAt = call.Keys.NowMillis, Deliveries = pending.Deliveries + 1 });
+                group.SetPending(id, pending with { DeliveredAt = call.Keys.NowMillis, Deliveries = pending.NextDeliveries });
                 continue;
             }
 

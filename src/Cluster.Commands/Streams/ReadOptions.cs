@@ -14,6 +14,9 @@ internal struct ReadOptions
     /// <summary>The argument that names the group; the consumer follows it. 0 for XREAD.</summary>
     public int Group { get; private set; }
 
+    /// <summary>With CLAIM: pending entries that have been idle for that many ms come before the new ones.</summary>
+    public long? MinIdle { get; private set; }
+
     public bool NeedsNoAck { get; private set; }
 
     public int FirstKey { get; private set; }
@@ -44,6 +47,13 @@ internal struct ReadOptions
             else if (call.HasOption(i, "COUNT"u8))
             {
                 if (!call.TryInteger(++i, out _count)) return false;
+            }
+            else if (call.HasOption(i, "CLAIM"u8))
+            {
+                if (!inGroup) return FailOutsideGroup(ref call, "CLAIM");
+                if (!call.TryInteger(++i, out long idle, "ERR min-idle-time is not an integer or out of range"u8)) return false;
+                if (idle < 0) return call.Fail("ERR min-idle-time must be a positive integer"u8);
+                MinIdle = idle;
             }
             else if (call.Is(i, "GROUP"u8) && i + 2 < call.Count)
             {

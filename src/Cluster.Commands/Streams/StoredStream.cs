@@ -22,11 +22,12 @@ internal struct StoredStream
 
     public StoredStream(Keyspace keys, Collection collection)
     {
-        (Keys, _collection) = (keys, collection);
+        (Keys, _collection, Producers) = (keys, collection, ProducerState.Default);
         if (!Exists) return;
         var state = new PackedReader(collection.State);
         (LastId, MaxDeletedId, EntriesAdded) = (state.Id(), state.Id(), (long)state.Number());
         (_blockOffset, _lastNumber) = ((long)state.Number(), state.Number());
+        if (!state.Rest.IsEmpty) Producers = ProducerState.Of(state.Rest);
     }
 
     public Keyspace Keys { get; }
@@ -40,6 +41,11 @@ internal struct StoredStream
     public StreamId MaxDeletedId { get; set; }
 
     public long EntriesAdded { get; set; }
+
+    public ProducerState Producers { get; set; }
+
+    /// <summary>XADD has had IDMP or IDMPAUTO, or XCFGSET has set a limit.</summary>
+    public readonly bool HasProducers => Producers != ProducerState.Default;
 
     public readonly bool Exists => !_collection.State.IsEmpty;
 
@@ -75,6 +81,9 @@ internal struct StoredStream
         return isStream;
     }
 
+    public static bool TryOpenExisting(ref CommandCall call, int index, out StoredStream stream) =>
+        TryOpen(ref call, index, out stream) && (stream.Exists || call.Fail("ERR no such key"u8));
+
     public static StreamId IdOf(Entry entry) => new PackedReader(entry.Key).Id();
 
     /// <summary>Appends one field or value to the bytes of an entry.</summary>
@@ -100,10 +109,11 @@ internal struct StoredStream
     }
 
     /// <summary>Writes the ID, and the fields with their values.</summary>
-    public static void WriteEntry(ref RespOutput reply, scoped Entry entry)
+    /// <param name="further">The elements that the caller adds.</param>
+    public static void WriteEntry(ref RespOutput reply, scoped Entry entry, int further = 0)
     {
         var items = entry.Value;
-        reply.ArrayHeader(2);
+        reply.ArrayHeader(2 + further);
         IdOf(entry).WriteTo(ref reply);
         reply.ArrayHeader(CountItems(items));
         for (int offset = 0; offset < items.Length;) reply.Bulk(ReadItem(items, ref offset));
@@ -147,7 +157,11 @@ internal struct StoredStream
     {
         if (rank == 0) Notes.Begin(NoteCode.XTrim)?.Add("MAXLEN"u8).Add(Length - count);
         else if (Notes.IsOn)
+        {
             foreach (var entry in Entries.Read(rank, count)) Notes.Begin(NoteCode.XDel)!.Add(IdOf(entry));
+            Notes.Begin(NoteCode.XSetId)!.AddCounters(this, followsDeletes: true);
+        }
+
         Entries.RemoveRange(rank, count);
         Removed(count);
     }
@@ -173,14 +187,32 @@ internal struct StoredStream
         return id > first || MaxDeletedId >= first ? Unknown : EntriesAdded - Length + (id == first ? 1 : 0);
     }
 
-    public readonly void Save() => _collection.State = new PackedNumbers(
-        LastId.Millis, LastId.Sequence, MaxDeletedId.Millis, MaxDeletedId.Sequence,
-        (ulong)EntriesAdded, (ulong)_blockOffset, _lastNumber).Span;
+    public readonly void Save()
+    {
+        var state = new PackedNumbers(
+            LastId.Millis, LastId.Sequence, MaxDeletedId.Millis, MaxDeletedId.Sequence,
+            (ulong)EntriesAdded, (ulong)_blockOffset, _lastNumber);
+        if (HasProducers) _collection.State = [.. state.Span, .. Producers.Pack().Span];
+        else _collection.State = state.Span;
+    }
+
+    /// <summary>As in Redis, a new limit makes it forget all idempotent IDs.</summary>
+    public void SetProducers(ProducerState state)
+    {
+        if (!state.HasLimitsOf(Producers))
+        {
+            Notes.Begin(NoteCode.XCfgSet)?.AddLimits(state);
+            IdempotentIds.Clear(this);
+        }
+
+        Producers = state;
+        Save();
+    }
 
     /// <summary>After an ID or counter was set, other than by a change of the entries.</summary>
     public readonly void SaveCounters()
     {
-        Notes.Begin(NoteCode.XSetId)?.AddCounters(this);
+        Notes.Begin(NoteCode.XSetId)?.AddCounters(this, followsDeletes: false);
         Save();
     }
 

@@ -1,3 +1,4 @@
+using Cluster.Storage.Levels;
 using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Table.KeyPositions;
 
@@ -11,8 +12,8 @@ internal static class StreamCommands
     public static readonly DataCommand[] All =
     [
         new("xadd", -5, FastWrite | Combinable, OneKey,
-            $"key [NOMKSTREAM] {EntryReferences.Syntax} [{Threshold}] <* | id> field value [field value ...]",
-            "Appends an entry to a stream.", Add),
+            $"key [NOMKSTREAM] {EntryReferences.Syntax} [IDMPAUTO producer | IDMP producer idempotent-id] [{Threshold}] <* | id> "
+            + "field value [field value ...]", "Appends an entry to a stream.", Add),
         new("xtrim", -4, Write | Removes, OneKey, $"key {Threshold} {EntryReferences.Syntax}",
             "Removes the oldest entries of a stream.", Trim),
         new("xdel", -3, FastWrite | Removes, OneKey, "key id [id ...]", "Deletes entries of a stream.", Delete),
@@ -29,6 +30,8 @@ internal static class StreamCommands
             "Sets the last ID and the counters of a stream.", SetId),
         .. ReadCommands.All,
         .. PendingCommands.All,
+        .. ProducerCommands.All,
+        ReleaseCommand.Command,
         GroupCommand.Command,
         StreamInfoCommand.Command,
     ];
@@ -45,12 +48,29 @@ internal static class StreamCommands
         }
 
         if (!TryChooseId(ref call, options, stream.LastId, out var id)) return;
+        var name = IdempotentName(call, options);
+        if (!name.IsEmpty && options.Id is null && ProducerCommands.IsDuplicate(ref stream, call[options.Producer], name, out var original))
+        {
+            original.WriteTo(ref call.Reply);
+            return;
+        }
+
         var items = call.Keys.RentBuffer();
         for (int i = options.IdIndex + 1; i < call.Count; i++) StoredStream.AppendItem(items, call[i]);
         stream.Add(id, items.Span);
+        if (stream.HasProducers) new IdempotentIds(stream).Sweep();
+        if (!name.IsEmpty) ProducerCommands.Remember(ref stream, new IdempotentId(call[options.Producer], name, id));
         call.Keys.Notify(KeyEvent.Stream, "xadd"u8, call[1]);
         options.Trim(ref stream, call[1]);
         id.WriteTo(ref call.Reply);
+    }
+
+    /// <summary>Empty without IDMP and IDMPAUTO.</summary>
+    private static ReadOnlySpan<byte> IdempotentName(scoped in CommandCall call, AddOptions options)
+    {
+        if (options.Producer == 0) return default;
+        call.Keys.Require(Feature.StreamOptions, "an idempotent XADD");
+        return options.NamesByFields ? ProducerCommands.NameOfFields(call, options.IdIndex + 1) : call[options.Producer + 1];
     }
 
     private static bool TryCheckEntry(ref CommandCall call, AddOptions options)
@@ -118,6 +138,7 @@ internal static class StreamCommands
             call.Fail("ERR The entries_added specified in XSETID is smaller than the target stream length"u8);
         else
         {
+            if (id < stream.LastId) EndOrders(stream);
             stream.LastId = id;
             if (added >= 0) stream.EntriesAdded = added;
             if (maxDeleted != StreamId.Zero) stream.MaxDeletedId = maxDeleted;
@@ -125,6 +146,14 @@ internal static class StreamCommands
             call.Keys.Notify(KeyEvent.Stream, "xsetid"u8, call[1]);
             call.Reply.Ok();
         }
+    }
+
+    /// <summary>A trimmed entry that is still pending could be added again, and its group's order may have dropped it.</summary>
+    private static void EndOrders(StoredStream stream)
+    {
+        var name = stream.Keys.RentBuffer();
+        for (long rank = 0; rank < stream.Groups.Count; rank++)
+            if (ConsumerGroup.TryFind(stream, name.Assign(stream.Groups.At(rank).Key), out var group)) group.EndOrder();
     }
 
     private static bool TrySetIdOptions(ref CommandCall call, StreamId id, out long added, out StreamId maxDeleted)

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Cluster.Commands.Streams;
 
@@ -48,6 +49,11 @@ internal readonly record struct StreamId(ulong Millis, ulong Sequence)
         Utf8Formatter.TryFormat(Sequence, to[first..], out int second);
         return to[..(first + second)];
     }
+
+    /// <summary>Those that <see cref="AppendTo"/> has put into the buffer.</summary>
+    public static Span<StreamId> AllIn(ByteBuffer list) => MemoryMarshal.Cast<byte, StreamId>(list.Span);
+
+    public void AppendTo(ByteBuffer list) => list.Append(MemoryMarshal.AsBytes([this]));
 
     public void WriteTo(ref RespOutput reply) => reply.Bulk(Format(stackalloc byte[FormattedBytesMax]));
 

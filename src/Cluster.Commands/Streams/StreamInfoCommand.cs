@@ -1,9 +1,13 @@
 namespace Cluster.Commands.Streams;
 
-/// <summary>XINFO: describes a stream, its groups or their consumers.</summary>
+/// <summary>
+/// XINFO: describes a stream, its groups or their consumers. The fields of Redis 8 appear only where their commands have been used, because
+/// older client libraries fail on a field that they do not know.
+/// </summary>
 internal static class StreamInfoCommand
 {
     private const long DefaultCount = 10;
+    private const int ProducerFields = 6;
 
     private static readonly SubcommandHandlers Handlers = new("xinfo", ("stream", Stream), ("groups", Groups), ("consumers", Consumers));
 
@@ -61,12 +65,11 @@ internal static class StreamInfoCommand
         }
     }
 
-    private static bool TryOpen(ref CommandCall call, out StoredStream stream) =>
-        StoredStream.TryOpen(ref call, 2, out stream) && (stream.Exists || call.Fail("ERR no such key"u8));
+    private static bool TryOpen(ref CommandCall call, out StoredStream stream) => StoredStream.TryOpenExisting(ref call, 2, out stream);
 
     private static void WriteBrief(ref RespOutput reply, StoredStream stream)
     {
-        reply.MapHeader(10);
+        reply.MapHeader(10 + (stream.HasProducers ? ProducerFields : 0));
         WriteCounters(ref reply, stream);
         Field(ref reply, "groups"u8, stream.Groups.Count);
         reply.Bulk("first-entry"u8);
@@ -79,7 +82,7 @@ internal static class StreamInfoCommand
 
     private static void WriteFull(ref RespOutput reply, StoredStream stream, long most)
     {
-        reply.MapHeader(9);
+        reply.MapHeader(9 + (stream.HasProducers ? ProducerFields : 0));
         WriteCounters(ref reply, stream);
         reply.Bulk("entries"u8);
         stream.WriteEntries(ref reply, 0, Math.Min(most, stream.Length));
@@ -88,9 +91,13 @@ internal static class StreamInfoCommand
         foreach (var entry in stream.Groups)
         {
             var group = new ConsumerGroup(stream, entry);
-            reply.MapHeader(7);
+            long released = group.Order.Released.Count;
+            bool showsReleased = released > 0 || group.IsOrdered;
+            reply.MapHeader(showsReleased ? 8 : 7);
             Field(ref reply, "name"u8, group.Name);
             WritePosition(ref reply, group);
+            Field(ref reply, "pel-count"u8, group.Pending.Count);
+            if (showsReleased) Field(ref reply, "nacked-count"u8, released);
             WritePending(ref reply, group, group.Pending, most, withOwner: true);
             reply.Bulk("consumers"u8);
             reply.ArrayHeader(group.Consumers.Count);
@@ -101,6 +108,7 @@ internal static class StreamInfoCommand
                 Field(ref reply, "name"u8, OwnedRange.NameOf(member));
                 Field(ref reply, "seen-time"u8, stream.Keys.Polls.SeenAt(stream.Name, consumer));
                 Field(ref reply, "active-time"u8, consumer.ActiveAt);
+                Field(ref reply, "pel-count"u8, group.PendingOf(consumer).Count);
                 WritePending(ref reply, group, group.PendingOf(consumer), most, withOwner: false);
             }
         }
@@ -116,6 +124,14 @@ internal static class StreamInfoCommand
         Field(ref reply, "max-deleted-entry-id"u8, stream.MaxDeletedId);
         Field(ref reply, "entries-added"u8, stream.EntriesAdded);
         Field(ref reply, "recorded-first-entry-id"u8, stream.FirstId);
+        if (!stream.HasProducers) return;
+        var ids = new IdempotentIds(stream);
+        Field(ref reply, "idmp-duration"u8, stream.Producers.Seconds);
+        Field(ref reply, "idmp-maxsize"u8, stream.Producers.IdsMax);
+        Field(ref reply, "pids-tracked"u8, ids.CountProducers());
+        Field(ref reply, "iids-tracked"u8, ids.Count);
+        Field(ref reply, "iids-added"u8, stream.Producers.Added);
+        Field(ref reply, "iids-duplicates"u8, stream.Producers.Duplicates);
     }
 
     private static void WritePosition(ref RespOutput reply, scoped ConsumerGroup group)
@@ -127,7 +143,6 @@ internal static class StreamInfoCommand
 
     private static void WritePending(ref RespOutput reply, scoped ConsumerGroup group, OwnedRange range, long most, bool withOwner)
     {
-        Field(ref reply, "pel-count"u8, range.Count);
         reply.Bulk("pending"u8);
         reply.ArrayHeader(range.Take(most).Count);
         foreach (var entry in range.Take(most))

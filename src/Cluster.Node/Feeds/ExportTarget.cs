@@ -25,14 +25,32 @@ internal sealed class ExportTarget : IDisposable
     /// <summary>X3: begins a transaction, within which no other client adds to the count.</summary>
     private const string NoteErrors = $"redis.call('HSET', KEYS[1], 'errors', {Errors})";
 
-    /// <summary>X3: ends it. After a flush or swap only an older count is left, so the mark is then only a suspicion.</summary>
+    /// <summary>X3: ends it.</summary>
     private const string MarkIfFailed = $$"""
-        local errors, before = {{Errors}}, redis.call('HGET', KEYS[1], 'errors') or ARGV[1]
+        local errors, before = {{Errors}}, redis.call('HGET', KEYS[1], 'errors')
         redis.call('HDEL', KEYS[1], 'errors')
-        return {errors, errors ~= before and redis.call('HSET', KEYS[1], 'failure', ARGV[2]) or 0}
+        if errors ~= before then redis.call('HSET', KEYS[1], 'failure', ARGV[1]) end
         """;
 
-    private const string Suspicion = "a command failed in the last transaction of a run that was killed";
+    /// <summary>X3: takes the count through a flush or swap of its database.</summary>
+    private const string KeepErrors = """
+        local before = redis.call('HGET', KEYS[1], 'errors')
+        redis.call('DEL', KEYS[1])
+        local reply = redis.pcall(unpack(ARGV))
+        if before then redis.call('HSET', KEYS[1], 'errors', before) end
+        return reply
+        """;
+
+    /// <summary>X3: runs a command in a database, and does not count its error.</summary>
+    private const string IgnoreError = $$"""
+        local before = {{Errors}}
+        redis.call('SELECT', ARGV[1])
+        redis.pcall(unpack(ARGV, 2))
+        redis.call('SELECT', 0)
+        if redis.call('EXISTS', KEYS[1]) == 1 then redis.call('HINCRBY', KEYS[1], 'errors', {{Errors}} - before) end
+        """;
+
+    private const string Unreported = "a command failed in the last transaction of a run that was killed";
 
     private readonly SourceAddress _address;
     private readonly RespChannel _channel;
@@ -45,8 +63,8 @@ internal sealed class ExportTarget : IDisposable
     private int _commands, _database;
     private bool _isOwner = true;
 
-    /// <summary>The errors that the server had sent when it was last asked. Null if it does not tell a script.</summary>
-    private string? _errors;
+    /// <summary>The server tells a script how many errors it has sent.</summary>
+    private readonly bool _countsErrors;
 
     /// <exception cref="ImportException">It cannot hold the data, or has other data.</exception>
     public ExportTarget(SourceAddress address, bool mustExist)
@@ -72,7 +90,7 @@ internal sealed class ExportTarget : IDisposable
             State = Call("HGETALL", StateKey).Items!.Chunk(2).ToDictionary(static pair => pair[0].Text, static pair => pair[1].Text);
             _isOwner = State["run"] == _run;
             if (State.TryGetValue("failure", out string? failure)) throw Diverged(failure);
-            _errors = _channel.Ask("EVAL", $"return {Errors}", 0) is { IsError: false, Text: [_, ..] errors } ? errors : null;
+            _countsErrors = _channel.Ask("EVAL", $"return {Errors}", 0) is { IsError: false, Text: [_, ..] };
         }
         catch
         {
@@ -83,6 +101,9 @@ internal sealed class ExportTarget : IDisposable
 
     /// <summary>The next <see cref="Commit"/> stores it.</summary>
     public Dictionary<string, string> State { get; }
+
+    /// <summary>It has XNACK, XCFGSET and XIDMPRECORD.</summary>
+    public bool HasStreamOptions { get; private set; }
 
     public string Slot => State["slot"];
 
@@ -119,11 +140,19 @@ internal sealed class ExportTarget : IDisposable
         _commands++;
     }
 
-    /// <summary>The count of errors must not move into another database.</summary>
-    public void QueueSwap(int database, object other)
+    public void QueueSwap(int database, object other) => QueueOnState("SWAPDB", database, other);
+
+    public void QueueFlush(int database)
     {
-        Queue(0, "DEL", StateKey);
-        Queue(0, "SWAPDB", database, other);
+        if (database == 0) QueueOnState("FLUSHDB");
+        else Queue(database, "FLUSHDB");
+    }
+
+    /// <summary>For a command whose failure leaves the target as good as equal. Without scripts it is a failure all the same.</summary>
+    public void QueueOptional(int database, ReadOnlySpan<object> first, IReadOnlyList<ReadOnlyMemory<byte>> rest)
+    {
+        if (_countsErrors) Queue(0, ["EVAL", IgnoreError, 1, StateKey, database, .. first], rest);
+        else Queue(database, first, rest);
     }
 
     /// <summary>The state leaves the database while the commands run, because they may flush or swap that.</summary>
@@ -131,9 +160,9 @@ internal sealed class ExportTarget : IDisposable
     public void Commit(bool isLast = false)
     {
         if (!_isOwner) throw Superseded();
-        bool checks = _errors is not null && _commands > 0 && !isLast;
+        bool checks = _countsErrors && _commands > 0 && !isLast;
         if (!isLast) Queue(0, ["HSET", StateKey, .. State.SelectMany(static field => new[] { field.Key, field.Value })]);
-        if (checks) Queue(0, "EVAL", MarkIfFailed, 1, StateKey, _errors!, Suspicion);
+        if (checks) Queue(0, "EVAL", MarkIfFailed, 1, StateKey, Unreported);
         int queued = _commands + (checks ? 3 : 2);
         byte[] noting = checks ? Encode("EVAL", NoteErrors, 1, StateKey) : [];
         _queued.Append([.. Encode("EXEC"), .. Encode("SELECT", 0), .. Encode("WATCH", StateKey), .. Encode("HGET", StateKey, "run")]);
@@ -149,12 +178,6 @@ internal sealed class ExportTarget : IDisposable
             Call("HSET", StateKey, "failure", failure.Text);
             throw Diverged(failure.Text);
         }
-
-        if (!checks) return;
-        _errors = results[^1][0].Text;
-
-        // The errors were those of another client, so the state is stored again without the mark.
-        if (results[^1][1].Number == 1) Commit();
     }
 
     /// <summary>Sends commands that only read, and returns their replies.</summary>
@@ -190,6 +213,13 @@ internal sealed class ExportTarget : IDisposable
 
     private static byte[] Encode(params ReadOnlySpan<object> words) => RespChannel.Encode(words);
 
+    /// <summary>For a command that would delete the count of errors, or move it into another database.</summary>
+    private void QueueOnState(params ReadOnlySpan<object> words)
+    {
+        if (_countsErrors) Queue(0, ["EVAL", KeepErrors, 1, StateKey, .. words]);
+        else Queue(0, words);
+    }
+
     private RespReply Call(params ReadOnlySpan<object> words) => _channel.Ask(words) is var reply && reply.IsError
         ? throw WhileLoading(reply.Text) ?? new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
         : reply;
@@ -203,10 +233,11 @@ internal sealed class ExportTarget : IDisposable
     private void CheckServer()
     {
         var info = Info();
+        var version = Version.TryParse(info.GetValueOrDefault("redis_version"), out var parsed) ? parsed : null;
+        HasStreamOptions = version >= new Version(8, 8);
         string? problem = info.ContainsKey("cluster_version") ? "is a node of Cluster: fill it from a backup"
             : info.GetValueOrDefault("cluster_enabled") == "1" ? "is part of a Redis Cluster, but the export needs a single server"
-            : Version.TryParse(info.GetValueOrDefault("redis_version"), out var version) && version.Major < 7
-                ? $"has version {version}, but the export needs Redis 7.0 or Valkey"
+            : version?.Major < 7 ? $"has version {version}, but the export needs Redis 7.0 or Valkey"
             : info.GetValueOrDefault("maxmemory", "0") != "0" && info.GetValueOrDefault("maxmemory_policy") != "noeviction"
                 ? "may evict keys: set its maxmemory-policy to noeviction until the export is finished"
             : null;

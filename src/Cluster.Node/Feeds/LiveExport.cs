@@ -27,7 +27,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
 
     private readonly string _placeholder = Guid.NewGuid().ToString("N");
     private long _changes;
-    private bool _hasMetJournal;
+    private bool _hasMetJournal, _hasMetProducer;
 
     public static void Run(string at, string into, bool finishes, ImportLog log, CancellationToken stop)
     {
@@ -203,6 +203,16 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
             case "xgroup":
                 target.Queue(database, ["XGROUP", words[0], key], [.. words.Skip(1)]);
                 break;
+            case "xnack" when !target.HasStreamOptions: // An idle entry of a consumer without a name comes closest.
+                target.Queue(database, "XCLAIM", key, words[0], "", 0, words[4], "TIME", 0, "RETRYCOUNT", words[6], "FORCE", "JUSTID");
+                break;
+            case "xcfgset" or "xidmprecord" when !target.HasStreamOptions:
+                if (!_hasMetProducer) log.Say("leaving out the idempotent IDs of streams, which need Redis 8.8");
+                _hasMetProducer = true;
+                break;
+            case "xidmprecord": // The target forgets an ID up to a second later than the cluster, and refuses its next use meanwhile.
+                target.QueueOptional(database, [change.Operation, key], words);
+                break;
             case "swapdb":
                 target.QueueSwap(database, words[0]);
                 break;
@@ -231,7 +241,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
         if (withLibraries && database == 0 && first == 0) target.Queue(database, "FUNCTION", "FLUSH");
         if (last - first + 1 == HashSlot.Count)
         {
-            target.Queue(database, "FLUSHDB");
+            target.QueueFlush(database);
             return;
         }
 

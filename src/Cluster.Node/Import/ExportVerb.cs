@@ -13,7 +13,7 @@ internal static class ExportVerb
     {
         ["redis-6"] = DumpFormat.Redis5, ["redis-7.0"] = DumpFormat.Redis70, ["redis-7.2"] = DumpFormat.Redis72,
         ["redis-7.4"] = DumpFormat.Redis74, ["redis-8"] = DumpFormat.Redis74, ["valkey-8"] = DumpFormat.Redis72,
-        ["valkey-9"] = DumpFormat.Valkey9,
+        ["redis-8.8"] = DumpFormat.Redis88, ["valkey-9"] = DumpFormat.Valkey9,
     };
 
     public static Command Create()
@@ -94,7 +94,7 @@ internal static class ExportVerb
     /// <param name="version">Null unless the user has chosen one. Only then may anything be left out.</param>
     private sealed class FileSink(RdbWriter file, DatabaseMap map, int? version) : KeySink
     {
-        private long _withoutTimes;
+        private long _withoutTimes, _withoutOptions;
 
         public long Keys { get; private set; }
 
@@ -117,6 +117,8 @@ internal static class ExportVerb
 
             file.End();
             if (_withoutTimes > 0) cluster.Log.Say($"the fields of {_withoutTimes} hashes will not expire on that server");
+            if (_withoutOptions > 0)
+                cluster.Log.Say($"{_withoutOptions} streams lose their idempotent IDs, and their released entries get a consumer");
         }
 
         public override IValueSink Begin(scoped in KeyHeader key)
@@ -125,8 +127,13 @@ internal static class ExportVerb
                 throw new ImportException(
                     $"{ImportException.Quote(key.Name)} has expiring fields, which Redis and Valkey store differently: "
                     + "choose --for redis-7.4 or --for valkey-9, or --for redis-7.0 to leave their times out");
+            if (key.HasStreamOptions && version is null)
+                throw new ImportException(
+                    $"{ImportException.Quote(key.Name)} has idempotent producers or released entries, which only Redis 8.8 stores: "
+                    + "choose --for redis-8.8, or another --for to leave that out");
             int database = map.Of(key.Database) ?? throw new ImportException(DatabaseMap.Homeless(key.Database));
-            var type = DumpTypes.For(key.Type, key.HasFieldTimes, version ?? DumpFormat.Redis70);
+            var type = key.HasStreamOptions && version == DumpFormat.Redis88 ? DumpType.StreamWithReleases
+                : DumpTypes.For(key.Type, key.HasFieldTimes, version ?? DumpFormat.Redis70);
             return file.BeginKey(database, key.Name, key.ExpiresAt, type);
         }
 
@@ -137,6 +144,7 @@ internal static class ExportVerb
             file.EndKey();
             Keys++;
             if (key.HasFieldTimes && version < DumpFormat.Redis74) _withoutTimes++;
+            if (key.HasStreamOptions && version != DumpFormat.Redis88) _withoutOptions++;
         }
     }
 }

@@ -16,6 +16,8 @@ internal readonly ref struct KeyHeader(int database, ReadOnlySpan<byte> name, Du
 
     public bool HasFieldTimes => type.HasFieldTimes();
 
+    public bool HasStreamOptions => type.HasStreamOptions();
+
     public long ExpiresAt => expiresAt;
 }
 
@@ -56,5 +58,11 @@ internal class KeySink
         public void Consumer(scoped ReadOnlySpan<byte> name, long seenAt, long activeAt) { }
 
         public void Pending(StreamId id, long deliveredAt, long deliveries) { }
+
+        public void Released(StreamId id, long deliveries) { }
+
+        public void Producers(ProducerState state) { }
+
+        public void Idempotent(scoped IdempotentId id) { }
     }
 }

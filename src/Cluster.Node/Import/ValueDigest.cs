@@ -9,7 +9,7 @@ namespace Cluster.Node.Import;
 
 /// <summary>
 /// A sum over the content of a value that is the same in every encoding. It leaves out what Redis does not keep equal on its own
-/// replicas: the counters of streams, idle consumers, and the times and counts of deliveries.
+/// replicas: the counters and idempotent IDs of streams, idle consumers, and the times and counts of deliveries.
 /// </summary>
 /// <param name="horizon">Fields that expire before it, in ms since 1970, are left out too.</param>
 internal sealed class ValueDigest(KeyType type, long horizon) : IValueSink
@@ -51,6 +51,12 @@ internal sealed class ValueDigest(KeyType type, long horizon) : IValueSink
     public void Consumer(scoped ReadOnlySpan<byte> name, long seenAt, long activeAt) => _consumer = Hash(_group, name);
 
     public void Pending(StreamId id, long deliveredAt, long deliveries) => _sum += Hash(_consumer, id);
+
+    public void Released(StreamId id, long deliveries) => _sum += Hash(_group, id);
+
+    public void Producers(ProducerState state) { }
+
+    public void Idempotent(scoped IdempotentId id) { }
 
     public static ulong Hash(ulong seed, ReadOnlySpan<byte> bytes) => SipHash.Low(Secret, seed, bytes);
 

@@ -239,7 +239,7 @@ internal sealed class BatchAppender
         (keys.Keyspace.Scripts, keys.Keyspace.RemovedAtOnceMax) = (scripts, Keyspace.RemovedAtOnceMax);
         var (keepsWhole, splitsRenewed) = (!Keyspace.PagesStrings, Keyspace.SplitsRenewed());
         (keys.Keyspace.KeepsStringsWhole, keys.Keyspace.SplitsRenewed) = (() => keepsWhole, () => splitsRenewed);
-        keys.Keyspace.StringPageBits = Keyspace.StringPageBits;
+        (keys.Keyspace.StringPageBits, keys.Keyspace.Allows) = (Keyspace.StringPageBits, Keyspace.Allows);
         keys.Accesses.Traffic = _staged.Accesses.Traffic;
         var command = new LongCommand(keys, Limiter, Stager.Gate, batch, index, _store, mailbox);
         Stager.Gate?.Begin(batch); // Other batches may have been evaluated since this one.
@@ -517,8 +517,10 @@ internal sealed class BatchAppender
         var lines = _watched.Lines!;
         lines.BeginTry(batch);
         Stager.Wait.Order = (batch[0].Flags & CommandFlags.LastTry) != 0 ? null : lines;
+        Stager.Wait.Clear();
         var dependency = EvaluateStaged(batch, 0, finished);
-        return lines.EndTry(batch, Stager.Wait.Terms?.Count ?? 1) || batch[0].AppendedLsn > 0 ? dependency : ReplyDependency.None;
+        var terms = Stager.Wait.Terms ?? finished?.Stager.Wait.Terms;
+        return lines.EndTry(batch, terms) || batch[0].AppendedLsn > 0 ? dependency : ReplyDependency.None;
     }
 
     private ReplyDependency EvaluateStaged(CommandBatch batch, int index, LongCommand? finished)

@@ -121,6 +121,7 @@ internal sealed class ShardExecution : ReplicaPart
             StepsMax = settings.ActorStepsMax,
             Code = hasCode ? null : new CodeReader(services, _context.Mailbox),
         };
+        appender.Keyspace.Allows = services.Allows;
         appender.Keyspace.StringPageBits = settings.StringPageBits;
         appender.Keyspace.RemovedAtOnceMax = settings.RemovedAtOnceMax;
         appender.Keyspace.KeepsStringsWhole = () =>

@@ -36,4 +36,7 @@ internal enum Feature
 
     /// <summary>A slot follows a database or a bucket, whose entries then have change lists.</summary>
     SourceSlots = 1180,
+
+    /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
+    StreamOptions = 1196,
 }

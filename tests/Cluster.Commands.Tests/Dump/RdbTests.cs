@@ -33,7 +33,8 @@ public class RdbTests
     [Fact]
     public void Encodings_that_are_never_written_are_read() => Assert.Equal(
         "0 a 0|f v 0|0 b 0|a  0|b  0|0 c 0|f v 0|0 d 0|m \0\0\0\0\0\0ø? 0|0 e 0|m \0\0\0\0\0\0ð\u007f 0|0 f 0|f v 5|"
-        + "0 g 0|1-1 \u0001f\u0001v|1-1 0-0 1|0 h 0|aaaa  0|ReJSON-RL", string.Join('|', Read(new MemoryStream(OtherEncodings))));
+        + "0 g 0|1-1 \u0001f\u0001v|1-1 0-0 1|100 100 0 0|100 100 0 0|0 h 0|aaaa  0|ReJSON-RL",
+        string.Join('|', Read(new MemoryStream(OtherEncodings))));
 
     [Fact]
     public void Every_truncation_and_every_changed_byte_is_noticed()
@@ -165,6 +166,12 @@ public class RdbTests
         public void Consumer(ReadOnlySpan<byte> name, long seenAt, long activeAt) => Add($"{TestKeys.Text(name)} {seenAt} {activeAt}");
 
         public void Pending(StreamId id, long deliveredAt, long deliveries) => Add($"{Text(id)} {deliveredAt} {deliveries}");
+
+        public void Released(StreamId id, long deliveries) => Add($"released {Text(id)} {deliveries}");
+
+        public void Producers(ProducerState state) => Add($"{state.Seconds} {state.IdsMax} {state.Added} {state.Duplicates}");
+
+        public void Idempotent(scoped IdempotentId id) => Add($"{TestKeys.Text(id.Producer)} {TestKeys.Text(id.Name)} {Text(id.Entry)}");
 
         private static string Text(StreamId id) => $"{id.Millis}-{id.Sequence}";
     }

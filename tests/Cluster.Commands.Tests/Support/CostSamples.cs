@@ -32,6 +32,7 @@ internal static class CostSamples
         xpending stream busy; xpending stream busy ½ + 9 c; xclaim stream busy d 0 ½-1; xautoclaim stream busy d 0 ½ count 9
         xinfo stream stream; xinfo stream stream full; xinfo groups stream; xinfo consumers stream busy; xgroup create stream new ½
         xgroup setid stream busy ½; xgroup destroy stream idle
+        xnack stream busy fail ids 1 ½-1; xcfgset stream idmp-maxsize 9; xidmprecord stream p a ½-1; xadd stream idmp p a * f v
         xdelex stream delref ids 1 ½-1; xackdel stream busy acked ids 1 ½-1; msetex 1 text v ex 9; delex text; delifeq number 1
         hexpire timed 9 fields 1 m½; hpexpire timed 9 fields 1 m½; hexpireat timed 1800000000 fields 1 m½; httl timed fields 1 m½
         hpexpireat timed 1800000000000 fields 1 m½; hpttl timed fields 1 m½; hexpiretime timed fields 1 m½; hlen timed; rename timed new

@@ -31,6 +31,15 @@ internal static class EveryWrite
         JOURNAL.SAVENX j cart 3 8 1000 0 1 state 3
         """);
 
+    /// <summary>Only Redis 8.8 can follow them. An entry that is named or released is deleted too.</summary>
+    public static readonly string[] OnQueues = Lines("""
+        XADD @q 9999999999999-0 f v | XCFGSET @q IDMP-MAXSIZE 3 | XADD @q IDMP p a * f v | XADD @q IDMP p b * f v | XADD @q IDMP p a * f v
+        XADD @q IDMPAUTO r * f v g w | XADD @q IDMP p c * f v | XADD @q IDMP p d * f v | XIDMPRECORD @q s a 9999999999999-0
+        XGROUP CREATE @q g 0 | XREADGROUP GROUP g ann STREAMS @q > | XNACK @q g FATAL IDS 1 9999999999999-4
+        XNACK @q g SILENT IDS 3 9999999999999-5 9999999999999-3 9999999999999-1 | XDEL @q 9999999999999-3
+        XREADGROUP GROUP g bob COUNT 1 CLAIM 9000000 STREAMS @q > | COPY @q @q2 | RENAME @q2 @q3 | RESTORE @q4 0 ^@q
+        """);
+
     public static readonly string[] OnKeys = Lines($$"""
         SET @s1 v EX 90000 | SETNX @s2 v | SETEX @s3 90000 v | PSETEX @s4 90000000 v | MSET @s5 a @s6 b | MSETNX @s7 a @s8 b
         MSETEX 2 @s9 a @s10 b EX 90000 | GETSET @s1 w | GETEX @s2 PXAT {{Millis}} | GETEX @s3 PERSIST | GETDEL @s5

@@ -26,7 +26,7 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         var writes = table.Where(command => command[2].Items!.Any(flag => flag.Text == "write")).Select(command => command[0].Text)
             .Union(DataCommands.All.Where(command => command.IsWrite).Select(command => command.Name));
         string[] run = [.. EveryWrite.OnKeys, .. EveryWrite.AcrossDatabases, .. EveryWrite.OnJournals, .. EveryWrite.OfImports, .. Flushes];
-        Assert.Empty(writes.Except(run.Select(command => command.Split(' ')[0].ToLowerInvariant())));
+        Assert.Empty(writes.Except(run.Concat(EveryWrite.OnQueues).Select(command => command.Split(' ')[0].ToLowerInvariant())));
     }
 
     [Fact, Trait("Tier", "2")]
@@ -133,16 +133,18 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         Assert.Contains("has taken over", Assert.Throws<ImportException>(() => again.TryReconnect()).Message);
     }
 
-    [Fact, Trait("Tier", "2")]
-    public async Task A_run_that_is_killed_after_another_client_s_error_can_be_resumed()
+    [Theory, Trait("Tier", "2"), InlineData("SET harmless 1"), InlineData("FLUSHDB")]
+    public async Task A_run_that_is_killed_after_another_client_s_error_can_be_resumed(string command)
     {
         using var valkey = await RedisServer.StartAsync("valkey-9");
         await RunAsync([.. SampleData.AllTypes()]);
         using var exporter = await FollowAsync(Port, valkey);
         await valkey.RunAsync("NOSUCHCOMMAND");
 
-        await StopDuringAsync("SET harmless 1", exporter, valkey);
+        if (command.StartsWith("SET")) await StopDuringAsync(command, exporter, valkey);
+        else await StopDuringAsync(valkey, exporter, [command], "stream3", isDone: "0");
 
+        await RunAsync([.. SampleData.AllTypes()]);
         await FinishAsync(Port, valkey);
     }
 
@@ -161,6 +163,37 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
 
         Assert.Equal("1", (await valkey.RunAsync("HEXISTS cluster:export failure"))[0].Text);
         await ExpectAsync(1, "differs from the cluster", Export("--follow", Port, valkey));
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_swap_after_another_client_s_error_leaves_no_mark_even_for_a_moment()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        using var target = new ExportTarget(new SourceAddress(valkey.Url, isTarget: true), mustExist: false);
+        await valkey.RunAsync("NOSUCHCOMMAND", "SET moved 1", "CONFIG RESETSTAT", "NOSUCHCOMMAND");
+
+        target.QueueSwap(0, 1);
+        target.QueueOptional(1, ["LPUSH", "moved", "wrong"], []);
+        target.Commit();
+
+        var replies = await valkey.RunAsync("HEXISTS cluster:export failure", "SELECT 1", "KEYS *", "INFO commandstats");
+        Assert.Equal(("0", "[moved]"), (replies[0].Text, $"{replies[2]}"));
+        Assert.Contains("cmdstat_exec:calls=1,", replies[3].Text);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task A_trim_behind_a_pending_entry_leaves_the_target_the_lag_of_its_group()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        using var exporter = await FollowAsync(Port, valkey);
+        await RunAsync(
+        [
+            .. Enumerable.Range(1, 5).Select(id => $"XADD s {id} f v"), "XGROUP CREATE s g 0", "XREADGROUP GROUP g c COUNT 3 STREAMS s >",
+            "XACK s g 2 3", "XTRIM s MAXLEN 0 ACKED",
+        ]);
+        await ExpectAsync(0, "clients can switch now", Export("--finish", Port, valkey));
+        Assert.EndsWith("lag, 2]]", await RunAsync("XINFO GROUPS s"));
+        Assert.EndsWith("lag, 2]]", $"{(await valkey.RunAsync("XINFO GROUPS s"))[0]}");
     }
 
     [Theory, Trait("Tier", "2"), InlineData("~a*"), InlineData("~* db=0")]
@@ -221,16 +254,22 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
     /// <summary>The export reads no further reply, as if it were killed while the transaction with that change runs.</summary>
     private async Task StopDuringAsync(string command, NodeProcess exporter, RedisServer valkey)
     {
-        await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
         string witness = $"{{{command.Split(' ')[1]}}}witness";
-        await RunAsync("MULTI", command, $"SET {witness} 1", "EXEC");
+        await StopDuringAsync(valkey, exporter, ["MULTI", command, $"SET {witness} 1", "EXEC"], witness, isDone: "1");
+    }
+
+    /// <param name="isDone">Whether the witness exists after the change.</param>
+    private async Task StopDuringAsync(RedisServer valkey, NodeProcess exporter, string[] commands, string witness, string isDone)
+    {
+        await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");
+        await RunAsync(commands);
         while (true)
         {
             await Poll.UntilAsync("a transaction waits", async () =>
                 (await valkey.RunAsync("INFO clients"))[0].Text.Contains("blocked_clients:1") ? null : "not yet");
             exporter.Send(Signal.Stop);
             await valkey.RunAsync("CLIENT UNPAUSE");
-            if ((await valkey.RunAsync($"EXISTS {witness}"))[0].Text == "1") return;
+            if ((await valkey.RunAsync($"EXISTS {witness}"))[0].Text == isDone) return;
 
             // That was the transaction of an earlier batch.
             await valkey.RunAsync("CLIENT PAUSE 60000 WRITE");

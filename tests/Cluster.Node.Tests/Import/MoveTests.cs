@@ -19,7 +19,7 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
 {
     public static TheoryData<string, string> Releases => new()
     {
-        { "redis-6.2", "redis-6" }, { "redis-7.0", "redis-7.0" }, { "redis-8.8", "redis-8" }, { "valkey-9", "valkey-9" },
+        { "redis-6.2", "redis-6" }, { "redis-7.0", "redis-7.0" }, { "redis-8.8", "redis-8.8" }, { "valkey-9", "valkey-9" },
     };
 
     [Theory, Trait("Tier", "2"), InlineData("valkey-9"), InlineData("redis-8")]

@@ -4,7 +4,8 @@ namespace Cluster.Scenarios.Clients;
 /// Random commands on all data types, valid and invalid. No reply depends on the clock or on chance. Some commands add hundreds of
 /// elements, so collections grow into pages and shrink again.
 /// </summary>
-internal sealed class TypeCommandGenerator(Random random)
+/// <param name="templates">In place of those for all types.</param>
+internal sealed class TypeCommandGenerator(Random random, string? templates = null)
 {
     // `a|b` is one of them, `[…]` is optional, `(…)` is repeated a few times and `<…>` many times. A comma joins words.
     // `$` begins a random word, see Word.
@@ -48,17 +49,21 @@ internal sealed class TypeCommandGenerator(Random random)
         EVAL return{redis.pcall('zadd',KEYS[1],ARGV[1],ARGV[2]),redis.pcall('zscore',KEYS[1],ARGV[2])} 1 $z $f $m
         """;
 
-    private static readonly string[][] Commands =
-        [.. Templates.Replace("\n", "  ;  ").Split("  ;  ").Select(template => template.Trim().Split(' '))];
+    /// <summary>A stream whose last ID has this time gives the same IDs on every server, and its idempotent IDs never expire.</summary>
+    public const string FutureMillis = "9999999999999";
 
     private static readonly string[] Keys = ["h0", "h1", "l0", "l1", "s0", "s1", "s2", "z0", "z1", "x0", "x1", "b0", "b1"];
     private static readonly string[] NoNumbers = ["", "x", " 1", "1 ", "01", "1.5.", "9223372036854775808"];
 
+    private readonly string[][] _commands =
+        [.. (templates ?? Templates).Replace("\n", "  ;  ").Split("  ;  ").Select(template => template.Trim().Split(' '))];
+
     private long _lastId;
+    private int _generatedIds;
 
     public string[] Next()
     {
-        string[] template = Commands[random.Next(Commands.Length)];
+        string[] template = _commands[random.Next(_commands.Length)];
         string[] command = [.. template.SelectMany((token, i) => template[0] == "EVAL" && i == 1 ? [token] : Expand(token))];
         return random.Next(60) switch
         {
@@ -96,12 +101,20 @@ internal sealed class TypeCommandGenerator(Random random)
         "$L" => random.Next(5) == 0 ? Pick("-", "+", "x") : Pick("[", "(") + Word("$m"),
         "$D" => random.Next(10) == 0 ? Word("$d") : Pick($"{++_lastId}-0", $"{++_lastId}", $"{_lastId}-*"),
         "$d" => $"{Math.Max(0, _lastId - random.Next(40))}{Pick("", "-0", "-0", "-1")}",
+        "$*" => GeneratedId(),
+        "$e" => $"{FutureMillis}-{random.Next(1 + _generatedIds / 3)}",
         "($d" => "(" + Word("$d"),
         "$T" => Pick("8000000000", "8000000001", "8000000002", "1"),
         "$t" => Pick("u1", "u8", "i5", "i16", "u63", "i64", "u64"),
         "$o" => Pick("", "#") + random.Next(40),
         _ => word,
     };
+
+    private string GeneratedId()
+    {
+        _generatedIds++;
+        return "*";
+    }
 
     private string Small() => $"{random.Next(-6, 12)}";
 

@@ -57,6 +57,33 @@ public sealed class BlockingTests : NodeClients
         Assert.Equal(["s 2-0 f b"], await WordsAsync(second));
     }
 
+    [Theory, InlineData("XNACK s g FAIL IDS 1 1"), InlineData("XCLAIM s g owner 0 1 IDLE 3599950 JUSTID")]
+    public async Task A_consumer_that_claims_is_woken_by_a_release_or_by_time_although_others_wait_before_it(string change)
+    {
+        await RunAsync(Main, "XADD s 1-0 f old", "XGROUP CREATE s g 0", "XREADGROUP GROUP g owner STREAMS s >");
+        var plain = await BlockAsync("XREADGROUP GROUP g plain BLOCK 0 STREAMS s >");
+        var claiming = await BlockAsync("XREADGROUP GROUP g claiming CLAIM 3600000 BLOCK 0 STREAMS s >");
+
+        await RunAsync(Main, change);
+
+        Assert.StartsWith("s 1-0 f old :", (await WordsAsync(claiming))[0], StringComparison.Ordinal);
+        await RunAsync(Main, "XADD s 2-0 f new");
+        Assert.Equal(["s 2-0 f new"], await WordsAsync(plain));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_claims_gets_the_entry_that_an_earlier_one_was_given_and_keeps()
+    {
+        await RunAsync(Main, "XGROUP CREATE s g $ MKSTREAM");
+        var first = await BlockAsync("XREADGROUP GROUP g first CLAIM 50 BLOCK 0 STREAMS s >");
+        var second = await BlockAsync("XREADGROUP GROUP g second CLAIM 50 BLOCK 0 STREAMS s >");
+
+        await RunAsync(Main, "XADD s 1-0 f v");
+
+        Assert.Equal(["s 1-0 f v :0 :0"], await WordsAsync(first));
+        Assert.Matches(@"^s 1-0 f v :\d{2,} :1$", (await WordsAsync(second))[0]);
+    }
+
     [Fact]
     public async Task Earlier_replies_of_a_pipeline_are_sent_and_later_commands_wait()
     {

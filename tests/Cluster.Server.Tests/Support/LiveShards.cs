@@ -48,6 +48,7 @@ internal sealed class LiveShards : IAsyncDisposable
             Transfers = new NodeTransfers(TimeProvider.System),
             Hybrid = clock,
             Time = TimeProvider.System,
+            Allows = static _ => true,
         };
         Directory.CreateDirectory(Path.Combine(_folder.Path, "shards"));
         var environment = StorageEnvironment.ForProcess(_writers);

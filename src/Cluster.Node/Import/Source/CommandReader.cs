@@ -74,10 +74,9 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
 
     private static long SizeIn(ReadOnlySpan<byte> line, char kind) => line.StartsWith((byte)kind) ? NumberOf(line[1..]) : throw Malformed();
 
-    /// <summary>PFCOUNT is sent for the count that it caches. The last two concern only what XADD IDMP remembers.</summary>
+    /// <summary>PFCOUNT is sent for the count that it caches.</summary>
     private static bool ChangesNoData(CommandArguments command) => command.Is(0, "PING"u8) || command.Is(0, "REPLCONF"u8)
-        || command.Is(0, "PUBLISH"u8) || command.Is(0, "SPUBLISH"u8) || command.Is(0, "PFCOUNT"u8)
-        || command.Is(0, "XCFGSET"u8) || command.Is(0, "XIDMPRECORD"u8);
+        || command.Is(0, "PUBLISH"u8) || command.Is(0, "SPUBLISH"u8) || command.Is(0, "PFCOUNT"u8);
 
     private static bool IsCluster(CommandArguments command, ReadOnlySpan<byte> subcommand) =>
         command.Count > 1 && command.Is(0, "CLUSTER"u8) && command.Is(1, subcommand);
@@ -127,8 +126,7 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
             return true;
         }
 
-        // XNACK changes only the owner of pending entries.
-        if (command is null) return arguments.Is(0, "XNACK"u8) || IsCluster(arguments, "SYNCSLOTS"u8) || map.Of(Selected) is null;
+        if (command is null) return IsCluster(arguments, "SYNCSLOTS"u8) || map.Of(Selected) is null;
         if (_relevance == Relevance.Dependent && command.Name is "eval" or "evalsha") return false;
         if (fits ? !command.Accepts(arguments.Count) : !command.Keys.IsSingle || arguments.Count < DatabasesIn(command, arguments).End)
             return false;

@@ -83,7 +83,7 @@ internal sealed class ClusterReader(TargetCluster cluster) : IDisposable
     /// <summary>Fetches the parts after the first. Returns false if the key has changed meanwhile.</summary>
     private bool TryPass(int database, byte[] name, RespReply part, KeySink to, int newDatabase, byte[] newName, int bytes)
     {
-        var type = DumpTypes.Of(part[3].Bytes[0], DumpFormat.Valkey9);
+        var type = DumpTypes.OfPayload(part[3].Bytes);
         var key = new KeyHeader(newDatabase, newName, type, part[2].Number);
         var sink = type == DumpType.String ? null : to.Begin(key);
         for (long version = part[1].Number; part.Items is not null && part[1].Number == version;)

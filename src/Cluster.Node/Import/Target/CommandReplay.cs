@@ -114,8 +114,8 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
     }
 
     /// <summary>
-    /// A source makes an approximate trim exact, but leaves its LIMIT, which a client may not combine with that. It also leaves IDMP.
-    /// A duplicate, which has changed nothing, is sent with its `*` in place of an ID.
+    /// A source makes an approximate trim exact, but leaves its LIMIT, which a client may not combine with that.
+    /// An idempotent duplicate, which has changed nothing, is sent with its `*` in place of an ID.
     /// </summary>
     private void AddOrTrim(CommandArguments arguments)
     {
@@ -130,12 +130,15 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
             }
 
             if (arguments.Is(i, "MAXLEN"u8) || arguments.Is(i, "MINID"u8)) i += arguments[i + 1] is [(byte)'=' or (byte)'~'] ? 2 : 1;
-            else if (arguments.Is(i, "LIMIT"u8) || arguments.Is(i, "IDMPAUTO"u8) || arguments.Is(i, "IDMP"u8))
+            else if (arguments.Is(i, "IDMPAUTO"u8) || arguments.Is(i, "IDMP"u8))
             {
-                isIdempotent |= !arguments.Is(i, "LIMIT"u8);
-                while (kept < i) _rewritten.Add(arguments[kept++]);
+                isIdempotent = true;
                 i += arguments.Is(i, "IDMP"u8) ? 2 : 1;
-                kept = i + 1;
+            }
+            else if (arguments.Is(i, "LIMIT"u8))
+            {
+                while (kept < i) _rewritten.Add(arguments[kept++]);
+                kept = ++i + 1;
             }
         }
 

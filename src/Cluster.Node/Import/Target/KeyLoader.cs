@@ -48,7 +48,7 @@ internal sealed class KeyLoader : KeySink
     public override IValueSink Begin(scoped in KeyHeader key)
     {
         if (!TryBegin(key)) return Nowhere;
-        _value.Begin(DumpTypes.For(key.Type, key.HasFieldTimes));
+        _value.Begin(key.HasStreamOptions ? DumpType.StreamWithReleases : DumpTypes.For(key.Type, key.HasFieldTimes));
         return _value;
     }
 

@@ -120,5 +120,11 @@ internal sealed class ElementUndo(UndoJob job, PastKeys before, PastKeys after, 
         public void Consumer(scoped ReadOnlySpan<byte> name, long seenAt, long activeAt) => throw new NotSupportedException();
 
         public void Pending(StreamId id, long deliveredAt, long deliveries) => throw new NotSupportedException();
+
+        public void Released(StreamId id, long deliveries) => throw new NotSupportedException();
+
+        public void Producers(ProducerState state) => throw new NotSupportedException();
+
+        public void Idempotent(scoped IdempotentId id) => throw new NotSupportedException();
     }
 }

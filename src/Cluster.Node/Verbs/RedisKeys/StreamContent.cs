@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Commands.Collections;
 using Cluster.Commands.Execution;
 using Cluster.Commands.Streams;
@@ -22,6 +23,8 @@ internal sealed class StreamGroup(byte[] name, StreamId last, long entriesRead)
         }
     }
 
+    public bool HasReleased { get; set; }
+
     public void Add(Action<IValueSink> part) => _parts.Add(part);
 
     public void WriteTo(IValueSink sink) => _parts.ForEach(part => part(sink));
@@ -44,6 +47,11 @@ internal sealed class StreamContent : IValueSink
 
     public StreamCounters Totals { get; set; }
 
+    public ProducerState ProducerState { get; set; } = ProducerState.Default;
+
+    /// <summary>The entries by their idempotent IDs. Producers and names are in Latin-1.</summary>
+    public Dictionary<(string Producer, string Name), StreamId> Ids { get; } = [];
+
     /// <param name="key">Null or missing for an empty one.</param>
     /// <exception cref="KeyChangedException">The key was written meanwhile.</exception>
     public static StreamContent Of(DumpedKey? key)
@@ -58,10 +66,15 @@ internal sealed class StreamContent : IValueSink
     {
         List<byte[]> payloads = [];
         var encoder = new ValueEncoder(earlierParts: payload => payloads.Add(payload.ToArray()));
-        encoder.Begin(DumpType.Stream);
+        bool hasOptions = ProducerState != ProducerState.Default || Ids.Count > 0 || Groups.Values.Any(static group => group.HasReleased);
+        encoder.Begin(hasOptions ? DumpType.StreamWithReleases : DumpType.Stream);
+        encoder.Producers(ProducerState);
         foreach (var (id, items) in Entries) encoder.Entry(id, items.Bytes);
         encoder.Counters(Totals);
         foreach (var group in Groups.Values) group.WriteTo(encoder);
+        var ids = Ids.OrderBy(static id => id.Key.Producer, StringComparer.Ordinal).ThenBy(static id => id.Value, ById);
+        foreach (var ((producer, name), entry) in ids)
+            encoder.Idempotent(new IdempotentId(Encoding.Latin1.GetBytes(producer), Encoding.Latin1.GetBytes(name), entry));
         payloads.Add(encoder.EndPayload().ToArray());
         return payloads;
     }
@@ -87,4 +100,15 @@ internal sealed class StreamContent : IValueSink
     }
 
     public void Pending(StreamId id, long deliveredAt, long deliveries) => _group!.Add(sink => sink.Pending(id, deliveredAt, deliveries));
+
+    public void Released(StreamId id, long deliveries)
+    {
+        _group!.Add(sink => sink.Released(id, deliveries));
+        _group.HasReleased = true;
+    }
+
+    public void Producers(ProducerState state) => ProducerState = state;
+
+    public void Idempotent(scoped IdempotentId id) =>
+        Ids[(Encoding.Latin1.GetString(id.Producer), Encoding.Latin1.GetString(id.Name))] = id.Entry;
 }

@@ -33,6 +33,7 @@ internal sealed class StreamMerge(KeyMistake key, StreamContent before, StreamCo
         var trimmed = after.Entries.Keys.TakeWhile(id => !live.Entries.ContainsKey(id)).LastOrDefault(StreamId.Zero);
         Merge(before.Entries, after.Entries, live.Entries, id => $"entry {id.Millis}-{id.Sequence}", id => id <= trimmed);
         Merge(before.Groups, after.Groups, live.Groups, name => $"group {ByteText.Of(name)}", _ => false);
+        MergeProducers();
         long expiryLeft = key.ExpiryLeft(hasLeftValue);
         if (key.Before.Exists && key.Before.ExpiresAt != expiryLeft)
         {
@@ -49,6 +50,29 @@ internal sealed class StreamMerge(KeyMistake key, StreamContent before, StreamCo
         long added = Math.Max(live.Entries.Count, live.Totals.Added + (hasLeftValue ? 0 : before.Totals.Added));
         live.Totals = live.Totals with { Last = last, Added = added };
         return new KeyStep(_notes, Writes: true, new WholeValue(DumpType.Stream, expiresAt, live.Payloads()));
+    }
+
+    /// <summary>After the entries. An ID returns if the mistake has dropped it, and goes with an entry that is undone.</summary>
+    private void MergeProducers()
+    {
+        var (old, left, present) = (before.ProducerState, after.ProducerState, live.ProducerState);
+        if (!old.HasLimitsOf(left))
+        {
+            var effect = UndoRule.EffectOf<object>(LimitsOf(old), LimitsOf(left), LimitsOf(present), false);
+            Note(effect, "limits of idempotent IDs");
+            if (effect == UndoEffect.Reverted) live.ProducerState = present with { Seconds = old.Seconds, IdsMax = old.IdsMax };
+        }
+
+        foreach (var (name, entry) in after.Ids)
+        {
+            bool isUndone = !before.Entries.ContainsKey(entry) && after.Entries.ContainsKey(entry) && !live.Entries.ContainsKey(entry);
+            if (isUndone && live.Ids.GetValueOrDefault(name) == entry) live.Ids.Remove(name);
+        }
+
+        foreach (var (name, entry) in before.Ids)
+            if (!after.Ids.ContainsKey(name)) live.Ids.TryAdd(name, entry);
+
+        static (long, long) LimitsOf(ProducerState state) => (state.Seconds, state.IdsMax);
     }
 
     private void Merge<TName, TValue>(

@@ -34,7 +34,7 @@ internal sealed class DumpedKey
     public bool IsUnreadable => _first.IsError;
 
     /// <summary>The other members that describe the value need it to exist.</summary>
-    public DumpType Encoding => DumpTypes.Of(_first[PayloadItem].Bytes[0], DumpFormat.Valkey9);
+    public DumpType Encoding => DumpTypes.OfPayload(_first[PayloadItem].Bytes);
 
     public KeyType Type => DumpTypes.KeyTypeOf(Encoding)!.Value;
 
@@ -78,7 +78,7 @@ internal sealed class DumpedKey
 
     public static void Read(byte[] payload, IValueSink sink)
     {
-        var type = DumpTypes.Of(payload[0], DumpFormat.Valkey9);
+        var type = DumpTypes.OfPayload(payload);
         var input = new DumpInput(keys: null, payload.AsSpan(1..^DumpFormat.FooterBytes));
         if (type == DumpType.String) sink.Element(StringIn(payload));
         else new DumpReader(keys: null).Read(type, ref input, ref sink);

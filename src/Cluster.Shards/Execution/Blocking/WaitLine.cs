@@ -6,7 +6,8 @@ namespace Cluster.Shards.Execution.Blocking;
 
 /// <summary>Tells the lines of one key apart.</summary>
 /// <param name="Interest">The hash of a group's name, or of the ID after which a stream is read.</param>
-internal readonly record struct LineName(WaitKind Kind, KeyType Type, KeyHash Interest);
+/// <param name="MinIdle">Set for a line of consumers that claim a group's pending entries once they are idle for that many ms.</param>
+internal readonly record struct LineName(WaitKind Kind, KeyType Type, KeyHash Interest, long? MinIdle = null);
 
 /// <summary>Waiters for the same thing, in order of arrival. If one of them finds nothing, so would the others (C23).</summary>
 internal sealed class WaitLine(KeyHash key, LineName name, int replicas = 0)

@@ -59,8 +59,8 @@ internal sealed partial class WaitLines : IWaitOrder
         && _keys.GetValueOrDefault(IdOf(key))?.GetValueOrDefault(new(WaitKind.Pop, type, default))?.Demand >= elements;
 
     /// <summary>Registers the waiter and completes its reply, or removes it. Returns false if the reply tells nothing about keys.</summary>
-    /// <param name="count">See <see cref="WaitTerms.Count"/>.</param>
-    public bool EndTry(CommandBatch batch, long count)
+    /// <param name="terms">Those of a try that has taken nothing.</param>
+    public bool EndTry(CommandBatch batch, WaitTerms? terms)
     {
         var id = OriginOf(batch);
         var waiter = _nodes.GetValueOrDefault(id)?.Waiters.GetValueOrDefault(_trying.Id);
@@ -75,13 +75,21 @@ internal sealed partial class WaitLines : IWaitOrder
         // XREADGROUP writes even if it finds nothing. The consumers of two groups would wake each other for ever.
         foreach (var key in _changed)
             if (context.Store.Databases.Find(key).Found) _changed.Remove(key);
-        waiter ??= TryRegister(batch, NodeOf(id), reply, (int)Math.Min(count, int.MaxValue));
+        waiter ??= TryRegister(batch, NodeOf(id), reply, (int)Math.Min(terms?.Count ?? 1, int.MaxValue), terms?.Claim);
         if (waiter is null) return true;
         EndWakeUp(waiter);
         waiter.ClearPreference();
         foreach (var line in waiter.Lines)
         {
             line.HasWokenAll = false;
+            if (line.Name.MinIdle is not null)
+            {
+                // No try leaves idle entries to others, so this one has found none.
+                Exhaust(line);
+                SetTimer(line, terms?.Claim?.IdleIn ?? 0);
+                continue;
+            }
+
             // A pop may not have looked at the keys after the one that it has left to others.
             if (waiter.Preferred is null && !_yielded.Contains(line.Key))
             {
@@ -113,7 +121,13 @@ internal sealed partial class WaitLines : IWaitOrder
 
     private Guid OriginOf(CommandBatch batch) => (batch.Owner as ForwardOrigin)?.From ?? context.Self;
 
-    private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply, int count)
+    private void SetTimer(WaitLine line, long millis)
+    {
+        if (millis == long.MaxValue) _timers.Cancel(line);
+        else _timers.Set(line, context.Clock.Now + 1000 * Math.Min(millis, int.MaxValue));
+    }
+
+    private Waiter? TryRegister(CommandBatch batch, WaitingNode node, in WaitReply reply, int count, ClaimTerms? claim)
     {
         if (reply.Keys > KeysPerWaiterMax || _places + reply.Keys > PlacesMax)
         {
@@ -133,6 +147,7 @@ internal sealed partial class WaitLines : IWaitOrder
             // No command waits for a client's string, so that type stands for a series of a journal.
             var name = reply.Type == KeyType.String ? JournalKeys.HeadOf(arguments[key], arguments[reply.Group], _head) : arguments[key];
             Join(waiter, LineOf(IdOf(name), new LineName(reply.Kind, reply.Type, interest)));
+            if (claim is { MinIdle: var idle }) Join(waiter, LineOf(IdOf(name), new LineName(reply.Kind, reply.Type, interest, idle)));
         }
 
         return waiter;

@@ -28,6 +28,9 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     private readonly HashSet<KeyHash> _changed = [];
     private readonly HashSet<WaitLine> _toReview = [];
 
+    /// <summary>For the lines that claim.</summary>
+    private readonly LineTimers _timers = new();
+
     /// <summary>Stalled lines that can go on. A review may add to them.</summary>
     private readonly Queue<WaitLine> _resumed = new();
 
@@ -43,7 +46,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     {
         get
         {
-            long due = _gathersUntil > 0 && _places > 0 ? _gathersUntil : long.MaxValue;
+            long due = Math.Min(_timers.DueAt, _gathersUntil > 0 && _places > 0 ? _gathersUntil : long.MaxValue);
             if (_woken == 0) return due;
             foreach (var node in _nodes.Values)
                 if (IsAwaited(node)) due = Math.Min(due, node.WokenAt + AnswerMicros);
@@ -101,6 +104,12 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
         }
 
         ApplyChanges();
+        while (_timers.DueAt != long.MaxValue && _timers.TakeDue(context.Clock.Now) is { } due)
+        {
+            due.MayServe = true;
+            _toReview.Add(due);
+        }
+
         bool gathers = IsGathering();
         if (_toReview.Count + _resumed.Count == 0) return;
         foreach (var line in _toReview)
@@ -279,6 +288,7 @@ internal sealed partial class WaitLines(ReplicaContext context, HybridClock cloc
     private void Close(WaitLine line)
     {
         _toReview.Remove(line);
+        _timers.Cancel(line);
         if (line.Name.Kind == WaitKind.Replicas) _replicaLines.Remove(line.Replicas);
         else if (_keys[line.Key].Remove(line.Name) && _keys[line.Key].Count == 0) _keys.Remove(line.Key);
     }

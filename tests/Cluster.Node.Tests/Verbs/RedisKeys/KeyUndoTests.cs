@@ -129,6 +129,30 @@ public sealed class KeyUndoTests
         static bool IsNoStream(string line) => !line.StartsWith("0 stream ", StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task An_undo_brings_back_released_entries_and_idempotent_IDs_and_forgets_the_ID_of_an_undone_entry()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        await node.RunAsync("XADD s 9999999999999-0 f v", "XADD s IDMP p old * f v", "XGROUP CREATE s g 0");
+        await node.RunAsync("XNACK s g FAIL IDS 2 9999999999999-1 9999999999999-0 FORCE", "COPY s deleted");
+        string since = await node.MomentAsync();
+        await node.RunAsync("XCFGSET s IDMP-MAXSIZE 1", "XADD s IDMP p wrong * f v", "XGROUP DESTROY s g", "DEL deleted");
+        string until = await node.MomentAsync();
+        await node.RunAsync("XADD s IDMP q later * f v");
+
+        await node.ExpectAsync(0, "undo", "--since", since, "--until", until, "--keys", "*");
+
+        foreach (string key in new[] { "s", "deleted" })
+        {
+            Assert.Equal("9999999999999-1", await node.RunAsync($"XADD {key} IDMP p old * f v"));
+            Assert.Matches("-1, .*-0, ", await node.RunAsync($"XREADGROUP GROUP g c COUNT 2 CLAIM 9000000 STREAMS {key} >"));
+        }
+
+        Assert.Equal("9999999999999-3", await node.RunAsync("XADD s IDMP q later * f v"));
+        Assert.Equal("9999999999999-4", await node.RunAsync("XADD s IDMP p wrong * f v"));
+        Assert.Contains("idmp-maxsize, 100,", await node.RunAsync("XINFO STREAM s"));
+    }
+
     private static IEnumerable<string> Differences(Dictionary<string, string> one, Dictionary<string, string> other) =>
         one.Keys.Union(other.Keys).Where(item => one.GetValueOrDefault(item) != other.GetValueOrDefault(item));
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Cluster.Platform.Linux;
+using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Platform;
 
@@ -15,6 +16,10 @@ internal static partial class ProcessCalls
     /// </summary>
     public static bool IsInherited(int stream) =>
         OperatingSystem.IsWindows() ? HandleOf(stream) is not (0 or -1) : fcntl(stream, F_GETFD) == 0;
+
+    /// <summary>The standard stream with that number. Disposing of the handle leaves it open.</summary>
+    public static SafeFileHandle BorrowHandle(int stream) =>
+        new(OperatingSystem.IsWindows() ? HandleOf(stream) : stream, ownsHandle: false);
 
     /// <summary>Whether the terminal of standard output takes escape sequences. A console of Windows has to be asked to.</summary>
     public static bool TryUseEscapes() => OperatingSystem.IsWindows()

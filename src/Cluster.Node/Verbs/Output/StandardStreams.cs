@@ -1,6 +1,5 @@
 using System.Text;
 using Cluster.Platform;
-using Microsoft.Win32.SafeHandles;
 
 namespace Cluster.Node.Verbs.Output;
 
@@ -39,9 +38,8 @@ internal static class StandardStreams
     /// </summary>
     public static TextWriter FailingWithoutReader(TextWriter output)
     {
-        if (output != Console.Out || !Console.IsOutputRedirected || OperatingSystem.IsWindows() || !ProcessCalls.IsInherited(1))
-            return output;
-        var pipe = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        if (output != Console.Out || !Console.IsOutputRedirected || !ProcessCalls.IsInherited(1)) return output;
+        var pipe = new FileStream(ProcessCalls.BorrowHandle(1), FileAccess.Write, bufferSize: 0);
 
         // In a file, this stream would keep a position of its own, and overwrite what standard error has appended.
         if (pipe.CanSeek) return output;

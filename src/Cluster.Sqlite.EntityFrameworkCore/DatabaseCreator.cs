@@ -61,7 +61,9 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
 
     private async Task<bool> HasTablesAsync(Call call)
     {
-        const string sql = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' LIMIT 1";
+        // A subscription may store its progress before the application creates its tables.
+        const string sql = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' "
+            + $"AND name NOT GLOB '{ClusterConnections.ReservedNames.Prefix}*' LIMIT 1";
         return (await Connection.RunAsync(sql, call).ConfigureAwait(false)).Count > 0;
     }
 

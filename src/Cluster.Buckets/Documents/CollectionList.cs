@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using ClusterConnections;
 
 namespace Cluster.Buckets.Documents;
 
@@ -21,8 +22,8 @@ internal readonly record struct CollectionList(int Root, bool IsPublished)
     /// <summary>The documents written to collections since the catalog was read. It is not stored.</summary>
     public long Writes { get; init; }
 
-    public static bool IsName(string name) =>
-        name.Length is > 0 and <= NameLengthMax && char.IsLetter(name[0]) && name.All(c => char.IsLetterOrDigit(c) || c is '-' or '_');
+    public static bool IsName(string name) => name.Length is > 0 and <= NameLengthMax
+        && (char.IsLetter(name[0]) || ReservedNames.Contains(name)) && name.All(c => char.IsLetterOrDigit(c) || c is '-' or '_');
 
     public static bool IsStaged(string name) => name is [StagedMark, ..] && name.Length <= 2 * NameLengthMax;
 

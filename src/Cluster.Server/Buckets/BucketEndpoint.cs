@@ -195,6 +195,8 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
                 $"an index on an expression or on a part of a collection needs {Features.Lacking(Feature.IndexDefinitions, ';')}");
         }
 
+        if (request.HasReservedCollection && !host.Self.Topology.Features.Allows(Feature.ReservedCollections))
+            throw BucketException.Invalid($"a subscription needs {Features.Lacking(Feature.ReservedCollections, ';')}");
         if (!mayCreate && !BucketLog.Exists(head)) throw NoBucket(request.Bucket);
         if (head.Position == 0) await Buckets.RegisterAsync(request.Bucket).ConfigureAwait(false);
         if (steps.Contains("set-expiry")) await Buckets.RegisterAsync(request.Bucket, BucketExpiry.Names).ConfigureAwait(false);

@@ -8,6 +8,7 @@ using Cluster.Commands.Collections;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.PageLogs;
 using Cluster.Shards.Batches;
+using ClusterConnections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MongoDB.Bson;
@@ -73,6 +74,9 @@ internal sealed class BucketRequest
     /// <summary>Set by <see cref="ParseWrite"/>.</summary>
     public bool HasIndexDefinition { get; private set; }
 
+    /// <summary>Set by <see cref="ParseWrite"/>.</summary>
+    public bool HasReservedCollection { get; private set; }
+
     public static string RawTarget(HttpContext context) => context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
     public static bool NeedsDocument(HttpContext context) => context.Request.Headers.IfMatch == "*";
@@ -93,6 +97,7 @@ internal sealed class BucketRequest
         var names = Command == "transaction" ? arguments["commands"].AsBsonArray.Select(step => step["command"].AsString) : [Command];
         var steps = Command == "transaction" ? arguments["commands"].AsBsonArray : [arguments];
         HasIndexDefinition = steps.Any(step => step.AsBsonDocument.Contains(IndexDefinition.Argument));
+        HasReservedCollection = steps.Any(step => ReservedNames.Contains(new BucketArguments(step.AsBsonDocument).Collection() ?? ""));
         // A receipt needs a bucket.
         return (write, stamp is not null || BucketCommands.MayCreate(Command, arguments), names);
     }

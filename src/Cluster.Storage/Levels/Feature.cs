@@ -39,4 +39,7 @@ internal enum Feature
 
     /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
     StreamOptions = 1196,
+
+    /// <summary>A collection has a reserved name, as that with the progress of subscriptions. An older node refuses the name.</summary>
+    ReservedCollections = 1185,
 }

@@ -35,6 +35,13 @@ public sealed class ScriptRunTests : PartTestKit
         Assert.Contains("memory", replies[1]);
     }
 
+    [Fact]
+    public void A_script_that_aborts_changes_nothing_even_under_pcall_and_the_others_run_once()
+    {
+        var (replies, _) = Run(Count, "redis.call('hincrby', KEYS[1], 'n', 10); pcall(redis.abort, 'no\\r\\nway'); return 0", Count);
+        Assert.Equal([":1", "ERR the script has aborted, and has changed nothing: no way", ":2"], replies);
+    }
+
     [Theory]
     [InlineData("return redis.call('incr', KEYS[1])")]
     [InlineData("return redis.call('setbit', KEYS[1], 1, 1)")]

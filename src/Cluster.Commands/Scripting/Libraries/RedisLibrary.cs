@@ -17,6 +17,7 @@ internal sealed class RedisLibrary
     [
         ("call", lua => Call(lua) ? 1 : lua.Raise()),
         ("pcall", ProtectedCall),
+        ("abort", Abort),
         ("error_reply", ErrorReply),
         ("status_reply", lua => IsOneString(lua) ? lua.Wrap("ok"u8) : 1),
         ("sha1hex", Sha1),
@@ -68,6 +69,14 @@ internal sealed class RedisLibrary
 
     private static bool IsOneString(LuaStack lua) =>
         (lua.Top == 1 && lua.TypeAt(1) == LuaType.String) || PushError(lua, "wrong number or type of arguments");
+
+    /// <summary>Ends the script as a limit does: none of its writes takes effect, and pcall cannot catch that.</summary>
+    private static int Abort(LuaStack lua)
+    {
+        var text = lua.Top > 0 && lua.IsText(1) ? lua.CheckBytes(1) : "no reason"u8;
+        string reason = Encoding.UTF8.GetString(text[..Math.Min(text.Length, LogLineBytesMax)]).ReplaceLineEndings(" ");
+        throw new CommandLimitException($"ERR the script has aborted, and has changed nothing: {reason}");
+    }
 
     /// <summary>The first word is the error's code. A single word gets the code ERR.</summary>
     private static int ErrorReply(LuaStack lua)

@@ -8,9 +8,11 @@ using Cluster.Shards.Execution.Staging;
 using Cluster.Shards.Replica;
 using Cluster.Shards.Status;
 using Cluster.Shards.Upkeep.Expiry;
+using Cluster.Storage.Keys.Spaces;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Store;
+using ClusterConnections;
 
 namespace Cluster.Shards.Upkeep.Eviction;
 
@@ -182,8 +184,15 @@ internal sealed class Evictor(
         return hasKey && (head.IsEmpty || _store.ReadFromMemory(place, key, _head) == ValueReadOutcome.Copied);
     }
 
+    /// <summary>False if the round must end. A key with a reserved name stays.</summary>
     private bool TryEvict(in SampledKey victim, ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
     {
+        if (ReservedNames.Contains(SpaceKeys.NameOf(key)))
+        {
+            pool.Spare(victim);
+            return true;
+        }
+
         var seal = ImportCommands.Seal;
         if (_store.Find(seal.Span).Found && !_store.AppendExpiry(context.Leadership.Term, context.Stamp(), seal.Span, default).Appended)
             return false;

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Cluster.Shards.Status;
+using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Usage;
 using Cluster.Storage.Store;
@@ -24,6 +25,10 @@ internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock c
     /// <summary>Bounds the search for a few keys with an expiry time among many without. It takes about a millisecond.</summary>
     private const long PassedKeysMax = 256 << 10;
 
+    /// <summary>The set keeps the hashes of deleted keys too, so it is emptied at this size.</summary>
+    private const int SparedKeysMax = 16 << 10;
+
+    private readonly HashSet<KeyHash> _spared = [];
     private readonly List<SampledKey> _sample = [];
     private readonly List<long> _worth = [];
     private long _position;
@@ -35,6 +40,13 @@ internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock c
     public void Clear() => _left = 0;
 
     public void BeginRound() => _passed = 0;
+
+    /// <summary>Later samples leave the key out. As the coldest one it would otherwise take the place of a victim each time.</summary>
+    public void Spare(in SampledKey key)
+    {
+        if (_spared.Count == SparedKeysMax) _spared.Clear();
+        _spared.Add(key.Hash);
+    }
 
     /// <summary>A key that was neither used nor changed since it was sampled. False if this round finds no further one.</summary>
     public bool TryTake(EvictionPolicy policy, out SampledKey victim) =>
@@ -58,6 +70,7 @@ internal sealed class VictimPool(ShardStore store, ShardCell cell, HybridClock c
             space.Sample(0, end - ScannedKey.EndPosition, policy.IsVolatile, _sample);
         }
 
+        if (_spared.Count > 0) _sample.RemoveAll(key => _spared.Contains(key.Hash));
         (_position, _passed, _samples) = (end % ScannedKey.EndPosition, _passed + (long)(share * store.Count), _samples + 1);
         _worth.Clear();
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(_sample)) _worth.Add(WorthOf(key, policy.Order));

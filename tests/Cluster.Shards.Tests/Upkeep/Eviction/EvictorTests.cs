@@ -39,6 +39,18 @@ public sealed class EvictorTests : PartTestKit
         Assert.Equal([victim], keys.Select(one => one.Key).Where(key => !Exists(key)));
     }
 
+    [Theory]
+    [InlineData("allkeys-lru"), InlineData("allkeys-lfu"), InlineData("allkeys-random"), InlineData("volatile-lru")]
+    [InlineData("volatile-lfu"), InlineData("volatile-random"), InlineData("volatile-ttl")]
+    public void No_policy_evicts_a_reserved_key_and_that_shields_no_other(string policy)
+    {
+        Run("setex", "_cluster_coldest", "100", "v");
+        Pass(seconds: 5);
+        foreach (string key in (string[])["a", "b", "c"]) Run("setex", key, "900", "v");
+        Evict(1, policy);
+        Assert.Equal((true, 1), (Exists("_cluster_coldest"), Store.CountWithPending()));
+    }
+
     [Fact]
     public void A_volatile_policy_finds_its_few_keys_and_then_refuses_writes()
     {

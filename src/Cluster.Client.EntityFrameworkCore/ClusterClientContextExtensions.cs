@@ -22,6 +22,7 @@ public static class ClusterClientContextExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(database);
         builder.Services.AddDbContext<TContext>(OptionsOf(builder, database, configure));
+        builder.Contexts.Add((database, typeof(TContext)));
         return builder.AddDatabaseCheck(database);
     }
 
@@ -34,6 +35,7 @@ public static class ClusterClientContextExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrWhiteSpace(database);
         builder.Services.AddDbContextPool<TContext>(OptionsOf(builder, database, configure));
+        builder.Contexts.Add((database, typeof(TContext)));
         return builder.AddDatabaseCheck(database);
     }
 

@@ -20,7 +20,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     private readonly Dictionary<(Type, string), IDisposable> _parts = [];
     private readonly LocalFiles? _files;
     private readonly SocketsHttpHandler _http;
-    private readonly ILogger _log;
+    private Task<IConnectionMultiplexer>? _ownRedis;
     private Action? _stopLogging;
     private bool _isDisposed;
 
@@ -35,13 +35,15 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(connectionString);
         Settings = new(connectionString);
-        _log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
+        Log = (loggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Cluster.Client");
         _files = Settings.DataSource is null ? null : new(Settings);
         bool usesTls = Array.Exists(Settings.Hosts, host => host.Http.Scheme == Uri.UriSchemeHttps);
         _http = NodeHandlers.Shared(usesTls ? Settings.Trust : null, AttemptTimeout / 3);
     }
 
     internal ClientSettings Settings { get; }
+
+    internal ILogger Log { get; }
 
     internal RedisSpans RedisSpans { get; } = new();
 
@@ -56,7 +58,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         Settings.RequireHosts("Redis");
-        return RedisConnector.ConnectAsync(Settings, configure, RedisSpans, _log);
+        return RedisConnector.ConnectAsync(Settings, configure, RedisSpans, Log);
     }
 
     /// <summary>A SQLite database for ADO.NET and Dapper. Its first command creates it.</summary>
@@ -86,21 +88,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
 
     /// <summary>The feed of changes to Redis keys that this slot keeps.</summary>
     /// <param name="takesEdits">As <see cref="FeedClientOptions.TakesEdits"/>. The first call for a slot decides.</param>
-    public FeedClient GetFeed(string slot, bool takesEdits = false) => Part(slot, () =>
-    {
-        Settings.RequireHosts("A feed");
-        var usual = new FeedClientOptions();
-        return new FeedClient(slot, Settings.Hosts.Select(host => host.Http), new()
-        {
-            User = Settings.User ?? usual.User,
-            Password = Settings.Password,
-            RetryFor = Settings.Timeout ?? usual.RetryFor,
-            TakesEdits = takesEdits,
-            Handler = _http,
-            Moved = LogOfMoves($"The feed {slot}"),
-            AdvisesDevelopers = true,
-        });
-    });
+    public FeedClient GetFeed(string slot, bool takesEdits = false) => Part(slot, () => CreateFeed(slot, takesEdits, source: null));
 
     public void Dispose()
     {
@@ -110,6 +98,9 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
             _isDisposed = true;
         }
 
+        _ = _ownRedis?.ContinueWith(
+            static done => done.Result.Dispose(), default,
+            TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         RedisSpans.ReportEnded();
         _stopLogging?.Invoke();
         foreach (var part in _parts.Values) part.Dispose();
@@ -118,6 +109,30 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
 
     /// <summary>Closing files may wait for the disk.</summary>
     public ValueTask DisposeAsync() => new(Task.Run(Dispose));
+
+    /// <summary>The caller disposes it.</summary>
+    internal FeedClient CreateFeed(string slot, bool takesEdits, FeedSource? source)
+    {
+        Settings.RequireHosts("A feed");
+        var usual = new FeedClientOptions();
+        return new FeedClient(slot, Settings.Hosts.Select(host => host.Http), new()
+        {
+            User = Settings.User ?? usual.User,
+            Password = Settings.Password,
+            RetryFor = Settings.Timeout ?? usual.RetryFor,
+            TakesEdits = takesEdits,
+            Source = source,
+            Handler = _http,
+            Moved = LogOfMoves($"The feed {slot}"),
+            AdvisesDevelopers = true,
+        });
+    }
+
+    /// <summary>The multiplexer for what the client itself keeps in Redis. No option of the application changes it.</summary>
+    internal Task<IConnectionMultiplexer> GetOwnRedisAsync()
+    {
+        lock (_parts) return _ownRedis is null or { IsFaulted: true } ? _ownRedis = ConnectRedisAsync() : _ownRedis;
+    }
 
     /// <summary>Returns when the writer has answered, also if that finds no database yet.</summary>
     internal async Task ProbeDatabaseAsync(string name, CancellationToken cancellation)
@@ -134,7 +149,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
         await command.ExecuteScalarAsync(cancellation).ConfigureAwait(false);
     }
 
-    private Action<Uri, Uri> LogOfMoves(string subject) => (former, present) => _log.Moved(subject, former.Authority, present.Authority);
+    private Action<Uri, Uri> LogOfMoves(string subject) => (former, present) => Log.Moved(subject, former.Authority, present.Authority);
 
     private T Part<T>(string name, Func<T> create)
         where T : IDisposable

@@ -27,6 +27,9 @@ public sealed class ClusterClientBuilder
 
     internal IServiceCollection Services { get; }
 
+    /// <summary>The registered contexts of EF Core.</summary>
+    internal List<(string Database, Type Type)> Contexts { get; } = [];
+
     /// <summary>Adds an <see cref="IConnectionMultiplexer"/> and its health check. Its key is the name of the connection string.</summary>
     /// <param name="configure">Changes the recommended options.</param>
     public ClusterClientBuilder AddRedis(Action<ConfigurationOptions>? configure = null)
@@ -72,6 +75,10 @@ public sealed class ClusterClientBuilder
     internal static string Lack(string connectionName) =>
         $"The configuration has no ConnectionStrings:{connectionName}. Give it a value such as Hosts=127.0.0.1, or Data Source=FOLDER.";
 
+    /// <summary>For a part that has no multiplexer among the services.</summary>
+    internal ClusterClientBuilder AddRedisCheck() => AddCheck("redis", async (services, _) =>
+        await ProbeAsync(await ClientIn(services).GetOwnRedisAsync().ConfigureAwait(false)).ConfigureAwait(false));
+
     internal ClusterClientBuilder AddDatabaseCheck(string name) =>
         AddCheck($"sql:{name}", (services, token) => ClientIn(services).ProbeDatabaseAsync(name, token));
 
@@ -83,6 +90,20 @@ public sealed class ClusterClientBuilder
             throw new InvalidOperationException($"The services have a {typeof(T).Name} with the key '{key}' already.");
         Services.AddKeyedSingleton(key, (services, _) => create(services));
         Services.TryAddSingleton(services => services.GetRequiredKeyedService<T>(key));
+    }
+
+    /// <summary>Several contexts may share a database, and so its check.</summary>
+    internal ClusterClientBuilder AddCheck(string kind, Func<IServiceProvider, IHealthCheck> create)
+    {
+        string name = $"{_connectionName}:{kind}";
+        Services.AddHealthChecks();
+        // A check may outlast the scope of its run.
+        Services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((options, root) =>
+        {
+            if (options.Registrations.Any(check => check.Name == name)) return;
+            options.Registrations.Add(new(name, _ => create(root), failureStatus: null, ["cluster"]));
+        });
+        return this;
     }
 
     /// <summary>Unlike PING, a read needs a leader.</summary>
@@ -98,17 +119,6 @@ public sealed class ClusterClientBuilder
         }
     }
 
-    /// <summary>Several contexts may share a database, and so its check.</summary>
-    private ClusterClientBuilder AddCheck(string kind, Func<IServiceProvider, CancellationToken, Task> ask)
-    {
-        string name = $"{_connectionName}:{kind}";
-        Services.AddHealthChecks();
-        // A check may outlast the scope of its run.
-        Services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((options, root) =>
-        {
-            if (options.Registrations.Any(check => check.Name == name)) return;
-            options.Registrations.Add(new(name, new Probe(token => ask(root, token)), failureStatus: null, ["cluster"]));
-        });
-        return this;
-    }
+    private ClusterClientBuilder AddCheck(string kind, Func<IServiceProvider, CancellationToken, Task> ask) =>
+        AddCheck(kind, root => new Probe(token => ask(root, token)));
 }

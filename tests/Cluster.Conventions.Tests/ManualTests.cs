@@ -14,7 +14,7 @@ public class ManualTests
     private static readonly string[] OtherUserPages =
     [
         "README.md", "CHANGELOG.md", "docs/README.md", "docs/client.md", "docs/glossary.md", "docs/guarantees.md", "docs/known-faults.md",
-        "docs/limits.md", "docs/performance.md",
+        "docs/limits.md", "docs/performance.md", "docs/subscriptions.md",
     ];
 
     /// <summary>Their subjects are older clusters, or nodes that `cluster start` does not start.</summary>

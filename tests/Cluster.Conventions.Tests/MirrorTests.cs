@@ -11,6 +11,7 @@ public partial class MirrorTests
     private static readonly Dictionary<string, string> SmallPackages = new()
     {
         ["Cluster.Client"] = "Cluster.Sqlite.Client.Tests/OneClient",
+        ["Cluster.Client.AspNetCore"] = "Cluster.Sqlite.Client.Tests/OneClient",
         ["Cluster.Client.EntityFrameworkCore"] = "Cluster.Sqlite.Client.Tests/OneClient",
         ["Cluster.Client.Journal"] = "Cluster.Sqlite.Client.Tests/OneClient",
         ["Cluster.Connections"] = "Cluster.Sqlite.Client.Tests",

@@ -15,7 +15,8 @@ string password = Environment.GetEnvironmentVariable("SHOP_PASSWORD") ?? throw n
 var access = new Access(hosts.Split(','), "shop", password, authority);
 var builder = Host.CreateEmptyApplicationBuilder(null);
 builder.Configuration["ConnectionStrings:store"] = access.ConnectionString;
-builder.AddClusterClient("store");
+var store = builder.AddClusterClient("store");
+if (kind == "views") ViewShop.AddTo(store, subscribes: lanes > 0);
 if (kind == "journal")
 {
     builder.Services.AddAkka("shop", (akka, services) => akka
@@ -34,6 +35,7 @@ IShop shop = kind switch
     "plain" => new PlainShop(access),
     "sql" => new SqlShop(client),
     "documents" => new DocumentShop(client),
+    "views" => new ViewShop(host.Services),
     "journal" => new JournalShop(host.Services.GetRequiredService<ActorSystem>()),
     _ => throw new ArgumentException($"unknown application: {kind}"),
 };

@@ -33,11 +33,13 @@ internal sealed class SqlShop(ClusterClient client) : IShop
         await transaction.CommitAsync();
     }
 
-    public Outcome OutcomeOf(Exception failure) => failure switch
+    public Outcome OutcomeOf(Exception failure) => OutcomeOfSave(failure);
+
+    public static Outcome OutcomeOfSave(Exception failure) => failure switch
     {
         ClusterSqliteException error when error.IsOutcomeUnknown || error.IsTransient || error.SqliteErrorCode is Busy or DiskFull =>
             IShop.Verdict(failure),
-        not ClusterSqliteException and { InnerException: { } cause } => OutcomeOf(cause),
+        not ClusterSqliteException and { InnerException: { } cause } => OutcomeOfSave(cause),
         _ => Outcome.Wrong,
     };
 

@@ -9,6 +9,9 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
 {
     public BsonValue Id => written[RawBson.IdName];
 
+    /// <summary>It keeps the members that were stored before its batch, whatever the same class has written in it.</summary>
+    public bool MayFollowOwnWrites { get; init; }
+
     public async Task<Decision> DecideAsync(ReplacedDocuments replaced, CancellationToken cancellation)
     {
         if (await replaced.GetAsync(collection, Id, cancellation).ConfigureAwait(false) is not var (stored, version))
@@ -23,7 +26,7 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
         if (!conflicts) MovedObjects.Check(collection.Form, stored, written, merged);
         bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
         var step = Step(merged) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) };
-        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing };
+        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing || MayFollowOwnWrites };
     }
 
     private CollectionWrite Step(BsonDocument document) => collection.ReplaceWhole(document, ifVersion);

@@ -16,6 +16,11 @@ internal readonly record struct StoredEvent(long Time, string[] Tags, long Times
         long time = entry.TakeNumber();
         string[] tags = entry.TakeNumber() is > 0 and var count ? new string[count] : [];
         for (int i = 0; i < tags.Length; i++) tags[i] = entry.TakeText();
+        return ReadBody(time, tags, entry);
+    }
+
+    public static StoredEvent ReadBody(long time, string[] tags, Entry entry)
+    {
         long timestamp = entry.TakeNumber();
         string writer = entry.TakeNumber() == 1 ? new Guid(entry.Take(GuidBytes).Span).ToString() : entry.TakeText();
         return new StoredEvent(time, tags, timestamp, writer, entry.TakeText(), entry);

@@ -37,9 +37,9 @@ internal enum Feature
     /// <summary>A slot follows a database or a bucket, whose entries then have change lists.</summary>
     SourceSlots = 1180,
 
-    /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
-    StreamOptions = 1196,
-
     /// <summary>A collection has a reserved name, as that with the progress of subscriptions. An older node refuses the name.</summary>
     ReservedCollections = 1185,
+
+    /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
+    StreamOptions = 1196,
 }

@@ -60,7 +60,8 @@ public class KeptPlanScenarios(ITestOutputHelper output)
         restore recent
         upgrade
         raise
-        retire oldest
+        retire oldest + kill-application views-1 22s
+        reshard 3 + freeze-application views-2 22s
         rotate secret
         rotate authority
         dismiss

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Cluster.Client;
 using Cluster.Feed;
 using Cluster.TestSupport;
@@ -11,7 +9,7 @@ namespace Cluster.Sqlite.Client.Tests.OneClient;
 public sealed class RefusalTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryFolder _folder = new();
-    private readonly (string Certificate, string Key) _own = NewCertificate(), _other = NewCertificate();
+    private readonly (string Certificate, string Key) _own = SecuredNode.NewCertificate(), _other = SecuredNode.NewCertificate();
     private ClusterNode _node = null!;
 
     public async Task InitializeAsync() => _node = await ClusterNode.StartAsync(options =>
@@ -70,14 +68,6 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         await using (var redis = await client.ConnectRedisAsync()) Assert.True(await redis.GetDatabase().StringSetAsync("a", 1));
         File.Delete(file);
         await using (var redis = await client.ConnectRedisAsync()) Assert.Equal(1, await redis.GetDatabase().StringGetAsync("a"));
-    }
-
-    private static (string, string) NewCertificate()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var certificate = new CertificateRequest("CN=cluster.internal", key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(90));
-        return (certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 
     private static Func<Task>[] UsesOf(ClusterClient client) =>

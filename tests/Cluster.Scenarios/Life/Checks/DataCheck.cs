@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Life.Clients;
+using Cluster.Scenarios.Life.Steps;
 
 namespace Cluster.Scenarios.Life.Checks;
 
@@ -41,6 +42,7 @@ internal sealed class DataCheck(World world)
         FollowsAsync("the projection", world.Shops["journal"].Ledger, () => world.Shops["journal"].AskAsync("projection")),
         FollowsAsync("the export", world.Shops["redis"].Ledger, world.Mirrors.ReadTargetAsync),
         ConsumerFollowsAsync(),
+        SubscriptionsFollowAsync(),
     ]);
 
     public Task CompareStoresAsync() => Task.WhenAll(
@@ -104,6 +106,23 @@ internal sealed class DataCheck(World world)
             return missing;
         });
         if ((wrong ?? lost) is { } difference) world.Report.Found("feed", $"{name}: {difference}");
+    }
+
+    private async Task SubscriptionsFollowAsync()
+    {
+        if (!await UpgradeSteps.IsRaisedAsync(world)) return;
+        var instances = Array.FindAll(world.Shops.All, shop => shop.Kind == Shops.Views);
+        await Task.WhenAll(
+            FollowsAsync("the subscription into documents", instances[0].Ledger, () => instances[0].AskAsync("view")),
+            FollowsAsync("the subscription into keys", instances[0].Ledger, () => instances[0].AskAsync("cache")));
+        foreach (var instance in instances)
+        {
+            string? troubles = await Limited.WaitAsync(
+                Lag, async () => await instance.AskAsync("troubles") is [_, ..] words ? string.Join(' ', words) : null);
+            if (troubles is not null) world.Report.Found("feed", $"{instance.Name}: {troubles}");
+        }
+
+        world.Report.Count("compared.subscriptions");
     }
 
     /// <summary>It may get a change twice. Changes come in order, so one is lost if a later one of its lane has arrived.</summary>

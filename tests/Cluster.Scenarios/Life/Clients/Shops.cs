@@ -9,6 +9,9 @@ internal sealed class Shops : IDisposable
     /// <summary>StackExchange.Redis with its default options.</summary>
     public const string ByDefault = "redis-default";
 
+    /// <summary>The kind with subscriptions. It is always of this build, and its subscriptions wait for the raise.</summary>
+    public const string Views = "views";
+
     private const string Balanced = "-balanced";
 
     private readonly Site _site;
@@ -25,11 +28,12 @@ internal sealed class Shops : IDisposable
         [
             ("redis", "redis", 2), ("redis" + Balanced, "redis", 2), (ByDefault, "redis", 1), ("plain" + Balanced, "plain", 6),
             ("sql-1", "sql", 4), ("sql-2", "sql", 4), ("documents", "documents", 2), ("journal", "journal", 2),
+            ("views-1", Views, 1), ("views-2", Views, 1),
         ];
         if (isLight) all = [("redis", "redis", 1), ("sql-1", "sql", 1), ("documents", "documents", 1)];
         var ledgers = all.Select(one => one.Kind).Distinct().ToDictionary(kind => kind, _ => new Ledger());
         All = [.. all.Select(one => new Application(one.Name, one.Kind, one.Lanes, ledgers[one.Kind], site.Applications))];
-        foreach (var application in All) application.IsOfLastRelease = fleet.RunsLastRelease;
+        foreach (var application in All) application.IsOfLastRelease = fleet.RunsLastRelease && application.Kind != Views;
     }
 
     public Application[] All { get; }

@@ -49,7 +49,8 @@ internal sealed class Fleet(Site site, Administrator administrator, Outages outa
     {
         await (founding.IsFromFiles ? FoundFromFilesAsync() : FoundByListenAsync());
         string[] limited = ["~*", "&*", "+@all", "-@admin"];
-        await OrderAsync(["ACL", "SETUSER", "shop", "on", $">{ShopPassword}", .. limited, "sqlite:shop", "bucket:shop"]);
+        string[] stores = ["sqlite:shop", "bucket:shop", "sqlite:orders", "bucket:views", "feed:subscription-*"];
+        await OrderAsync(["ACL", "SETUSER", "shop", "on", $">{ShopPassword}", .. limited, .. stores]);
         await OrderAsync(["ACL", "SETUSER", "feed", "on", $">{FeedPassword}", .. limited, "feed:*"]);
         await OrderAsync("CONFIG", "SET", "notify-keyspace-events", "E$");
         await Task.WhenAll(Enumerable.Range(0, FirstMembers - _members.Count).Select(_ => JoinAsync()));

@@ -10,7 +10,9 @@ internal static class StepKinds
     private static readonly string[] Holds = ["0.3s", "2s", "5s", "9s", "22s"];
 
     private static readonly string[] Targets = ["leader", "leader", "follower"], Cuts = ["silently", "with-resets"];
-    private static readonly string[] Applications = ["redis", "sql-1", "sql-2", "documents", "journal", "export", "consumer"];
+    private static readonly string[] Applications =
+        ["redis", "sql-1", "sql-2", "documents", "journal", "export", "consumer", "views-1", "views-2"];
+
     private static readonly string[] Keys = ["secret", "authority", "credentials"];
     private static readonly string[] Leaps = [.. WallClock.OffsetsInSeconds.Select(seconds => $"{seconds}")];
 

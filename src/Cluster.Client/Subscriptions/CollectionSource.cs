@@ -1,0 +1,18 @@
+using Cluster.Buckets;
+using Cluster.Feed;
+
+namespace Cluster.Client.Subscriptions;
+
+internal sealed class CollectionSource<T>(string store, DocumentCollection<T> collection) : Source<Change<T>> where T : class
+{
+    public override string Description => $"collection {collection.Name} of {store}";
+
+    public override FeedSource Feed { get; } = FeedSource.Bucket(store, collection.Name);
+
+    public override bool Selects(FeedChange change) => change.Operation is "insert" or "update" or "delete";
+
+    public override Task<List<Change<T>>> TranslateAsync(IEnumerable<FeedChange> changes, SubscriptionContext context) =>
+        Task.FromResult(changes.Select(change => new Change<T>(Load(change.OldDocument), Load(change.NewDocument), change.Time)).ToList());
+
+    private T? Load(ReadOnlyMemory<byte> bson) => bson.IsEmpty ? null : (T)collection.Handle.Form.Read(bson.ToArray());
+}

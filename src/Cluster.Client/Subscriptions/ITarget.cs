@@ -1,0 +1,29 @@
+namespace Cluster.Client.Subscriptions;
+
+/// <summary>Stores the progress of one subscription, together with its results.</summary>
+internal interface ITarget<TWriter>
+{
+    /// <summary>The stored progress, with every commit that was acknowledged before the call. Null if there is none.</summary>
+    Task<string?> ReadAsync(CancellationToken cancellation);
+
+    /// <summary>
+    /// Runs the steps. Their writes and the next progress take effect together, and only in the place of the expected progress. After an
+    /// exception the outcome is unknown.
+    /// </summary>
+    /// <returns>False if another progress is stored.</returns>
+    Task<bool> TryCommitAsync(Commit<TWriter> commit, SubscriptionContext context);
+}
+
+/// <param name="Expected">Null if no progress is stored.</param>
+/// <param name="IsReset">Its writes may take effect in parts, because no cursor is stored.</param>
+internal sealed record Commit<TWriter>(string? Expected, string Next, IReadOnlyList<Func<TWriter, Task>> Steps, bool IsReset = false)
+{
+    public async Task RunStepsAsync(TWriter writer, CancellationToken cancellation)
+    {
+        foreach (var step in Steps)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            await step(writer).ConfigureAwait(false);
+        }
+    }
+}

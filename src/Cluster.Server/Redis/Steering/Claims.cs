@@ -20,6 +20,9 @@ internal enum Claims
 
     /// <summary>The client has asked for the role, and the node holds its answer back.</summary>
     Waiting = 16,
+
+    /// <summary>That primary has seen the reader of this claim waiting, and has had a sign of the client since.</summary>
+    Vouches = 32,
 }
 
 internal readonly record struct NodeClaims(Guid Node, Claims Claims);

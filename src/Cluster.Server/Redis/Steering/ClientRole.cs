@@ -33,8 +33,17 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>The library ignores notices while it connects, or with a channel prefix. It always asks on a new connection.</summary>
     private const int CloseTicks = 6, CloseTicksInDoubt = 32;
 
+    /// <summary>A connection without word for this long is unlikely to have a call on its way.</summary>
+    private const long QuietAfter = 1500;
+
     /// <summary>Then a primary no longer expects its rival to yield, and the ids decide.</summary>
     private const int RivalTicksMax = 32;
+
+    /// <summary>The nodes that hold an answer back, and when this one first saw that.</summary>
+    private readonly Dictionary<Guid, long> _waiters = [];
+
+    /// <summary>The waiters for which the client has shown since that it still has this connection.</summary>
+    private readonly HashSet<Guid> _confirmed = [];
 
     private Others _others;
     private long _now;
@@ -42,7 +51,15 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private long _askedAt;
     private bool _isWaiting;
     private (Guid Node, long At)? _proof;
+    private long? _firstProofAt;
+
+    /// <summary>When the other primary last claimed a question.</summary>
+    private long? _primaryAskedAt;
+
     private int _ticksOutdated;
+
+    /// <summary>How long this primary should have been a replica, in all.</summary>
+    private int _ticksIgnored;
 
     /// <summary>How long this primary has lacked the proof of a later one, as after a pause. An answer does not end that.</summary>
     private int _ticksUnproved;
@@ -70,9 +87,18 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// </summary>
     public bool CanAnswer => !_isWaiting || OtherPrimary is not null || _now - _askedAt >= Hold;
 
+    /// <summary>Whether its proof would still serve a connection that begins at that time.</summary>
+    public bool HasProofAt(long now) => _proof?.At >= now - WordLasts;
+
+    /// <summary>The claim <see cref="Claims.Vouches"/>, which is another for each node.</summary>
+    public bool VouchesFor(Guid node) => ToldReplica == false && _confirmed.Contains(node);
+
+    /// <summary>This connection replaces one that the node has closed, and which was used beside the primary's.</summary>
+    public void Succeed(ClientRole closed) => _proof = closed._proof;
+
     private bool IsSettled => _now - openedAt >= SettlesAfter;
 
-    private bool HasRecentProof => _proof?.At >= _lastWord - WordLasts;
+    private bool HasRecentProof => HasProofAt(_lastWord);
 
     private bool WasJustAsked => _now - _askedAt < ClaimLasts;
 
@@ -93,6 +119,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     public void Observe(long now, long lastWord, Guid? leader, ReadOnlySpan<NodeClaims> others)
     {
         (_now, _lastWord) = (now, lastWord);
+        ObserveWaiters(others);
         var seen = new Others { Leads = leader == self };
         bool provenStays = false, rivalStays = false;
         foreach (var (node, claims) in others)
@@ -104,13 +131,15 @@ internal sealed class ClientRole(Guid self, long openedAt)
             seen.HasLeader |= node == leader;
             if (!isPrimary || !YieldsTo(node, leader)) continue;
             seen.Primary = node;
-            if (claims.HasFlag(Claims.Asked) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
+            if (claims.HasFlag(Claims.Vouches) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
+            if (claims.HasFlag(Claims.Asked)) _primaryAskedAt = now;
             provenStays |= _proof?.Node == node;
         }
 
         if (seen.Primary is null) _earlierPrimary = null;
         if (seen.Primary != _others.Primary) _ticksUnproved = 0;
         if (!provenStays) _proof = null;
+        _firstProofAt ??= _proof?.At;
         bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
         OtherPrimary = isSure ? _proof?.Node : null;
         if (!rivalStays) _rival = null;
@@ -121,6 +150,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     public void Ask(long now)
     {
         if (!_isWaiting) (_isWaiting, _askedAt) = (true, now);
+        _confirmed.UnionWith(_waiters.Keys);
     }
 
     /// <summary>Sets <see cref="ToldReplica"/>.</summary>
@@ -129,15 +159,19 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (ToldReplica != false) _earlierPrimary = OtherPrimary is null ? _others.Primary : null;
         ToldReplica = OtherPrimary is not null;
         (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
+        if (ToldReplica == true) _ticksIgnored = 0;
     }
 
     /// <summary>
     /// Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks.
     /// </summary>
-    public Prompt Tick()
+    /// <param name="owesReply">A command of the connection is not answered yet.</param>
+    public Prompt Tick(bool owesReply = false)
     {
         if (_isWaiting || ToldReplica is not { } toldReplica) return Prompt.None;
         if (toldReplica && !HasRecentProof) return PromptUrgently(_ticksOutdated++);
+        if (!toldReplica && OtherPrimary is not null && ++_ticksIgnored > CloseTicksInDoubt && !owesReply && MayCloseAsPrimary())
+            return Prompt.Close;
         if (toldReplica != OtherPrimary is not null) return PromptPatiently(_ticksOutdated++);
         _ticksOutdated = 0;
         if (toldReplica || WasJustAsked) return Prompt.None;
@@ -146,6 +180,43 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (_others.HasPrimary && _earlierPrimary is null) return PromptPatiently(_ticksUnproved++);
         return rival is null ? Prompt.None : PromptPatiently(rival.Value.Ticks);
     }
+
+    /// <summary>
+    /// Word that follows the sight of a waiter cannot have come over a connection that the waiter's has replaced. While the library opens
+    /// its first connections it sends nothing more, so a new connection only has to be open still.
+    /// </summary>
+    private void ObserveWaiters(ReadOnlySpan<NodeClaims> others)
+    {
+        foreach (var waiter in _waiters.Keys)
+        {
+            if (Waits(waiter, others)) continue;
+            _waiters.Remove(waiter);
+            _confirmed.Remove(waiter);
+        }
+
+        foreach (var (node, claims) in others)
+        {
+            if (!claims.HasFlag(Claims.Waiting)) continue;
+            _waiters.TryAdd(node, _now);
+            if (!IsSettled || _lastWord > _waiters[node]) _confirmed.Add(node);
+        }
+    }
+
+    private static bool Waits(Guid waiter, ReadOnlySpan<NodeClaims> others)
+    {
+        foreach (var (node, claims) in others)
+            if (node == waiter) return claims.HasFlag(Claims.Waiting);
+        return false;
+    }
+
+    /// <summary>
+    /// A close fails the calls under way, so the connection must be quiet. The library asks a minute after each connect, so a close just
+    /// after a question at the primary gives the later questions here a recent proof. And the client must have used both connections in
+    /// turn, or this may be one that it has left long ago.
+    /// </summary>
+    private bool MayCloseAsPrimary() =>
+        _ticksOutdated >= CloseTicks && _now - _lastWord >= QuietAfter && _now - _primaryAskedAt <= WordLasts / 2
+        && _lastWord > _firstProofAt;
 
     /// <summary>The pause between notices doubles, because the client may ignore them all.</summary>
     private static Prompt PromptPatiently(int ticks) => ticks == 0 || int.IsPow2(ticks) ? Prompt.Notice : Prompt.None;

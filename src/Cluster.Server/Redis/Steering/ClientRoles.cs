@@ -67,11 +67,11 @@ internal sealed class ClientRoles(RespServices services)
             foreach (var (id, client) in _clients)
             {
                 client.Observe(cluster.OtherVoters, cluster.Leader);
-                client.Announce(cluster.IsSteered);
+                client.Announce(cluster.IsSteered, cluster.OtherVoters);
                 if (client.HasEnded) _clients.Remove(id);
-                var prompt = client.Role?.Tick();
+                var prompt = client.Role?.Tick(client.Commands!.Connection!.OwesReply);
                 if (prompt == Prompt.Notice) client.PushNotice();
-                if (prompt == Prompt.Close) (closing ??= []).Add(client.Commands!.Connection!);
+                if (prompt == Prompt.Close) (closing ??= []).Add(client.BeginClose());
             }
         }
 
@@ -97,7 +97,8 @@ internal sealed class ClientRoles(RespServices services)
         session.MultiplexerId = id;
         lock (_lock)
         {
-            if (!_clients.TryGetValue(id, out var client)) _clients[id] = client = new SteeredClient(router.Backend!.Router.Broker, id);
+            if (!_clients.TryGetValue(id, out var client))
+                _clients[id] = client = new SteeredClient(router.Backend!.Router.Broker, id, services.NodeId);
             client.Take(session, role);
         }
 
@@ -131,7 +132,7 @@ internal sealed class ClientRoles(RespServices services)
             client.Observe(cluster.OtherVoters, cluster.Leader);
             bool canAnswer = client.Role?.CanAnswer != false;
             if (canAnswer) client.Role?.Answer();
-            client.Announce(cluster.IsSteered);
+            client.Announce(cluster.IsSteered, cluster.OtherVoters);
             return canAnswer;
         }
     }

@@ -3,12 +3,14 @@ using Cluster.Shards.PubSub;
 namespace Cluster.Server.Redis.Steering;
 
 /// <summary>Carries the claims about one client between the nodes, as topics of the broker (docs/formats/broker-stream.md).</summary>
-internal sealed class ClientTopics(Broker broker, Guid client) : ISubscriber
+internal sealed class ClientTopics(Broker broker, Guid client, Guid self) : ISubscriber
 {
     private const int IdBytes = 16;
 
     /// <summary>One bit for each <see cref="Topic"/> that this node announces.</summary>
     private int _announced;
+
+    private readonly HashSet<Guid> _vouchedFor = [];
 
     /// <summary>A primary announces the lack of word. So one of release 0.5.0, which knows only the first two, is believed.</summary>
     private enum Topic : byte
@@ -19,6 +21,7 @@ internal sealed class ClientTopics(Broker broker, Guid client) : ISubscriber
         NotAsked,
         Waiting,
         Subscribed,
+        Vouches,
     }
 
     public void Announce(Claims claims)
@@ -31,6 +34,20 @@ internal sealed class ClientTopics(Broker broker, Guid client) : ISubscriber
         Announce(Topic.Waiting, claims.HasFlag(Claims.Waiting));
     }
 
+    /// <param name="role">Null if this node claims nothing.</param>
+    public void AnnounceVouches(ClientRole? role, ReadOnlySpan<Guid> others)
+    {
+        foreach (var node in _vouchedFor)
+        {
+            if (role?.VouchesFor(node) == true) continue;
+            _vouchedFor.Remove(node);
+            Announce(NameOfVouch(node), holds: false);
+        }
+
+        foreach (var node in others)
+            if (role?.VouchesFor(node) == true && _vouchedFor.Add(node)) Announce(NameOfVouch(node), holds: true);
+    }
+
     /// <summary><see cref="Claims.None"/> for a node that is unreachable.</summary>
     public Claims ClaimsOf(Guid node)
     {
@@ -39,6 +56,7 @@ internal sealed class ClientTopics(Broker broker, Guid client) : ISubscriber
         bool isHeard = !IsAt(node, Topic.Silent);
         bool isAsked = !IsAt(node, Topic.NotAsked);
         if (!IsAt(node, Topic.Primary)) return claims;
+        if (IsAnnounced(Topic.Waiting) && IsAt(node, NameOfVouch(self))) claims |= Claims.Vouches;
         return claims | Claims.Primary | (isHeard ? Claims.Heard : Claims.None) | (isAsked ? Claims.Asked : Claims.None);
     }
 
@@ -58,13 +76,16 @@ internal sealed class ClientTopics(Broker broker, Guid client) : ISubscriber
 
     void ISubscriber.EndAsTooCostly() => throw new InvalidOperationException("a client's topic is no pattern");
 
+    private bool IsAnnounced(Topic topic) => (_announced & (1 << (int)topic)) != 0;
+
+    private byte[] NameOfVouch(Guid waiter) => [.. client.ToByteArray(), (byte)Topic.Vouches, .. waiter.ToByteArray()];
+
     private bool IsAt(Guid node, Topic topic) => IsAt(node, NameOf(topic, stackalloc byte[IdBytes + 1]));
 
     private void Announce(Topic topic, bool holds)
     {
-        int bit = 1 << (int)topic;
-        if (holds == ((_announced & bit) != 0)) return;
-        _announced ^= bit;
+        if (holds == IsAnnounced(topic)) return;
+        _announced ^= 1 << (int)topic;
         Announce(NameOf(topic, stackalloc byte[IdBytes + 1]), holds);
     }
 

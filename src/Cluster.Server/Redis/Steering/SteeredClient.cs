@@ -15,9 +15,12 @@ internal sealed class SteeredClient
     /// <summary>The library has a second connection for subscriptions. With RESP3, some of its versions do without.</summary>
     private ClientSession? _subscriptions;
 
-    public SteeredClient(Broker broker, Guid id)
+    /// <summary>The role of a connection that this node has closed, for as long as its proof can serve the next.</summary>
+    private ClientRole? _closed;
+
+    public SteeredClient(Broker broker, Guid id, Guid self)
     {
-        _topics = new ClientTopics(broker, id);
+        _topics = new ClientTopics(broker, id, self);
         _keyEvents = new KeyEventFilter(_topics);
     }
 
@@ -26,7 +29,7 @@ internal sealed class SteeredClient
 
     public ClientRole? Role { get; private set; }
 
-    public bool HasEnded => Commands is null && _subscriptions is null;
+    public bool HasEnded => Commands is null && _subscriptions is null && _closed is null;
 
     private static ReadOnlySpan<byte> ConfigurationChannel => "__Booksleeve_MasterChanged"u8;
 
@@ -39,6 +42,16 @@ internal sealed class SteeredClient
         if ((role is null ? _subscriptions : Commands)?.Id > session.Id) return;
         if (role is null) _subscriptions = session;
         else (Commands, Role) = (session, role);
+        if (role is null || _closed is null) return;
+        role.Succeed(_closed);
+        _closed = null;
+    }
+
+    /// <summary>The caller closes the connection for commands.</summary>
+    public RespConnection BeginClose()
+    {
+        _closed = Role;
+        return Commands!.Connection!;
     }
 
     /// <param name="others">The other voters. Empty if this node steers no client.</param>
@@ -46,6 +59,7 @@ internal sealed class SteeredClient
     {
         if (Commands is { Connection.HasEnded: true }) (Commands, Role) = (null, null);
         if (_subscriptions is { Connection.HasEnded: true }) _subscriptions = null;
+        if (_closed?.HasProofAt(Environment.TickCount64) == false) _closed = null;
         Span<NodeClaims> connected = stackalloc NodeClaims[others.Length];
         int count = 0;
         foreach (var node in Role is null ? [] : others)
@@ -53,8 +67,9 @@ internal sealed class SteeredClient
         Role?.Observe(Environment.TickCount64, Commands!.Connection!.LastInputAt, leader, connected[..count]);
     }
 
-    public void Announce(bool isSteered)
+    public void Announce(bool isSteered, ReadOnlySpan<Guid> others)
     {
+        _topics.AnnounceVouches(isSteered ? Role : null, others);
         _topics.Announce(isSteered && Role is { } role ? role.Claims : Claims.None);
         _keyEvents.Update(Role is null ? null : Listener?.Connection!.Subscriber, Role?.OtherPrimary);
     }

@@ -18,6 +18,8 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
 
     private readonly Connection?[] _connections = new Connection?[addresses.Length];
     private readonly Dictionary<Guid, Connection> _atNodes = [];
+    private readonly Dictionary<Guid, ClientRole> _closed = [];
+    private readonly HashSet<(Guid Primary, Guid Waiter)> _vouches = [];
     private NodeClaims[] _claims = [];
     private long _waitsUntil;
     private long _ignoresUntil;
@@ -57,6 +59,14 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         }
     }
 
+    /// <summary>Both sides see the connection end, as when a balancer closes it. The other nodes still have its last claims.</summary>
+    public void Close(Guid node)
+    {
+        var connection = _atNodes[node];
+        Break(node, clientNotices: true);
+        connection.HasEnded = true;
+    }
+
     /// <summary>As while its connection for subscriptions is back, and it waits for the other.</summary>
     public void IgnoreNotices(int milliseconds) => _ignoresUntil = Now + milliseconds;
 
@@ -72,16 +82,27 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         Break(node, clientNotices: true);
     }
 
+    /// <summary>The client asks all its servers for their roles, as after a notice.</summary>
+    public void AskAll() => Reconfigure(asksForRoles: true);
+
     public void Advance()
     {
         Now += Step;
         _claims = [.. Running.Select(connection => new NodeClaims(connection.Node, connection.Role.Claims))];
+        _vouches.Clear();
+        foreach (var (node, claims) in _claims)
+            if (claims.HasFlag(Claims.Waiting)) NoteVouchesFor(node);
         if (!_hasStarted || Now % Heartbeat == 0) Beat();
         _hasStarted = true;
         if (habits.IsBusy && _connections.FirstOrDefault(connection => connection?.IsReplica == false) is { } primary) Send(primary);
         foreach (var connection in Running.ToList()) Serve(connection);
         if (Primaries.Any() || !Reached.Any()) _hadPrimaryAt = Now;
         LongestWithoutPrimary = Math.Max(LongestWithoutPrimary, Now - _hadPrimaryAt);
+    }
+
+    private void NoteVouchesFor(Guid waiter)
+    {
+        foreach (var primary in Running.Where(connection => connection.Role.VouchesFor(waiter))) _vouches.Add((primary.Node, waiter));
     }
 
     private void Beat()
@@ -100,6 +121,7 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         var node = addresses[address][random.Next(addresses[address].Length)];
         if (Unreachable.Contains(node)) return;
         var connection = new Connection(node, new ClientRole(node, Now), random.Next(Tick / Step) * Step);
+        if (_closed.Remove(node, out var closed) && closed.HasProofAt(Now)) connection.Role.Succeed(closed);
         _connections[address] = _atNodes[node] = connection;
         Ask(connection);
     }
@@ -145,7 +167,16 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         bool ticks = Now % Tick == connection.TickPhase;
         bool isAsked = role.Claims.HasFlag(Claims.Waiting);
         if (!ticks && !isAsked) return;
-        role.Observe(Now, connection.LastWord, Leader, [.. _claims.Where(claims => claims.Node != connection.Node)]);
+        if (connection.HasEnded)
+        {
+            _atNodes.Remove(connection.Node);
+            return;
+        }
+
+        NodeClaims[] others = [.. _claims.Where(claims => claims.Node != connection.Node)];
+        foreach (ref var other in others.AsSpan())
+            if (isAsked && _vouches.Contains((other.Node, connection.Node))) other = other with { Claims = other.Claims | Claims.Vouches };
+        role.Observe(Now, connection.LastWord, Leader, others);
         if (isAsked && role.CanAnswer) Answer(connection);
         if (ticks) Carry(role.Tick(), connection);
     }
@@ -163,6 +194,7 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     private void Carry(Prompt prompt, Connection connection)
     {
         if (prompt == Prompt.Close) _atNodes.Remove(connection.Node);
+        if (prompt == Prompt.Close) _closed[connection.Node] = connection.Role;
         if (prompt == Prompt.None || connection.BrokenAt is not null) return;
         Prompts++;
         if (prompt == Prompt.Close) Lose(connection);
@@ -181,6 +213,9 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         public bool? IsReplica { get; set; }
 
         public long? BrokenAt { get; set; }
+
+        /// <summary>Its node withdraws the claims at its next look.</summary>
+        public bool HasEnded { get; set; }
 
         public long? UnansweredSince { get; set; }
 

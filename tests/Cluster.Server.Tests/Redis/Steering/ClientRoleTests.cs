@@ -35,12 +35,13 @@ public sealed class ClientRoleTests
                 IsBusy = random.Next(2) == 0, HasProxy = random.Next(2) == 0, IsDeaf = random.Next(4) == 0,
             };
             var model = AfterFailures(habits, random);
-            Run(model, seconds: 200);
+            // A client that ignores notices asks once a minute.
+            Run(model, seconds: habits is { IsDeaf: true, IsBusy: false, KeepAlive: > 2000 } ? 500 : 200);
             int prompts = model.Prompts;
             Run(model, seconds: 120);
 
-            // Nothing proves what a client reaches that ignores prompts and seldom sends a PING, so it may keep more primaries.
-            if (habits is { IsDeaf: true, KeepAlive: > 2000 }) AssertSomePrimary(model, seed);
+            // Only a close makes a client ask that ignores notices, and a connection that carries commands is never closed.
+            if (habits is { IsDeaf: true, KeepAlive: > 2000, IsBusy: true }) AssertSomePrimary(model, seed);
             else AssertOnePrimary(model, seed);
             if (habits.IsDeaf) continue;
             Assert.True(model.Prompts - prompts <= 2 * model.Reached.Count(), $"seed {seed}: {model.Prompts - prompts} prompts, {habits}");
@@ -56,7 +57,27 @@ public sealed class ClientRoleTests
         for (int reset = 0; reset < 200; reset++)
         {
             Run(model, seconds: 2 + (3 * random.NextDouble()));
+            if (random.Next(2) == 0) model.AskAll();
+            Run(model, seconds: 0.4 * random.NextDouble());
             model.Break(Assert.Single(model.Primaries), clientNotices: true);
+        }
+
+        Assert.Equal(0, model.ReplicaAnswers);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void The_only_address_of_a_client_never_says_replica_however_soon_after_a_question_its_connection_is_closed(bool isBusy)
+    {
+        var random = new Random(1);
+        var nodes = Nodes(3, random);
+        var model = new ClientModel([nodes], IdleWithDefaults with { IsBusy = isBusy }, random) { Leader = nodes[0] };
+        for (int close = 0; close < 500; close++)
+        {
+            Run(model, seconds: 2 * random.NextDouble());
+            if (random.Next(2) == 0) model.AskAll();
+            if (random.Next(4) == 0) model.Leader = nodes[random.Next(nodes.Length)];
+            Run(model, seconds: 0.3 * random.NextDouble());
+            model.Close(Assert.Single(model.Reached));
         }
 
         Assert.Equal(0, model.ReplicaAnswers);
@@ -68,7 +89,7 @@ public sealed class ClientRoleTests
         var random = new Random(1);
         var nodes = Nodes(3, random);
         var model = new ClientModel([.. nodes.Select(node => new[] { node })], IdleWithDefaults, random) { Leader = nodes[1] };
-        Run(model, seconds: 0.1);
+        Run(model, seconds: 0.35); // The followers answer after the leader's next tick.
 
         while (model.Now < 600_000)
         {

@@ -21,8 +21,8 @@ const string Usage = """
     Traffic and times of a large cluster:
       --nodes N [--shards 1000]
     Run options:
-      [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks] [--recovers yes|no] [--moves yes|no]
-      [--feeds yes] [--full-disks yes|no] [--readers yes|no] [--bug NAME]
+      [--seconds 20] [--scenario AllFaults|LeaderDies|LostHeartbeats|Transfers|LossyLinks|Failovers] [--recovers yes|no]
+      [--moves yes|no] [--feeds yes] [--full-disks yes|no] [--readers yes|no] [--bug NAME]
       [--reads Quorum|Lease] [--unequal-timeouts yes|no] [--frozen-clocks yes|no] [--level-raised-at SECONDS]
 
     Exit code: 1 if a seed failed or a bug was not found, 2 for invalid arguments.

@@ -102,6 +102,16 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(run.Coverage.Unknown == 0 && run.Coverage.Transfers > (Loops.AreFull ? 100 : 0), run.Coverage.ToString());
     }
 
+    [Fact, Trait("Guarantee", "G18")]
+    public void No_call_fails_in_a_failover_while_its_node_lives_and_replies_keep_the_order_of_their_connection()
+    {
+        var run = new SeedRun(new SimulationOptions { Seed = 1, Scenario = Scenario.Failovers }, Loops.Of(30), workers: 1);
+        run.Execute();
+
+        Assert.True(run.Failures.Count == 0, string.Join('\n', run.Failures));
+        Assert.True(run.Coverage.ForwardsRetried > 0, run.Coverage.ToString());
+    }
+
     /// <summary>The excluded nodes were only partitioned. They have kept electing, committing and moving replicas.</summary>
     [Fact, Trait("Tier", "2")]
     public void Nodes_excluded_by_a_recovery_are_rejected_and_stop_when_they_return_after_ten_minutes()

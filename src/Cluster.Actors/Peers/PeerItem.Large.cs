@@ -18,12 +18,12 @@ internal static partial class PeerItem
         switch (message)
         {
             case ForwardRequest { WithoutArguments: false } request:
-                WriteFields(request, to);
+                ForwardRequestItems.WriteFields(request, to);
                 tail = request.Batch.ArgumentBytes;
                 int commands = request.Batch.Codec.CommandsBytes - tail;
                 request.Batch.Codec.WriteCommandsHead(to.GetSpan(commands)[..commands]);
                 to.Advance(commands);
-                return KindOf(request);
+                return ForwardRequestItems.KindOf(request);
             case ForwardReply { Batch: { } batch } reply:
                 WriteFields(reply, to);
                 int replies = BatchCodec.RepliesHeadBytes(batch.Count);
@@ -59,9 +59,6 @@ internal static partial class PeerItem
     }
 
     private static int BytesOf(RecordBytes? bytes) => bytes is RecordByReference reference ? reference.Head.Length : bytes?.Length ?? 0;
-
-    private static int BytesOf(ForwardRequest request) =>
-        request.Batch.Codec.CommandsBytes - (request.WithoutArguments ? request.Batch.ArgumentBytes : 0);
 
     private static void Write(RecordByReference record, WireWriter to)
     {

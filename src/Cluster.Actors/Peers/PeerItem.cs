@@ -61,6 +61,10 @@ internal enum PeerItemKind : byte
     ReadQuestion = 25,
     ReadAnswer = 26,
 
+    /// <summary>Both forms of a ForwardRequest, with its place in its pipeline.</summary>
+    PlacedWrite = 27,
+    PlacedWriteWithoutArguments = 28,
+
     Repair = 30,
     RollCall = 40,
 
@@ -84,7 +88,7 @@ internal static partial class PeerItem
     {
         PullAnswerMessage answer =>
             BytesOf(answer.Bytes) + ((answer.Answer.TermStarts?.Length ?? 0) + (answer.Answer.Timeline?.Length ?? 0)) * 16,
-        ForwardRequest request => BytesOf(request),
+        ForwardRequest request => ForwardRequestItems.BytesOf(request),
         ArgumentsAhead ahead => ahead.Batch?.ArgumentBytes ?? ahead.Bytes.Length,
         ForwardReply reply => reply.Batch?.Codec.RepliesBytes ?? 0,
         SnapshotAnswer answer => answer.Chunk?.Length ?? 0,
@@ -136,8 +140,8 @@ internal static partial class PeerItem
                 to.I64(removed.LastIncarnation);
                 return PeerItemKind.NotAMember;
             case ForwardRequest request:
-                Write(request, to);
-                return KindOf(request);
+                ForwardRequestItems.Write(request, to);
+                return ForwardRequestItems.KindOf(request);
             case ArgumentsAhead ahead:
                 Write(ahead.Stamp, to);
                 to.Raw(ahead.Batch is { } large ? large.Arguments.Bytes.Written : ahead.Bytes.Span);
@@ -192,8 +196,8 @@ internal static partial class PeerItem
             PeerItemKind.VoteReply => ReadVoteReply(ref from),
             PeerItemKind.LeaderNotice => new LeaderNotice { Term = new Term(from.I64()), SentAt = from.I64(), Resigned = from.Bool() },
             PeerItemKind.TimeoutNow => new TimeoutNow { Term = new Term(from.I64()), VoidFrom = ReadOrZero(ref from) },
-            PeerItemKind.ForwardRequest or PeerItemKind.ForwardRequestWithoutArguments or PeerItemKind.EndorsedRead =>
-                ReadForwardRequest(ref from, kind),
+            PeerItemKind.ForwardRequest or PeerItemKind.ForwardRequestWithoutArguments or PeerItemKind.EndorsedRead
+                or PeerItemKind.PlacedWrite or PeerItemKind.PlacedWriteWithoutArguments => ForwardRequestItems.Read(ref from, kind),
             PeerItemKind.ReadQuestion => RoundItems.ReadQuestion(ref from),
             PeerItemKind.ReadAnswer => RoundItems.ReadAnswer(ref from),
             PeerItemKind.RollCall => RollCallMessage.Read(ref from),
@@ -408,52 +412,6 @@ internal static partial class PeerItem
         Granted = from.Bool(),
         Doubtful = from.Bool(),
     };
-
-    private static void WriteFields(ForwardRequest request, WireWriter to)
-    {
-        to.I64(request.Stream);
-        to.I64(request.Number);
-        to.I64(request.Lane == 0 ? request.Term : ~request.Term);
-        if (request.Lane != 0) to.I32(request.Lane);
-        WriteUnlessZero(request.Endorsement, to);
-    }
-
-    private static PeerItemKind KindOf(ForwardRequest request) =>
-        request.Endorsement != 0 ? PeerItemKind.EndorsedRead
-        : request.WithoutArguments ? PeerItemKind.ForwardRequestWithoutArguments
-        : PeerItemKind.ForwardRequest;
-
-    private static void Write(ForwardRequest request, WireWriter to)
-    {
-        WriteFields(request, to);
-        int bytes = BytesOf(request);
-        if (request.WithoutArguments) request.Batch.Codec.WriteCommandsHead(to.GetSpan(bytes)[..bytes]);
-        else request.Batch.Codec.WriteCommands(to.GetSpan(bytes)[..bytes]);
-        to.Advance(bytes);
-    }
-
-    private static ForwardRequest ReadForwardRequest(ref WireReader from, PeerItemKind kind)
-    {
-        long stream = from.I64();
-        long number = from.I64();
-        long term = from.I64();
-        int lane = term < 0 ? from.I32() : 0;
-        if (term < 0) term = ~term;
-        long endorsement = kind == PeerItemKind.EndorsedRead ? from.I64() : 0;
-        bool withoutArguments = kind == PeerItemKind.ForwardRequestWithoutArguments;
-        var batch = CommandBatch.Rent();
-        try
-        {
-            if (withoutArguments) batch.Codec.TakeHead(from.Raw(from.Remaining).Span);
-            else batch.Codec.TakeCommands(from.Raw(from.Remaining));
-            return new ForwardRequest(stream, number, term, batch, withoutArguments) { Endorsement = endorsement, Lane = lane };
-        }
-        catch (CommandFormatException damaged)
-        {
-            batch.Release();
-            throw new WireFormatException(damaged.Message);
-        }
-    }
 
     private static void WriteFields(ForwardReply reply, WireWriter to)
     {

@@ -151,7 +151,6 @@ internal sealed class ConnectionWriter(
 
     private void Complete(ReplyRound round)
     {
-        for (int i = 0; i < round.Batches; i++) round.Batch(i).Attempt.RejectReorderedReads();
         HasLooseEnds = HasLooseEnds || round.Blocks || lane.HasChainEnded || round.HasUnserved();
         round.Statistics.StopClock();
         if (!round.Blocks) services.Metrics.CommandDurations.Record(round.Statistics.Duration, round.Commands);

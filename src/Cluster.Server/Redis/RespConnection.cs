@@ -459,7 +459,8 @@ internal sealed class RespConnection
         long outstanding = _ring.Tail - _ring.Head;
         if (outstanding == 0) return !(_waitsForAnswers && Writer.IsUnconfirmed);
         if (outstanding >= RoundRing.RoundsMax || _waitsForAnswers || _lane.HasChainEnded) return false; // I1, I3
-        if (!Writer.Window.HasRoom) return false;
+        // Small rounds behind a waiting batch could each wait for a commit. What gathers in the socket meanwhile shares one.
+        if (!Writer.Window.HasRoom || Session.Repeatable.HasWaiting) return false;
         return Writer.ReplyBytesEach <= RoundReplyBytesAim / RoundRing.RoundsMax && _lane.HeldBytes - _inputBytes < RingBytesMax;
     }
 

@@ -36,6 +36,10 @@ internal sealed class BatchArguments
 
     public bool HasWrite { get; private set; }
 
+    public bool HasRead { get; private set; }
+
+    public bool HasReadBeforeWrite { get; private set; }
+
     public ref Command this[int index]
     {
         get
@@ -252,6 +256,7 @@ internal sealed class BatchArguments
     {
         Bytes.Reset();
         (Count, Database, HasDatabases, HasWrite, AheadAt, MissingBytes) = (0, 0, false, false, null, 0);
+        HasRead = HasReadBeforeWrite = false;
         if (_commands.Length > 1024) _commands = new Command[4];
     }
 
@@ -261,7 +266,10 @@ internal sealed class BatchArguments
         ref var command = ref _commands[Count++];
         command = new Command { Kind = kind, Flags = flags, Database = (byte)Database, KeyOffset = Bytes.Length };
         HasDatabases |= Database != 0;
-        HasWrite |= command.IsWrite;
+        bool isWrite = command.IsWrite;
+        HasWrite |= isWrite;
+        HasReadBeforeWrite |= isWrite && HasRead;
+        HasRead |= !isWrite;
         return ref command;
     }
 

@@ -1,3 +1,4 @@
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Storage.Time;
 
@@ -9,16 +10,35 @@ namespace Cluster.Shards.Batches;
 /// </summary>
 internal sealed class BatchAttempt(CommandBatch batch)
 {
-    /// <summary>For an unstamped batch: the sequence of its connection's preceding write.</summary>
-    private long _behind;
-
-    /// <summary>Its newest number from <see cref="Batches.Sessions.DispatchOrder"/>, or 0.</summary>
-    private long _dispatch;
-
-    private bool _isRetry;
-    private bool _followsLaterWrite;
+    /// <summary>A leader has copied its replies, and may have put them into the log before a later write (C77).</summary>
+    private bool _hasCopy;
 
     public ConnectionSession? Session { get; set; }
+
+    /// <summary>On the client's node, from the moment that the shard takes the batch until it returns.</summary>
+    public SessionLine? Line { get; set; }
+
+    /// <summary>It has its replies, and waits in its <see cref="Line"/> for earlier batches.</summary>
+    public bool IsAnswered { get; set; }
+
+    /// <summary>The client's node has sent it to a leader, or has begun to evaluate it.</summary>
+    public bool WasDispatched { get; set; }
+
+    /// <summary>On the leader, for a forwarded write. Null if its sender does not tell.</summary>
+    public PipelinePlace? ForwardedPlace { get; set; }
+
+    /// <summary>Its connection's batches pass a <see cref="SessionLine"/>, here or on the node that has forwarded it.</summary>
+    public bool IsOrdered => Line is not null || ForwardedPlace is not null;
+
+    /// <summary>The sequences of its session whose replies have certainly reached the client's node.</summary>
+    public long AnsweredThrough => Line?.AnsweredThrough ?? (ForwardedPlace is { } place ? Stamp.Sequence - 1 - place.Unanswered : 0);
+
+    /// <summary>On the client's node, for a batch with a stamp.</summary>
+    public PipelinePlace Place =>
+        new((int)Math.Clamp(Stamp.Sequence - 1 - AnsweredThrough, 0, PipelinePlace.UnansweredMax), FollowsDeferred);
+
+    /// <summary><see cref="Command.IsKept"/> is set.</summary>
+    public bool AreReadsMarked { get; set; }
 
     public SessionStamp Stamp { get; set; }
 
@@ -49,7 +69,7 @@ internal sealed class BatchAttempt(CommandBatch batch)
         get
         {
             for (int i = batch.Count - 1; i > RecordedThrough; i--)
-                if (HasAnswerToKeep(i)) return i;
+                if (batch[i].IsWrite && HasAnswerToKeep(i)) return i;
             return -1;
         }
     }
@@ -61,13 +81,14 @@ internal sealed class BatchAttempt(CommandBatch batch)
     public Lsn NewestRecord { get; set; }
 
     /// <summary>
-    /// The batch only reads, and a later write of its connection has completed. Evaluating it now would see that write (C3 of
-    /// <see cref="ConnectionSession"/>).
+    /// In a retry: the last command that was applied or precedes an applied one, -1 for none. The commands through it are never deferred,
+    /// because those that are resubmitted run again.
     /// </summary>
-    public bool IsOvertaken => !Stamp.IsPresent && Session is { } session && session.AnsweredOf(batch.Shard) > _behind;
+    public int AppliedThrough { get; set; } = -1;
 
-    /// <summary>On the client's node: it would pass a deferred command of its connection, and no leader can have appended it.</summary>
-    public bool FollowsDeferred => !batch.ReadOnly && !MayBeAppended && Session?.HasDeferred(batch.Shard, batch.Allowance.Chain) == true;
+    /// <summary>It would pass a deferred command of its connection. Only what an earlier attempt has applied may be answered.</summary>
+    public bool FollowsDeferred =>
+        ForwardedPlace?.FollowsDeferred ?? (!batch.ReadOnly && Session?.HasDeferred(batch.Shard, batch.Allowance.Chain) == true);
 
     /// <summary>
     /// Stamps the batch with the client's session and sequence. The client may have sent it before, so even a shard that never accepts it
@@ -80,18 +101,15 @@ internal sealed class BatchAttempt(CommandBatch batch)
         IsExplicit = MayBeAppended = true;
     }
 
-    /// <summary>The shard's actor calls this first, when it dequeues the batch.</summary>
-    public void TakeSequence(HybridClock clock)
-    {
-        if (Session is { } session && !Stamp.IsPresent)
-        {
-            if (batch.HasWrite) Stamp = session.Next(batch.Shard, clock);
-            else _behind = session.NewestOf(batch.Shard);
-        }
-    }
+    /// <summary>The shard's actor calls this first, when it dequeues the batch. On false the batch comes through the queue again.</summary>
+    public bool TryAdmit(ShardQueue queue, HybridClock clock) =>
+        Session is not { } session || batch.IsAdministrative || session.LineTo(queue).TryAdmit(batch, clock);
 
-    /// <summary>A rejection is not stored: it does not depend on the data, and the write may be retried.</summary>
-    public bool HasAnswerToKeep(int index) => batch[index].IsWrite && batch.Replies.IsAnswered(index) && !batch.IsRefused(index);
+    /// <summary>A rejection is not stored: it does not depend on the data, and the command may be retried.</summary>
+    public bool HasAnswerToKeep(int index) => (batch[index].IsWrite || batch[index].IsKept)
+        && batch.ReplyTo(index).Kind is not (ReplyKind.None or ReplyKind.Deferred) && !batch.IsRefused(index);
+
+    public void NoteCopy() => _hasCopy = true;
 
     /// <summary>Undoes the evaluation in that term, so that this or another leader can evaluate the batch again.</summary>
     public void Rewind(long term)
@@ -107,61 +125,20 @@ internal sealed class BatchAttempt(CommandBatch batch)
             }
         }
 
-        MayBeAppended |= HasRecord;
-        (RecordedThrough, RecordedBytes) = (-1, 0);
+        MayBeAppended |= HasRecord || (_hasCopy && Line?.HasWriteAfter(Stamp) == true);
+        (RecordedThrough, RecordedBytes, AppliedThrough) = (-1, 0, -1);
         NewestRecord = Lsn.None;
+        batch.Progress.Order = 0;
         batch.Replies.Clear();
-    }
-
-    /// <summary>The client's node sends the batch to a leader, or starts to evaluate it.</summary>
-    public void NoteDispatch()
-    {
-        if (Session is not { } session) return;
-        _isRetry = _dispatch != 0;
-        _followsLaterWrite = _isRetry && Stamp.IsPresent && session.AnsweredOf(batch.Shard) > Stamp.Sequence;
-        _dispatch = session.Dispatches.Next();
-    }
-
-    /// <summary>
-    /// Rejects the reads that a retry has taken out of the connection's order. They could miss an earlier write, or go back in time.
-    /// The connection calls this for each completed batch, in submission order, before it returns the replies.
-    /// </summary>
-    public void RejectReorderedReads()
-    {
-        if (_dispatch == 0 || batch.IsAdministrative) return;
-        bool hasOvertaken = Session!.Dispatches.HasOvertaken(batch.Shard, _dispatch, _isRetry);
-        if (!hasOvertaken && !_followsLaterWrite) return;
-
-        // Writes that changed nothing are reads too. A record of this batch would have kept the retry from evaluating anything.
-        bool onlyReads = hasOvertaken && !IsExplicit;
-        for (int i = 0; i < batch.Count; i++) onlyReads &= ChangedNothing(i);
-        for (int i = 0; i < batch.Count; i++)
-        {
-            if ((onlyReads || !batch.Arguments[i].IsWrite) && batch.ReplyTo(i).Kind is not (ReplyKind.Error or ReplyKind.Deferred))
-                batch.Replies.SetError(i, ShardErrors.LeaderChanged);
-        }
     }
 
     public void Reset()
     {
-        Session = null;
+        (Session, Line, ForwardedPlace) = (null, null, null);
         Stamp = SessionStamp.None;
-        IsExplicit = false;
-        MayBeAppended = false;
+        IsExplicit = MayBeAppended = IsAnswered = WasDispatched = AreReadsMarked = _hasCopy = false;
         EarlierTerm = 0;
-        (RecordedThrough, RecordedBytes) = (-1, 0);
+        (RecordedThrough, RecordedBytes, AppliedThrough) = (-1, 0, -1);
         NewestRecord = Lsn.None;
-        _behind = _dispatch = 0;
     }
-
-    /// <summary>Judged by the reply, because the client's node does not see the records.</summary>
-    private bool ChangedNothing(int index) => (batch.Arguments[index], batch.ReplyTo(index)) switch
-    {
-        ({ IsWrite: false }, _) or (_, { Kind: ReplyKind.Error or ReplyKind.Deferred }) => true,
-        (_, { Kind: ReplyKind.Resp } reply) => reply.Integer == 0,
-        ({ Kind: CommandKind.Delete or CommandKind.Expire or CommandKind.Persist }, var reply) => reply.Integer == 0,
-        ({ Kind: CommandKind.Set, Flags: var flags }, var reply) when flags.HasFlag(CommandFlags.ReturnOld) =>
-            flags.HasFlag(reply.Kind == ReplyKind.Nil ? CommandFlags.IfPresent : CommandFlags.IfAbsent),
-        (_, var reply) => reply.Kind == ReplyKind.Nil,
-    };
 }

@@ -9,6 +9,10 @@ internal struct Command
     public CommandKind Kind;
     public CommandFlags Flags;
     public byte Database;
+
+    /// <summary>A read that could not be repeated after a later write of its batch. Its reply is stored with that write (C75).</summary>
+    public bool IsKept;
+
     public int KeyOffset;
     public int KeyLength;
     public int ValueLength;

@@ -166,11 +166,17 @@ internal sealed class CommandBatch
         }
     }
 
-    /// <summary>Returns the batch to its owner. The caller must not use it afterwards.</summary>
+    /// <summary>Returns the batch to its owner, after the earlier ones of its session. The caller must not use it afterwards.</summary>
     public void Complete()
     {
+        if (Attempt.Line is { } line) line.Complete(this);
+        else Return();
+    }
+
+    /// <summary>The end of <see cref="Complete"/>.</summary>
+    internal void Return()
+    {
         var owner = Owner ?? throw new InvalidOperationException("a batch without owner cannot complete");
-        if (Stamp.IsPresent) Session?.NoteAnswered(Shard, Stamp.Sequence);
         if (Allowance.IsPresent && !ReadOnly && Replies.HasDeferred) Session?.NoteDeferred(Shard, Allowance.Chain);
         // Replies for another node count until the link has sent them.
         if (owner is not ForwardOrigin) Replies.EndCharge();

@@ -1,5 +1,4 @@
 using Cluster.Shards.Batches.Forwarding;
-using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Threads;
 
@@ -11,7 +10,7 @@ namespace Cluster.Shards.Batches;
 /// The timeout follows progress: it starts again whenever the commit that the oldest batch waits for comes closer. That ends, because only
 /// so many bytes are before that record. A batch that is committed and waits for its policy gains nothing from later commits.
 /// </summary>
-internal sealed class WaitingBatches(int shard, ShardSettings settings, UnrecordedBatches unrecorded)
+internal sealed class WaitingBatches(int shard, ShardSettings settings)
 {
     private readonly ReleaseQueue<long> _release = new();
     private readonly RingDeque<(CommandBatch? Batch, Lsn Commit)> _waiting = new();
@@ -58,7 +57,6 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, Unrecord
         _waiting.PushBack((batch, needed.Commit));
         if (batch.OnlyReads) _release.AddRead(number, needed);
         else _release.Add(number, needed);
-        unrecorded.NoteWaiting(batch);
     }
 
     /// <summary>The members may have progressed. A batch whose policy cannot be fulfilled any more leaves as unknown.</summary>
@@ -109,7 +107,6 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, Unrecord
 
         _first = 0;
         _tracedSyncs.Clear();
-        unrecorded.Clear();
     }
 
     /// <summary>Returns a forwarded batch with a failed or unknown outcome to its sender, which retries at the next leader.</summary>
@@ -159,7 +156,6 @@ internal sealed class WaitingBatches(int shard, ShardSettings settings, Unrecord
         if (index < 0) return null;
         var batch = _waiting[(int)index].Batch;
         _waiting[(int)index] = default;
-        if (batch is not null) unrecorded.NoteLeft(batch);
         while (_waiting.Count > 0 && _waiting[0].Batch is null)
         {
             _waiting.PopFront();

@@ -7,7 +7,6 @@ using Cluster.Commands.Strings;
 using Cluster.Commands.Table;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Batches.Routing;
-using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Execution.Admission;
 using Cluster.Shards.Execution.Notifications;
 using Cluster.Shards.Execution.Reading;
@@ -89,7 +88,7 @@ internal sealed class BatchAppender
 
     public LongReplies RecentReplies => _sessions.RecentReplies;
 
-    public UnrecordedBatches Unrecorded => _sessions.Unrecorded;
+    public SessionRecords Sessions => _sessions;
 
     public IShardLogger? Logger { get; init; }
 
@@ -130,7 +129,7 @@ internal sealed class BatchAppender
         CommandBatch batch, Term term, HeldBatch? held = null, LongCommand? finished = null, byte[]? impossible = null)
     {
         var (began, dependency, cold) = (held?.Next ?? 0, held?.Dependency ?? ReplyDependency.None, held?.Cold);
-        if (began == 0) batch.Attempt.NoteDispatch();
+        batch.Attempt.WasDispatched = true;
         if (term != _term) _watched.Clear();
         (_term, _policy, _fetched, CommandTime) = (term, batch.Policy.Or(_defaultPolicy), held?.Fetch, 0);
         _sessions.Begin(term, _policy);
@@ -148,11 +147,11 @@ internal sealed class BatchAppender
         if (Move is { IsSealed: true })
         {
             // Only after the session has shown what an earlier attempt applied.
-            batch.Replies.MoveFrom(from);
+            batch.Replies.MoveFrom(SessionRecords.RefuseRepeats(batch, from));
             return new(batch.Count, dependency, cold);
         }
 
-        if (from == 0) Limiter.Begin(batch);
+        if (from == 0 && batch.Attempt.AppliedThrough < 0) Limiter.Begin(batch);
         for (int i = from; impossible is not null && i < batch.Count; i++)
         {
             if (batch[i].IsWrite && !batch.Replies.IsAnswered(i) && PageLogWrites.PurposeOf(batch, i) == WritePurpose.Data)
@@ -271,6 +270,7 @@ internal sealed class BatchAppender
             return ReplyDependency.None;
         }
 
+        if (isWrite && DefersForEarlier(batch, index)) return ReplyDependency.None;
         // A removal from a collection rewrites pages, so it has to leave room for the merges.
         bool frees = _store.Appender.RefusesData && (!isWrite || !RecordAppender.AddsData(writes.Bytes, writes.Operations)
             || ((traits & CommandTraits.Removes) != 0 && _store.Appender.HasHeadroom) || (isSystem && KeepsReadsGoing(batch, index)));
@@ -295,6 +295,14 @@ internal sealed class BatchAppender
         // S11: under every policy, the reply waits until the delete of an expired key is committed.
         var seen = from.Staged.HasExpired || !isWrite ? dependency.And(ReplyDependency.Look(result.Lsn)) : dependency;
         return isWrite ? seen.And(ReplyDependency.BlindWrite(result.Lsn, _policy)) : seen;
+    }
+
+    /// <summary>C75, C77: a write waits until the client's node has the earlier replies that the log cannot hold.</summary>
+    private bool DefersForEarlier(CommandBatch batch, int index)
+    {
+        if (!batch.Allowance.IsPresent || _sessions.CanKeepEarlier(batch, index)) return false;
+        Limiter.Defer(batch, index);
+        return true;
     }
 
     private bool KeepsReadsGoing(CommandBatch batch, int index) => PageLogWrites.PurposeOf(batch, index) switch
@@ -373,6 +381,8 @@ internal sealed class BatchAppender
             case CommandKind.Get or CommandKind.GetRange:
                 var id = _store.Databases.IdOf(batch[index].Database, batch.Key(index));
                 if (!TryFind(batch, index, id, out var lookup)) return ReplyDependency.None;
+                if (batch[index].IsKept && ReadAhead.IsKeptAndOnDisk(_store, batch, index, KeyOf(batch, index), lookup))
+                    return EvaluateStaged(batch, index, finished);
                 var hash = id.InSpace(_store.Databases.SpaceOf(id.Space));
                 if (!CommittedReader.TryGet(_store, Paged, batch, index, KeyOf(batch, index), hash, lookup, ref cold))
                     throw MissingHead(batch, index, lookup);
@@ -409,6 +419,7 @@ internal sealed class BatchAppender
         isAlone &= !_store.Find(ImportCommands.Token.Span).Found; // An import into any database has a position in every shard.
         bool isWhole = (batch[index].Flags & CommandFlags.OneDatabase) == 0 || (database == 0 && isAlone);
         if (!isWhole && space is null) throw new CommandInterruptedException();
+        if (DefersForEarlier(batch, index)) return ReplyDependency.None;
         batch.Replies.SetOk(index);
         var session = _sessions.Write(batch, index);
         var result = isWhole
@@ -468,6 +479,7 @@ internal sealed class BatchAppender
         if (getsPages && _store.Find(key) is { Tag: StringHead.Tag } paged && !Paged.TryReadHead(key, paged, out head)
             && !_store.Repair.IsLost(paged.Location))
             throw MissingHead(batch, index, paged);
+        if (DefersForEarlier(batch, index)) return ReplyDependency.None;
         batch.Replies.SetOk(index); // The record carries the reply (R11).
         var session = _sessions.Write(batch, index);
         var result = getsPages

@@ -91,7 +91,7 @@ internal sealed class BatchScheduler(
     /// <summary>For a batch that a <see cref="DirectReader"/> has evaluated.</summary>
     public void Confirm(CommandBatch batch)
     {
-        batch.Attempt.NoteDispatch();
+        batch.Attempt.WasDispatched = true;
         appender.Limiter.End(batch);
         waiting.Add(batch, ReplyDependency.Look(Lsn.None));
     }
@@ -229,6 +229,7 @@ internal sealed class BatchScheduler(
     /// <summary>Every command has its reply, or a value on disk that is its reply.</summary>
     private void Finish(CommandBatch batch, List<ColdValue>? cold, in ReplyDependency dependency)
     {
+        appender.Sessions.CopyUnrecorded(batch);
         if (cold is not null) coldReads.Start(batch, cold, dependency, _leadership.Term);
         else if (dependency.IsNone) batch.Complete();
         else waiting.Add(batch, dependency);
@@ -334,7 +335,7 @@ internal sealed class BatchScheduler(
 
             // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.
             if (isThrottled) appender.Limiter.EndChain(held.Batch);
-            if (isThrottled && held.Next > 0) DeferRest(held);
+            if (isThrottled && held is { Next: > 0, IsPastApplied: true }) DeferRest(held);
             else if (Resume(held) == Need.Log) return;
         }
     }

@@ -78,7 +78,7 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
                 return Drop();
             int last = end - 1;
             own = appender.AppendStaged(batch, last, appender.Stager, own, isRun: true);
-            if (batch.IsRefused(last)) return Drop();
+            if (batch.IsRefused(last) || batch.Replies.IsDeferred(last)) return Drop();
             staged.Nested.ReportDenials(batch);
             if (batch[last].AppendedLsn != 0) batch.Replies.ShareRecord(from, last);
             // A command that may have seen an earlier one's write has seen pending data. It waits for the commit under every policy.

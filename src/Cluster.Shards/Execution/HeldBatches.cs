@@ -56,8 +56,11 @@ internal sealed class HeldBatch(CommandBatch batch)
     public bool FollowsProgress { get; set; }
 
     /// <summary>Its pipeline advances, so it may go back to its connection instead of timing out.</summary>
-    public bool MayBeDeferred =>
-        batch is { HasWrite: true, Allowance.IsPresent: true } && (Next > 0 || (FollowsProgress && !batch.Attempt.MayBeAppended));
+    public bool MayBeDeferred => batch is { HasWrite: true, Allowance.IsPresent: true } && IsPastApplied
+        && (Next > 0 || (FollowsProgress && !batch.Attempt.MayBeAppended));
+
+    /// <summary>No earlier attempt has applied any of the remaining commands.</summary>
+    public bool IsPastApplied => Next > batch.Attempt.AppliedThrough;
 
     /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
     public bool IsRetryOfPipeline => batch is { Attempt.MayBeAppended: true, Attempt.IsExplicit: false, Allowance.IsPresent: true };

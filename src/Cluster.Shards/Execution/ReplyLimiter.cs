@@ -1,6 +1,7 @@
 using Cluster.Platform.Memory;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
+using Cluster.Storage.Errors;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Store;
@@ -51,14 +52,14 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
         ref readonly var command = ref batch[index];
         if (!ReturnsBytes(command)) return true;
         long expected = batch.Replies.ExpectedBytes;
-        if (!batch.Allowance.IsPresent)
+        if (index == 0 && command.IsJoined && batch.Allowance.IsPresent && !ResumedReads.TryContinue(store, batch)) return false;
+        if (!MayDefer(batch, index))
         {
             if (expected <= JoinedBytesMax || expected + SizeOf(batch, index, fetched) <= BatchBytesMax) return true;
             batch.Replies.SetError(index, "TRYAGAIN the replies of the pipeline are too large: send fewer commands at once"u8);
             return false;
         }
 
-        if (index == 0 && command.IsJoined && !ResumedReads.TryContinue(store, batch)) return false;
         bool isJoined = index > 0 && command.IsJoined;
         if (expected >= (isJoined ? StepBytesOf(batch) : batch.Allowance.Bytes))
         {
@@ -88,7 +89,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>False if the node holds too many replies of that size. The command is deferred then.</summary>
     public bool HasRoom(CommandBatch batch, int index, long bytes)
     {
-        if (!batch.Allowance.IsPresent || memory.AccountFor(batch.Replies.ExpectedBytes + bytes) is not { IsFull: true }) return true;
+        if (!MayDefer(batch, index) || memory.AccountFor(batch.Replies.ExpectedBytes + bytes) is not { IsFull: true }) return true;
         if (bytes > 0 && BuildsReply(batch[index])) _builtInVain[Lane.Of(batch).GetHashCode()] = bytes;
         Defer(batch, index);
         return false;
@@ -105,6 +106,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     /// <summary>The connection submits these commands again, and then the later batches of the chain.</summary>
     public void Defer(CommandBatch batch, int from)
     {
+        Invariant.Check(from > batch.Attempt.AppliedThrough, "R11: an applied command is never deferred");
         batch.Deferral.Begin(from);
         EndChain(batch);
     }
@@ -130,6 +132,8 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
             length = head.Length;
         return batch.Arguments.RequestAt(index).RangeIn(length).Length;
     }
+
+    private static bool MayDefer(CommandBatch batch, int index) => batch.Allowance.IsPresent && index > batch.Attempt.AppliedThrough;
 
     private static int StepBytesOf(CommandBatch batch) => MemoryBudget.Scale(JoinedBytesMax - BatchCodec.RepliesHeadBytes(batch.Count));
 

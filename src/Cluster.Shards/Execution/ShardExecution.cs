@@ -30,7 +30,7 @@ internal sealed class ShardExecution : ReplicaPart
         };
         Appender = NewAppender(services);
         Policies = new PolicyCheck(context);
-        Waiting = new WaitingBatches(context.Shard, services.Settings, Appender.Unrecorded);
+        Waiting = new WaitingBatches(context.Shard, services.Settings);
         ColdReads = new ColdReads(context, Waiting);
     }
 
@@ -78,6 +78,7 @@ internal sealed class ShardExecution : ReplicaPart
     public override void Advance(long now)
     {
         Appender.Watched.Tick(now);
+        Appender.Sessions.Unrecorded.Sweep(now, 2 * _context.WriteTimeoutMicros);
         var pace = _context.Leadership.CanAppend ? _snapshots.PaceAt(_context.Core.Configuration, now) : null;
         if (Throttle.Update(pace, now)) Scheduler?.ResumeHeld();
     }
@@ -98,6 +99,7 @@ internal sealed class ShardExecution : ReplicaPart
     public override void EndLeadership()
     {
         Scheduler = null;
+        Appender.Sessions.Unrecorded.Clear();
         Throttle.Credit.EndLeadership();
         Events.EndLeadership();
     }

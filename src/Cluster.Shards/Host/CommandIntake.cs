@@ -60,7 +60,7 @@ internal sealed class CommandIntake(
         for (; HeldReads.TryTakeReady(out var held); held.Fetch?.Release()) Serve(held.Batch, held.Fetch);
         for (; taken < BatchesPerWakeMax && _blocked.TryTake(out var batch); taken++)
         {
-            batch.Attempt.TakeSequence(hybrid);
+            if (!batch.Attempt.TryAdmit(queue, hybrid)) continue;
             bool isLocal = Serve(batch, heads: null);
             // Local reads cannot be held, so they wait in the queue.
             if (_appender.IsTurnSpent ? isLocal : _appender.TurnSteps >= StepsPerWake(taken + 1, queue.Count)) break;
@@ -113,6 +113,7 @@ internal sealed class CommandIntake(
             batch.OwnerTag = request.Number;
             batch.Shard = context.Shard;
             (batch.Progress.SubmittedAt, batch.Progress.ForwardedLane) = (now, request.Lane);
+            batch.Attempt.ForwardedPlace = request.Place;
             if (request.Endorsement != 0)
                 batch.Progress.ConfirmedBy = context.Core.ConfirmationOf(from, new Term(request.Term), request.Endorsement);
             parking.NoteActivity(now);
@@ -163,7 +164,7 @@ internal sealed class CommandIntake(
 
     /// <summary>
     /// Forwarded batches go back to their senders. Local ones go to the next leader if that is safe, and fail otherwise.
-    /// A read must stay after the earlier writes of its connection, and must not be repeated after a later one.
+    /// A session makes it safe. Without one, a read must not be repeated after a later write of its lane.
     /// </summary>
     public override void EndLeadership()
     {
@@ -177,12 +178,12 @@ internal sealed class CommandIntake(
             if (WaitingBatches.TryGiveBack(batch)) continue;
             object lane = batch.Owner!.Lane;
             if (batch.Attempt.MayBeAppended || batch.Attempt.HasRecord || WaitingBatches.HasAppended(batch)) written.Add(lane);
-            // Only a session knows whether a later write was answered while this batch waited for the disk.
-            bool isOvertaken = batch.Session is null ? batch.Progress.IsLate : batch.Attempt.IsOvertaken;
-            if (batch.Stamp.IsPresent || !(isOvertaken || written.Contains(lane) || batch.Owner is ForwardOrigin))
+            // A later write may have been answered while a late batch waited for the disk.
+            bool isPassed = batch.Progress.IsLate || written.Contains(lane);
+            if (batch.Stamp.IsPresent || batch.Session is not null || !(isPassed || batch.Owner is ForwardOrigin))
             {
                 batch.Attempt.Rewind(_leadership.Term.Value);
-                _forwards.EnqueueFirst(batch);
+                _forwards.EnqueueFirst(batch, _leadership.Term.Value);
             }
             else
             {

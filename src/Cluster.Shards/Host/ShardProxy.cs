@@ -17,7 +17,10 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
     private readonly MonotonicClock _clock = new(services.Time);
 
     public ForwardSender Sender { get; } = new(
-        local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time);
+        local.Shard, services.NodeId, services.Peers, services.Settings, services.FirstForwardStream(), services.Time)
+    {
+        Allows = services.Allows,
+    };
 
     public ForwardReceiver Receiver { get; } = new();
 
@@ -43,7 +46,7 @@ internal sealed class ShardProxy(ShardServices services, LocalShard local, IShar
                 continue;
             }
 
-            batch.Attempt.TakeSequence(services.Hybrid);
+            if (!batch.Attempt.TryAdmit(_queue, services.Hybrid)) continue;
             if (Sender.QueuedCount < services.Settings.QueueBatchesMax) Sender.Enqueue(batch);
             else batch.Reject(ShardErrors.NoLeader);
         }

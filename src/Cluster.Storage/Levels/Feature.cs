@@ -40,6 +40,12 @@ internal enum Feature
     /// <summary>A collection has a reserved name, as that with the progress of subscriptions. An older node refuses the name.</summary>
     ReservedCollections = 1185,
 
+    /// <summary>A forwarded write says which earlier replies of its connection are still on their way.</summary>
+    PipelinePlaces = 1193,
+
+    /// <summary>The id of a named session marks it as belonging to a user. An older node would read the mark as a time.</summary>
+    UserSessions = 1194,
+
     /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
     StreamOptions = 1196,
 }

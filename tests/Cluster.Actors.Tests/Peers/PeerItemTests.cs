@@ -156,6 +156,13 @@ public sealed class PeerItemTests
         var named = Commands();
         named.Stamp = stamp;
         yield return new ForwardRequest(Number(), Number(), Number(), named, withoutArguments: true);
+        foreach (bool isAhead in (bool[])[true, false])
+        {
+            var placed = Commands();
+            placed.Stamp = stamp;
+            yield return new ForwardRequest(Number(), Number(), Number(), placed, isAhead) { Lane = 7, Place = new(63, isAhead) };
+        }
+
         yield return new PullAnswerMessage(
             new PullAnswer { Number = Number(), Term = Epoch() }, new RecordByReference(new byte[40], stamp, 5, 100));
         yield return new ForwardReply(Number(), Number(), ForwardOutcome.Answered, Number(), Guid.NewGuid(), null, records);

@@ -33,6 +33,15 @@ internal sealed record Application(string Name, Promise Promise, string[] Comman
         new("Celery", Promise.Popped, Script(Python, "celery_jobs.py")) { Database = 3 },
     ];
 
+    /// <summary>These keep their connections busy by themselves, and answer only <c>count</c> and <c>finish</c>.</summary>
+    public static readonly Application[] Busy =
+    [
+        new("ioredis", Promise.Stored, [.. Script("node", "busy-connection.js"), "ioredis"]),
+        new("node-redis", Promise.Stored, [.. Script("node", "busy-connection.js"), "node-redis"]),
+        new("redis-py", Promise.Stored, Script("/usr/bin/python3", "busy_pipelines.py")),
+        new("Bee-Queue", Promise.Popped, Script("node", "bee-queue-jobs.js")),
+    ];
+
     private static readonly Application[] All =
     [
         new("IDistributedCache", Promise.Stored, DotNet("distributed-cache"), KnowsClusters: true),

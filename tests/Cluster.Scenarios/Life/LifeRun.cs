@@ -84,7 +84,7 @@ internal sealed class LifeRun(Plan plan, World world) : IAsyncDisposable
         await CheckAsync(clients);
         foreach (var (number, round) in plan.Rounds.Index())
         {
-            var steps = PlayAsync(round, earlier: plan.Rounds[..number]);
+            var steps = PipelineCheck.WhileAsync(world, round, () => PlayAsync(round, earlier: plan.Rounds[..number]));
             await (round.IsPlanned ? PlannedCheck.WhileAsync(world, steps) : steps);
             await CheckAsync(clients);
         }

@@ -1,4 +1,7 @@
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Levels;
+using Cluster.Storage.Sessions;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis;
@@ -131,6 +134,37 @@ public class SessionTests
         const int count = 1_500;
         await client.SendAsync(string.Concat(Enumerable.Repeat(RespClient.Encode("INCR", "n"), count)));
         for (int i = 1; i <= count; i++) Assert.Equal($":{i}", await client.ReplyAsync());
+    }
+
+    [Theory, InlineData(Features.HighestLevel, "$-1"), InlineData(Features.BaseLevel, "$6|secret")]
+    [Trait("Guarantee", "G31")]
+    public async Task Another_user_gets_no_stored_reply_from_an_id_unless_older_nodes_must_understand_it(int level, string replyToOther)
+    {
+        await using var live = new LiveShards(1);
+        await using var owner = live.Connect();
+        await using var other = new RespClient(owner.Services);
+        ((FixedTopology)owner.Services.Topology).Current = TopologyView.Empty with { Level = level };
+        Assert.Equal("+OK", await owner.CallAsync("ACL", "SETUSER", "other", "on", ">password", "~mine", "+@all"));
+        Assert.Equal("+OK", await other.CallAsync("AUTH", "other", "password"));
+        Assert.Equal("+OK", await owner.CallAsync("SET", "k", "secret"));
+        string session = await NewAsync(owner);
+        Assert.Equal("$6|secret", await NamedAsync(owner, session, 1, "GETDEL", "k"));
+
+        Assert.Equal(replyToOther, await NamedAsync(other, session, 1, "GETDEL", "mine"));
+
+        Assert.Equal("$6|secret", await NamedAsync(owner, session, 1, "GETDEL", "k"));
+    }
+
+    [Fact]
+    public void A_users_session_has_the_documented_id_which_no_client_can_name()
+    {
+        var id = Guid.Parse("4006c00a39f3f7820123456789abcdef");
+
+        var stored = SessionId.Of(id, "shop");
+
+        Assert.Equal(Guid.Parse("4006c00a39f3f7820c0f9ed09517ab22"), stored);
+        Assert.Equal(0x0006c00a39f3f782, SessionId.BirthOf(stored));
+        Assert.NotEqual(stored, SessionId.Of(stored, "other"));
     }
 
     private static async Task<string> NewAsync(RespClient client)

@@ -74,16 +74,38 @@ public sealed class PipelineOrderTests : ShardTestKit
         using var gate = new ReadBeforeWriteTests.Gate(leader.Workers);
         // Two of five commit nothing, but the heir gets every record.
         foreach (var node in others) shards.Network.Isolate(node.Id);
-        var read = client.Get(0, "hot");
-        var write = client.Submit(0, WriteThenReadCold);
+        var replies = client.Submit(0, batch =>
+        {
+            batch.Add(CommandKind.Get, "hot"u8);
+            WriteThenReadCold(batch);
+        });
         await Until(() => leader.Cell.AppendedLsn > leader.Cell.CommitLsn && heir.Cell.DurableLsn == leader.Cell.AppendedLsn);
         shards.Network.Isolate(leader.Id);
         foreach (var node in others.Take(2)) shards.Network.Reconnect(node.Id);
         await Depose(shards, leader);
 
-        Assert.StartsWith("TRYAGAIN", await read);
         gate.Open();
-        Assert.Equal(["OK", "100"], await write);
+        Assert.Equal(["old", "OK", "100"], await replies);
+    }
+
+    [Fact]
+    [Trait("Guarantee", "G18")]
+    public async Task Reads_from_disk_before_writes_of_their_keys_defer_nothing()
+    {
+        using var shards = Start(nodes: 1);
+        var client = Connect(await WithColdValues(shards));
+        client.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
+
+        string[] replies = await client.Submit(0, batch =>
+        {
+            foreach (string key in (string[])["n0", "n1"])
+            {
+                batch.Add(CommandKind.Get, TestClient.Bytes(key));
+                batch.Add(CommandKind.Set, TestClient.Bytes(key), "new"u8);
+            }
+        });
+
+        Assert.Equal(["100", "OK", "101", "OK"], replies);
     }
 
     [Fact]

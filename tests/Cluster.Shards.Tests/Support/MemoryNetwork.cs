@@ -119,7 +119,10 @@ internal sealed class MemoryNetwork(int seed)
                 request.Batch.Codec.WriteCommands(bytes);
                 var batch = CommandBatch.Rent();
                 batch.Codec.ReadCommands(bytes);
-                return new ForwardRequest(request.Stream, request.Number, request.Term, batch) { Lane = request.Lane };
+                return new ForwardRequest(request.Stream, request.Number, request.Term, batch)
+                {
+                    Lane = request.Lane, Place = request.Place,
+                };
             }
 
             case ForwardReply { Batch: { } answered } reply:

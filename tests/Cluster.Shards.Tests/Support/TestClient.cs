@@ -34,6 +34,9 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
     /// <summary>With one, writes are repeated by the shards themselves.</summary>
     public ConnectionSession? Session { get; set; }
 
+    /// <summary>With one, a shard may defer commands. The test submits them again.</summary>
+    public ReplyAllowance Allowance { get; set; }
+
     /// <summary>As a connection does that has nothing else in flight.</summary>
     public bool ReadsDirectly { get; init; }
 
@@ -43,6 +46,7 @@ internal sealed class TestClient(ShardRouter router) : IBatchOwner
     public Task<string[]> Submit(int shard, Action<CommandBatch> fill)
     {
         var batch = CommandBatch.Rent();
+        batch.Allowance = Allowance;
         fill(batch);
         batch.ReadOnly = ReadOnly;
         batch.MaxStalenessMicros = (long)MaxStaleness.TotalMicroseconds;

@@ -54,6 +54,8 @@ internal static class BugHunt
             (_, SeamBug.SlotAnsweredBeforeCommit or SeamBug.SlotFloorNotReplicated) => options with { HasSlotHolders = true },
             (_, SeamBug.TransferSkipsPendingReplies) => options with { Scenario = Scenario.Transfers, FaultIntervalMicros = 300_000 },
             (_, SeamBug.ReorderedReadReturned) => options with { Scenario = Scenario.LossyLinks, FaultMicros = 5_000_000 },
+            (_, SeamBug.DependentReadRepeated or SeamBug.LostReplyNotRecorded) =>
+                options with { Scenario = Scenario.Failovers, LevelRaisedAt = 0 },
             _ => options,
         };
     }

@@ -89,6 +89,12 @@ internal sealed class BugInjector(SimulationOptions options)
     {
         _databases.Receiving(replica, message);
         _moves.Receiving(replica, message);
+        if (_bug == SeamBug.ReorderedReadReturned)
+        {
+            foreach (var client in replica.Process.Unanswered.Where(static client => client.Batch.Attempt.IsAnswered))
+                client.Batch.Attempt.WasDispatched = false;
+        }
+
         switch (_bug, message)
         {
             case (_, ShardInbound inbound):
@@ -239,6 +245,14 @@ internal sealed class BugInjector(SimulationOptions options)
                 return new ForwardRequest(request.Stream, request.Number, request.Term, request.Batch)
                 {
                     Endorsement = 1, Lane = request.Lane,
+                };
+            case (SeamBug.DependentReadRepeated, ForwardRequest request):
+                request.Batch.Attempt.AreReadsMarked = true;
+                break;
+            case (SeamBug.LostReplyNotRecorded, ForwardRequest { Place: { } place, WithoutArguments: false } request):
+                return new ForwardRequest(request.Stream, request.Number, request.Term, request.Batch)
+                {
+                    Lane = request.Lane, Place = place with { Unanswered = 0 },
                 };
             case (SeamBug.RetryNotMarked, ForwardRequest { Batch: { Attempt.IsExplicit: false } batch }):
                 batch.Attempt.MayBeAppended = false;

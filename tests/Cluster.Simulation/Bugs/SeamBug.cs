@@ -53,6 +53,12 @@ internal enum SeamBug : byte
     /// <summary>Sessions: a read is returned although an earlier batch of its connection was retried after it.</summary>
     ReorderedReadReturned,
 
+    /// <summary>C75: a read is repeated although a later write of its batch has changed its key.</summary>
+    DependentReadRepeated,
+
+    /// <summary>C77: a leader assumes that every reply that it has sent has arrived.</summary>
+    LostReplyNotRecorded,
+
     /// <summary>Held batches: later batches of the connection overtake one that waits for the disk.</summary>
     HeldBatchOvertaken,
 

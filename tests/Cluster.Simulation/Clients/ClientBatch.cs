@@ -18,7 +18,6 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
     private long _submittedAt;
     private bool _isCombined;
     private bool _isSubmitting;
-    private bool _isOrdered;
 
     public bool IsComplete { get; private set; }
 
@@ -96,17 +95,9 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         $"\n  {connection.Process.Replicas[shard]}: no reply to {batch[0].Kind} of c{connection.Id}, READONLY {batch.ReadOnly}, "
         + $"submitted at {connection.Process.Node.Clock.ToVirtualTime(batch.Progress.SubmittedAt) / 1e6:F6}";
 
-    public void RejectReorderedReads()
-    {
-        if (!_isOrdered && world.Options.SeamBug != SeamBug.ReorderedReadReturned)
-            batch.Attempt.RejectReorderedReads();
-        _isOrdered = true;
-    }
-
     public void Return()
     {
         connection.Process.Unanswered.Remove(this);
-        RejectReorderedReads();
         Done(batch);
         batch.Release();
     }
@@ -117,15 +108,15 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
         replica.Checker.Replies(batch);
     }
 
-    /// <summary>In a run with moves. It goes behind the connection's deferred commands, or past a shard that serves no more.</summary>
+    /// <summary>With moves or failovers. It goes behind the connection's deferred commands, or past a shard that is gone.</summary>
     private bool TryDefer()
     {
-        if (world.Moves is null || batch.Attempt.IsExplicit || batch.IsAdministrative)
+        if ((world.Moves is null && world.Options.Scenario != Scenario.Failovers) || batch.Attempt.IsExplicit || batch.IsAdministrative)
             return false;
         batch.Allowance = ReplyAllowance.Of(connection.Chain, ReplyAllowance.BytesMax);
         bool isMoved = !connection.Process.Router.Map.Is(shard, ShardLife.Serving) && batch.Blocked is null;
         if (isMoved)
-            world.Moves.Checker.RoutedPast(shard);
+            world.Moves!.Checker.RoutedPast(shard);
         if (!isMoved && !connection.HasDeferred)
             return false;
         batch.Shard = shard;

@@ -68,6 +68,7 @@ internal sealed class ClientPool
     {
         Scenario.LeaderDies => 100_000,
         Scenario.LossyLinks => 5_000,
+        Scenario.Failovers => IsCalm || _world.Loop.Now < _busyUntil ? 3_000 : 300_000,
         _ => IsCalm || _world.Loop.Now < _busyUntil ? _busyThinkMicros : 1_000_000,
     };
 
@@ -93,6 +94,15 @@ internal sealed class ClientPool
             PlanBackground(_random.Between(150_000, 600_000));
         else if (_world.Options.Scenario == Scenario.LossyLinks)
             PlanBackground(20_000);
+        else if (_world.Options.Scenario == Scenario.Failovers)
+            PlanBackground(100_000);
+    }
+
+    /// <summary>The clients are busy for that long.</summary>
+    public void Hurry(long micros)
+    {
+        Burst();
+        _busyUntil = _world.Loop.Now + micros;
     }
 
     public void Burst()
@@ -253,7 +263,7 @@ internal sealed class ClientPool
             return Outcome.Rejected;
         if (error.EndsWith(MemoryRules.Full, StringComparison.Ordinal) && _world.Settings.Limit.Policy.IsVolatile)
             return Outcome.Rejected;
-        if (_world.Options.Scenario == Scenario.Transfers
+        if (_world.Options.Scenario is Scenario.Transfers or Scenario.Failovers
             || code is not ("UNKNOWN" or "TRYAGAIN" or "CLUSTERDOWN" or "NOREPLICAS" or "MISCONF" or "SESSIONGAP" or "SESSIONMOVED"))
             _world.Fail($"operation {operation.Id} gets an unexpected error: {error}");
         _world.Coverage.WritesWithoutSpace += error.StartsWith("MISCONF the disk", StringComparison.Ordinal) ? 1 : 0;
@@ -287,7 +297,7 @@ internal sealed class ClientPool
         var operation = NewOperation(_random.Pick(_fillerKeys), OperationKind.Set);
         operation.ValueBytes = (int)_random.Between(300, 1_300);
         var (connection, batch) = (new Connection(_world, process), CommandBatch.Rent());
-        batch.Session = _random.Chance(0.3) ? connection.Session : null;
+        batch.Session = _random.Chance(0.3) || _world.Options.Scenario == Scenario.Failovers ? connection.Session : null;
         ValueCodec.Add(batch, operation);
         _world.Trace(process.Node, $"client sends in the background: {operation}");
         int shard = operation.History.Shard;
@@ -346,7 +356,9 @@ internal sealed class ClientPool
             CollectionCodec.AddBulkFields(batch, key.Key, elements, livesFor);
         else
             CollectionCodec.AddBulk(batch, key.Key, elements, livesFor);
-        new ClientBatch(_world, new Connection(_world, process), key.Shard, batch, static _ => { }).Send();
+        var connection = new Connection(_world, process);
+        batch.Session = _world.Options.Scenario == Scenario.Failovers ? connection.Session : null;
+        new ClientBatch(_world, connection, key.Shard, batch, static _ => { }).Send();
     }
 
     /// <summary>Even a READONLY read returns only committed values.</summary>

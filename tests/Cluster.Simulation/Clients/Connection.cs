@@ -42,10 +42,7 @@ internal sealed class Connection(SimulatedWorld world, NodeProcess process) : IB
                 return;
             var order = new DeferralOrder();
             foreach (var batch in Pipeline.Where(static batch => batch.IsComplete))
-            {
-                batch.RejectReorderedReads();
                 order.Visit(batch.Batch);
-            }
 
             if (first.Batch.Replies.HasDeferred)
                 Resubmit(first);

@@ -15,7 +15,7 @@ internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Sim
 
     private readonly NamedWrite[] _sessions = new NamedWrite[world.DataShards];
     private readonly int[] _calmReplies = new int[world.DataShards];
-    private readonly int _depth = namesWrites ? 1 : (int)random.Between(1, 4);
+    private readonly int _depth = namesWrites ? 1 : (int)random.Between(1, world.Options.Scenario == Scenario.Failovers ? 8 : 4);
     private readonly bool _readsMostly = !namesWrites && random.Chance(0.3);
     private Connection? _connection;
     private int _inFlight;
@@ -88,10 +88,20 @@ internal sealed class SimulatedClient(SimulatedWorld world, ClientPool pool, Sim
 
         var batch = CommandBatch.Rent();
         (batch.Session, batch.Policy) = (connection.Session, pool.DrawPolicy());
+        bool hasWideReads = world.Options.Scenario == Scenario.Failovers;
+        int count = hasWideReads && random.Chance(0.1) ? batch.Add(CommandKind.Count) : -1;
         int[] indexes = Array.ConvertAll(operations, operation => ValueCodec.Add(batch, operation));
+        for (int i = 1; hasWideReads && i < batch.Count; i++)
+        {
+            if (batch[i - 1].Kind == CommandKind.Get && batch[i].Kind == CommandKind.Get)
+                batch.Arguments[i].Flags |= CommandFlags.Joined;
+        }
+
         world.Trace(connection.Process.Node, $"client sends under {batch.Policy}: {string.Join<Operation>("; ", operations)}");
         new ClientBatch(world, connection, shard, batch, replies =>
         {
+            if (count >= 0 && replies?.ReplyTo(count).Kind == ReplyKind.Error)
+                world.Fail($"a count of c{connection.Id} gets an error");
             for (int i = 0; i < operations.Length; i++)
                 Complete(operations[i], pool.OutcomeOf(operations[i], replies, indexes[i]), replies, indexes[i]);
             Returned(connection);

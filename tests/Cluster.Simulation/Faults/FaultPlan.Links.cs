@@ -41,6 +41,13 @@ internal sealed partial class FaultPlan
         world.Network.Lengthen(node.Index, micros, world.Options.FaultMicros);
     }
 
+    /// <summary>A real link never loses messages without breaking.</summary>
+    private static void ResetLink(SimulatedNode one, SimulatedNode other)
+    {
+        one.Process?.Links?.ClosedBy(other);
+        other.Process?.Links?.ClosedBy(one);
+    }
+
     private void BlockOneLink()
     {
         var link = (random.Below(Nodes.Length), random.Below(Nodes.Length));

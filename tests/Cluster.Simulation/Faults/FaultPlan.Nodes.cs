@@ -26,6 +26,33 @@ internal sealed partial class FaultPlan
         node.Disk.FailsNextSync |= Sometimes(0.03);
     }
 
+    /// <summary>First its replies are lost or wait for its disk, while its records commit. The next fault follows its return.</summary>
+    private void LoseLeader()
+    {
+        Later(random.Between(2_500_000, 3_500_000), LoseLeader);
+        if (Leader() is not { } leader)
+            return;
+        long lead = random.Between(5_000, 60_000), outage = random.Between(200_000, 1_500_000);
+        int deaf = random.Below(Nodes.Length);
+        world.Clients.Hurry(lead);
+        leader.Disk.Slowness = random.Chance(0.3) ? 200 : 1;
+        Block(lead, (from, to) => from == leader.Index && to == deaf);
+        world.Loop.After(lead, () => leader.Disk.Slowness = 1);
+        world.Loop.After(lead + 1, () => ResetLink(leader, Nodes[deaf]));
+        if (random.Chance(0.2))
+            return;
+        if (random.Chance(0.3))
+        {
+            Later(lead, () => Isolate(leader, inward: true, outward: true, outage));
+            foreach (var other in Nodes)
+                world.Loop.After(lead + outage + 1, () => ResetLink(leader, other));
+            return;
+        }
+
+        Later(lead, leader.Crash);
+        Later(lead + outage, leader.Start);
+    }
+
     private void CutPowerInSharedSync()
     {
         if (Victim() is { Disk.PowerFailsAt: null } node)

@@ -36,6 +36,9 @@ internal sealed partial class FaultPlan(SimulatedWorld world, SimulationRandom r
             case Scenario.LossyLinks:
                 (_isWild, world.Network.Loss, world.Network.Stragglers) = (true, 0.02, 0.01);
                 break;
+            case Scenario.Failovers:
+                Later(3_000_000, LoseLeader);
+                break;
             case Scenario.AllFaults:
                 BeginAllFaults(duration);
                 break;

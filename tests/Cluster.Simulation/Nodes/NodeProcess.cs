@@ -115,7 +115,7 @@ internal sealed class NodeProcess
             Time = Node.Clock,
             SlotPolicies = _world.Settings.Slots,
             NextSeed = _world.Random.Next,
-            Allows = feature => feature == Feature.LinkRounds && KnowsRaisedLevel,
+            Allows = feature => feature is Feature.LinkRounds or Feature.PipelinePlaces && KnowsRaisedLevel,
         };
         Replicas = [];
         AddReplicas();

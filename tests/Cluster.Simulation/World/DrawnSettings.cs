@@ -55,7 +55,7 @@ internal sealed class DrawnSettings
         Shards = new ShardSettings
         {
             ElectionTimeout = TimeSpan.FromMicroseconds(ElectionTimeoutMicros),
-            WriteTimeout = TimeSpan.FromMilliseconds(random.Between(1_500, 4_000)),
+            WriteTimeout = TimeSpan.FromMilliseconds(options.Scenario == Scenario.Failovers ? 15_000 : random.Between(1_500, 4_000)),
             Reads = options.Reads ?? (random.Chance(0.5) ? ReadMode.Lease : ReadMode.Quorum),
             // Rates differ by up to 4 %, so that leaves no margin.
             ClockDriftPercent = options.Seed % 2 == 0 ? 4 : 10,

@@ -22,6 +22,9 @@ internal enum Scenario : byte
 
     /// <summary>Only what the test does.</summary>
     Scripted,
+
+    /// <summary>Clients are always busy, and leaders are lost one at a time. No command of a node that lives may get an error.</summary>
+    Failovers,
 }
 
 /// <summary>The parameters of a run. A parameter that is null is drawn from the seed.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Shards.Batches.Sessions;
+
 namespace Cluster.Shards.Batches.Forwarding;
 
 /// <summary>
@@ -36,6 +38,9 @@ internal sealed class ForwardRequest(long stream, long number, long term, Comman
     /// C6: the batches of one connection have the same number. That of a combined batch is negative (C29).
     /// </summary>
     internal int Lane { get; init; }
+
+    /// <summary>Only for a write of a connection's own session, and with <see cref="Feature.PipelinePlaces"/>.</summary>
+    internal PipelinePlace? Place { get; init; }
 
     /// <summary>Sending side: where its bytes count until it is released.</summary>
     internal (ForwardBacklog? Backlog, int Bytes) Charge { get; init; }

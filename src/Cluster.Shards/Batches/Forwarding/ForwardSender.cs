@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Cluster.Shards.Batches.Sessions;
 using Cluster.Shards.Batches.Telemetry;
 using Cluster.Shards.Batches.Waiting;
 using Cluster.Shards.Threads;
@@ -18,8 +19,8 @@ namespace Cluster.Shards.Batches.Forwarding;
 /// F3 Every batch completes by its timeout. If it may have been appended, its writes have an unknown outcome. The timeout starts again
 /// while the batch waits in a link that has not broken under it, or the leader reports progress. A lost reply is older than any batch that
 /// the leader names.
-/// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies of reads and
-/// long replies, because the session table does not keep them.
+/// F4 During a leadership transfer, the old stream drains before any queued batch is sent. Only the old leader has the replies that are
+/// too long for the log.
 /// F5 A leader that keeps rejecting streams gets new ones at a bounded rate, because each repeats all unanswered batches.
 /// Nothing is durable. A crash of this node closes its clients' connections.
 /// </summary>
@@ -87,6 +88,8 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     /// <summary>Its clients go on at other nodes. A write that waited here could overwrite their later ones, so none waits.</summary>
     public Func<bool> IsWithdrawn { get; set; } = static () => false;
 
+    public Func<Feature, bool> Allows { get; init; } = static _ => false;
+
     public int QueuedCount => _queued.Count;
 
     public int UnansweredCount => _inFlight.Count + _doubts.Count;
@@ -117,8 +120,21 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         if (MaySend && MayPass(batch)) Send(_queued.PopBack(), bytes: 0);
     }
 
-    /// <summary>Puts a batch back that this node took under a leadership that is over.</summary>
-    public void EnqueueFirst(CommandBatch batch) => _queued.PushFront(batch);
+    /// <summary>
+    /// Puts a batch back that was dispatched in that term, and behind it the answered ones that wait for it (C74).
+    /// The caller goes from the newest batch to the oldest.
+    /// </summary>
+    public void EnqueueFirst(CommandBatch batch, long term)
+    {
+        foreach (var later in batch.Attempt.Line?.TakeBackAfter(batch) ?? [])
+        {
+            later.Attempt.Rewind(term);
+            later.Attempt.MayBeAppended |= later.Stamp.IsPresent;
+            _queued.PushFront(later);
+        }
+
+        _queued.PushFront(batch);
+    }
 
     /// <summary>Takes the oldest batch that was not sent, for this node's own evaluation once it leads.</summary>
     public bool TryTakeQueued(out CommandBatch batch)
@@ -293,7 +309,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
         while (MaySend)
         {
             var batch = _queued.PopFront();
-            if (batch.Attempt.FollowsDeferred)
+            if (batch.Attempt is { MayBeAppended: false, FollowsDeferred: true })
             {
                 batch.Deferral.Begin(0);
                 batch.Complete();
@@ -326,16 +342,22 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     {
         long number = _nextNumber++;
         _inFlight.PushBack(new InFlight(batch, number));
-        batch.Attempt.NoteDispatch();
+        batch.Attempt.WasDispatched = true;
         batch.Trace?.Enter(WriteTrace.Forward, self);
         batch.Retain();
         bool isAhead = batch.Arguments.AheadAt?.Remove(_leader) == true;
         var request = new ForwardRequest(_stream, number, _term, batch, isAhead)
         {
             Charge = (_backlog, bytes), Endorsement = isAhead ? 0 : EndorsementOf(batch), Lane = LaneOf(batch),
+            Place = PlaceOf(batch),
         };
         peers.Send(_leader, shard, request);
     }
+
+    private PipelinePlace? PlaceOf(CommandBatch batch) =>
+        batch is { Stamp.IsPresent: true, Attempt: { Line: not null, IsExplicit: false } } && Allows(Feature.PipelinePlaces)
+            ? batch.Attempt.Place
+            : null;
 
     /// <summary>Two connections that get the same number merely wait for each other.</summary>
     private static int LaneOf(CommandBatch batch)
@@ -402,7 +424,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     {
         if (reply.Outcome is ForwardOutcome.Refused or ForwardOutcome.Moving)
             while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1].Number >= reply.Number)
-                _queued.PushFront(_inFlight.PopBack().Batch);
+                EnqueueFirst(_inFlight.PopBack().Batch, StreamTerm);
         if (reply.Outcome == ForwardOutcome.Moving && !IsDraining) BeginDrain();
         if (IsDraining)
         {
@@ -424,7 +446,7 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
     }
 
     /// <summary>
-    /// Queues the batches in flight again, except writes without a stamp and reads that would see a later write of their connection.
+    /// Queues the batches in flight again, except those without a session that write, or would see a later write of their lane.
     /// </summary>
     private void EndStream()
     {
@@ -437,15 +459,15 @@ internal sealed class ForwardSender(int shard, Guid self, IShardPeers peers, Sha
             {
                 last.Batch.Attempt.MayBeAppended = true;
                 if (last.Batch.Attempt.EarlierTerm == 0) last.Batch.Attempt.EarlierTerm = StreamTerm;
-                _queued.PushFront(last.Batch);
+                EnqueueFirst(last.Batch, StreamTerm);
                 if (last.Batch.Owner is { } owner) (wrote ??= []).Add(owner.Lane);
             }
-            else if (last.Batch.HasWrite || last.Batch.Attempt.IsOvertaken || _doubts.HasLane(older, last.Batch.Owner?.Lane)
-                || (last.Batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true))
+            else if (last.Batch is { Session: null } batch && (batch.HasWrite || _doubts.HasLane(older, batch.Owner?.Lane)
+                || (batch.Owner is { } reader && wrote?.Contains(reader.Lane) == true)))
             {
-                _doubts.Add(last.Batch, _stream, last.Number, StreamTerm);
+                _doubts.Add(batch, _stream, last.Number, StreamTerm);
             }
-            else _queued.PushFront(last.Batch);
+            else EnqueueFirst(last.Batch, StreamTerm);
         }
 
         // It has had its time to answer.

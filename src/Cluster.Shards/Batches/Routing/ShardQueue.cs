@@ -186,7 +186,14 @@ internal sealed class ShardQueue(int shard, int batchesMax, long bytesMax, TimeP
     {
         var batch = call.Batch!;
         call.LeaveFor(this);
-        (batch.Shard, batch.Progress.SubmittedAt) = (Shard, _clock.Now);
+        batch.Shard = Shard;
+        SubmitAgain(batch, restartsTimeout: true);
+    }
+
+    /// <summary>For a batch that a queue has accepted before. It is taken whatever the limits are.</summary>
+    internal void SubmitAgain(CommandBatch batch, bool restartsTimeout)
+    {
+        if (restartsTimeout) batch.Progress.SubmittedAt = _clock.Now;
         Enqueue(batch);
         WakeActor();
     }

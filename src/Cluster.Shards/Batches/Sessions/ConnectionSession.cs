@@ -1,56 +1,32 @@
 using System.Collections.Concurrent;
-using Cluster.Storage.Time;
+using Cluster.Shards.Batches.Routing;
 
 namespace Cluster.Shards.Batches.Sessions;
 
 /// <summary>
-/// Makes the writes of one connection repeatable (R11). It has one session per shard, and each batch with writes takes the next sequence
-/// number.
-/// Invariants:
-/// I1 A batch gets its sequence number when the shard takes it from the queue, so the numbers follow the order of submission.
-/// I2 A session and a sequence number identify one batch under any leader. It is evaluated once or found by its records.
-/// I3 A read is not evaluated again after a later write of its connection was answered, because it would see that write.
+/// Makes the commands of one connection repeatable (R11). It has a <see cref="SessionLine"/> for each shard that it uses.
 /// Different shards may use it concurrently.
 /// </summary>
 internal sealed class ConnectionSession
 {
     private readonly Lock _growing = new();
-    private Towards?[] _shards = [];
+    private SessionLine?[] _lines = [];
     private ConcurrentDictionary<int, int>? _deferredChains;
+    private int _waiting;
 
-    private sealed class Towards(Guid id)
-    {
-        public readonly Guid Id = id;
-        public long Sequence;
-        public long Answered;
-    }
+    /// <summary>A batch waits for the reply to an earlier one (C76). Any thread.</summary>
+    public bool HasWaiting => Volatile.Read(ref _waiting) > 0;
 
     /// <summary>A simulation's source of session ids.</summary>
     internal Random? Random { get; init; }
 
-    internal DispatchOrder Dispatches { get; } = new();
-
     /// <summary>Whether the id is that of its session towards the shard. Any thread.</summary>
-    public bool Is(int shard, Guid id) => Find(shard)?.Id == id;
+    public bool Is(int shard, Guid id) => Find(shard)?.Has(id) == true;
 
-    /// <summary>The next write towards a shard. Allocates at the first one only.</summary>
-    internal SessionStamp Next(int shard, HybridClock clock)
-    {
-        var towards = Find(shard) ?? Begin(shard, clock);
-        return new SessionStamp(towards.Id, ++towards.Sequence);
-    }
+    /// <summary>Allocates at the first call only.</summary>
+    internal SessionLine LineTo(ShardQueue queue) => Find(queue.Shard) ?? Begin(queue);
 
-    /// <summary>The newest write towards a shard; 0: there was none.</summary>
-    internal long NewestOf(int shard) => Find(shard)?.Sequence ?? 0;
-
-    /// <summary>The newest write to a shard whose outcome was returned.</summary>
-    internal long AnsweredOf(int shard) => Find(shard) is { } towards ? Volatile.Read(ref towards.Answered) : 0;
-
-    /// <summary>Any thread.</summary>
-    internal void NoteAnswered(int shard, long sequence)
-    {
-        if (Find(shard) is { } towards && sequence > Volatile.Read(ref towards.Answered)) Volatile.Write(ref towards.Answered, sequence);
-    }
+    internal void CountWaiting(int change) => Interlocked.Add(ref _waiting, change);
 
     /// <summary>The shard's leader has deferred a command of that chain. The next leader will not know of it.</summary>
     internal void NoteDeferred(int shard, int chain) => LazyInitializer.EnsureInitialized(ref _deferredChains)[shard] = chain;
@@ -58,25 +34,25 @@ internal sealed class ConnectionSession
     internal bool HasDeferred(int shard, int chain) =>
         Volatile.Read(ref _deferredChains) is { } chains && chains.TryGetValue(shard, out int deferred) && deferred == chain;
 
-    private Towards? Find(int shard)
+    private SessionLine? Find(int shard)
     {
-        var shards = Volatile.Read(ref _shards);
-        return shard < shards.Length ? shards[shard] : null;
+        var lines = Volatile.Read(ref _lines);
+        return shard < lines.Length ? lines[shard] : null;
     }
 
-    private Towards Begin(int shard, HybridClock clock)
+    private SessionLine Begin(ShardQueue queue)
     {
-        var begun = new Towards(SessionIssuer.Create(clock, Random));
+        var begun = new SessionLine(this, queue);
         lock (_growing)
         {
-            var shards = _shards;
-            if (shard >= shards.Length)
+            var lines = _lines;
+            if (queue.Shard >= lines.Length)
             {
-                Array.Resize(ref shards, Math.Max(shard + 1, shards.Length * 2));
-                Volatile.Write(ref _shards, shards);
+                Array.Resize(ref lines, Math.Max(queue.Shard + 1, lines.Length * 2));
+                Volatile.Write(ref _lines, lines);
             }
 
-            shards[shard] = begun;
+            lines[queue.Shard] = begun;
         }
 
         return begun;

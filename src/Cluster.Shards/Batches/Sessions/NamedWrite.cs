@@ -15,7 +15,8 @@ internal readonly record struct NamedWrite(Guid Session, long Sequence)
     public bool IsPresent => Session != Guid.Empty;
 
     /// <summary>A new session id: 32 hexadecimal digits that include its creation time.</summary>
-    public static string NewId(HybridClock clock) => SessionIssuer.Create(clock).ToString("N");
+    public static string NewId(HybridClock clock, bool isPerUser = false) =>
+        SessionIssuer.Create(clock, random: null, isPerUser).ToString("N");
 
     /// <summary>False if the text cannot have come from <see cref="NewId"/>.</summary>
     public static bool TryReadId(ReadOnlySpan<byte> text, HybridClock clock, out Guid session)

@@ -13,15 +13,23 @@ internal sealed class SessionIssuer(HybridClock clock)
     {
     }
 
-    public string NewId() => NamedWrite.NewId(clock);
+    /// <param name="isPerUser">Other users get nothing from the id.</param>
+    public string NewId(bool isPerUser) => NamedWrite.NewId(clock, isPerUser);
 
-    public bool TryReadId(ReadOnlySpan<byte> text, out Guid session) => NamedWrite.TryReadId(text, clock, out session);
+    /// <summary>Returns the session that the id names for that user.</summary>
+    public bool TryReadId(ReadOnlySpan<byte> text, string user, out Guid session)
+    {
+        if (!NamedWrite.TryReadId(text, clock, out session)) return false;
+        session = SessionId.Of(session, user);
+        return true;
+    }
 
     /// <summary>An id gives access to its session's replies, so it must not be predictable.</summary>
     /// <param name="random">For a simulation.</param>
-    internal static Guid Create(HybridClock clock, Random? random = null) => SessionId.Create(
+    internal static Guid Create(HybridClock clock, Random? random = null, bool isPerUser = false) => SessionId.Create(
         clock.NextBirth(),
         random is null
             ? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))
-            : unchecked((ulong)random.NextInt64(long.MinValue, long.MaxValue)));
+            : unchecked((ulong)random.NextInt64(long.MinValue, long.MaxValue)),
+        isPerUser);
 }

@@ -1,5 +1,6 @@
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
+using Cluster.Shards.Execution.Sessions;
 using Cluster.Shards.Wire;
 using Cluster.Storage.Keys.Values;
 using Cluster.Storage.Store;
@@ -19,19 +20,27 @@ internal static class ReadAhead
         new PagedStrings(store, isNewest: true).AddColdHeads(batch, from, ref wanted);
         for (int i = from; i < batch.Count; i++)
         {
-            bool isRead = inTransaction && batch[i].Kind is CommandKind.Get or CommandKind.GetRange;
+            bool isRead = (inTransaction || batch[i].IsKept) && batch[i].Kind is CommandKind.Get or CommandKind.GetRange;
             if (batch.Replies.IsAnswered(i) || !(isRead || CommandKinds.NeedsValue(batch[i].Kind, batch[i].Flags))) continue;
             if (!inTransaction && wanted?.Count >= ValuesMax) return false;
             var key = store.Databases.KeyOf(batch[i].Database, batch.Key(i));
             var lookup = store.Find(key);
             if (!lookup.Found || lookup.IsExpired(now)) continue;
             if (batch[i].Kind == CommandKind.Increment && lookup.ValueLength(key.Length) > StrictInteger.LengthMax) continue;
-            if (store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) != ValueReadOutcome.NotInMemory) continue;
+            if (!(isRead && !inTransaction ? IsKeptAndOnDisk(store, batch, i, key, lookup) : IsOnDisk(store, key, lookup))) continue;
             if (!(wanted ??= new ValueFetch(store)).TryAdd(lookup.Location, key)) return false;
         }
 
         return true;
     }
+
+    /// <summary>
+    /// Whether a GET needs its value during the evaluation, because the record of a later write takes its reply (C75). That write waits
+    /// instead for a larger value, and for an MGET, which could need any number of fetches.
+    /// </summary>
+    public static bool IsKeptAndOnDisk(ShardStore store, CommandBatch batch, int index, ReadOnlySpan<byte> key, in KeyLookup lookup) =>
+        batch[index] is { IsKept: true, IsJoined: false } && !batch[index + 1].IsJoined && lookup is { Found: true, Tag: 0 }
+        && lookup.ValueLength(key.Length) <= SessionRecords.KeptBytesMax && IsOnDisk(store, key, lookup);
 
     public static bool TryAddTransaction(ShardStore store, CommandBatch batch, int index, long now, ValueFetch? wanted)
     {
@@ -50,4 +59,7 @@ internal static class ReadAhead
             commands.Release();
         }
     }
+
+    private static bool IsOnDisk(ShardStore store, ReadOnlySpan<byte> key, in KeyLookup lookup) =>
+        store.ReadRangeFromMemory(lookup.Location, key, 0, default, out _) == ValueReadOutcome.NotInMemory;
 }

@@ -21,10 +21,10 @@ namespace Cluster.Shards.Execution.Sessions;
 /// a retry can see which commands were applied and how they were answered.
 /// A batch's records are logged in command order, so a new leader has a prefix of them. On a retry:
 /// - Commands with a stored reply get that reply.
-/// - Reads between them are not evaluated again, because a later command was applied.
-/// - Later commands are evaluated only if no later sequence of the session was applied.
-/// A new batch has a higher sequence than any that its session appended, by ConnectionSession.I1 and the order of forward streams.
-/// Sequences that write nothing leave gaps, unless a later one writes before their reply has left.
+/// - Other reads are evaluated again. They share no key with a later command that was applied (C75, C76).
+/// - Later writes are evaluated only if no later sequence of the session was applied.
+/// A new batch has a higher sequence than any that its session appended, by SessionLine.I1 and the order of forward streams.
+/// Sequences that write nothing leave gaps, unless a later one writes before their reply has arrived (C77).
 /// Explicit sessions (CLUSTER SESSION) may not skip one, and each leaves a record.
 /// The reply to a retry waits until the whole log at its evaluation is committed. Only then can no other leader find a record of an
 /// earlier attempt.
@@ -32,6 +32,9 @@ namespace Cluster.Shards.Execution.Sessions;
 /// </summary>
 internal sealed class SessionRecords(ShardStore store, HybridClock clock, StagedKeys staged, MemoryGate gate)
 {
+    /// <summary>The most bytes of replies that are stored only so that a later write need not wait. More would cost more.</summary>
+    public const int KeptBytesMax = 64 << 10;
+
     private readonly PooledBytes _items = new();
     private readonly ByteBuffer _shortened = new();
 
@@ -43,7 +46,7 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
     public LongReplies RecentReplies { get; } = new();
 
-    public UnrecordedBatches Unrecorded { get; } = new();
+    public UnrecordedReplies Unrecorded { get; } = new();
 
     /// <summary>Before each evaluation.</summary>
     public void Begin(Term term, WritePolicy policy) => (_term, _policy) = (term, policy);
@@ -53,6 +56,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     public int Resume(CommandBatch batch, ref ReplyDependency dependency)
     {
         var sessions = store.Sessions;
+        Unrecorded.Begin(batch);
+        if (!batch.Attempt.IsExplicit) SettledKeys.MarkKeptReads(batch);
         if (!batch.Attempt.MayBeAppended)
         {
             if (sessions.HighestOf(batch.Stamp.Id) < batch.Stamp.Sequence) return 0;
@@ -80,13 +85,39 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         }
     }
 
+    /// <summary>Whether the log can hold all earlier replies that a retry could not produce again once that write is applied.</summary>
+    public bool CanKeepEarlier(CommandBatch batch, int index)
+    {
+        if (batch.Attempt is { HasRecord: false, IsOrdered: true } && Unrecorded.LacksAnyBefore(batch)) return false;
+        return !batch.Arguments.HasReadBeforeWrite || BytesToKeep(batch, index, countsWrites: false) <= KeptBytesMax;
+    }
+
+    /// <summary>C77, after the evaluation. No later batch follows a try or combined writes before their replies.</summary>
+    public void CopyUnrecorded(CommandBatch batch)
+    {
+        if (!batch.Stamp.IsPresent || batch.Attempt.IsExplicit || batch.Attempt.LastUnrecorded is not (>= 0 and var last)) return;
+        if (batch.IsCombined || batch.Arguments.IsTry(0) || batch.Owner is ForwardOrigin { IsOver: true }) return;
+        _items.Reset();
+        if (BytesToKeep(batch, last, countsWrites: true) <= KeptBytesMax) EncodeReplies(batch, last, KeptBytesMax);
+        Unrecorded.Add(batch.Stamp, _items.Written, FitsStamp(batch));
+        batch.Attempt.NoteCopy();
+    }
+
+    /// <summary>For a sealed shard, which repeats no read. Returns the first command that may go to the new shards.</summary>
+    public static int RefuseRepeats(CommandBatch batch, int from)
+    {
+        for (; from <= batch.Attempt.AppliedThrough; from++)
+            if (!batch.Replies.IsAnswered(from)) batch.Replies.SetError(from, ShardErrors.LeaderChanged);
+        return from;
+    }
+
     /// <summary>The session data for the command's record. Its reply must already be set. Valid until the next call.</summary>
     /// <remarks>It may append records, so the command's timestamp must be taken afterwards.</remarks>
     /// <param name="keys">See <see cref="MoveRepliesToPage"/>.</param>
     public SessionWrite Write(CommandBatch batch, int index, StagedKeys? keys = null)
     {
         if (!batch.Stamp.IsPresent) return default;
-        if (!Unrecorded.IsEmpty && !batch.Attempt.HasRecord) RecordEarlier(batch.Stamp);
+        if (!Unrecorded.IsEmpty && !batch.Attempt.HasRecord) RecordEarlier(batch);
         _stamped = index;
         EncodeReplies(batch, index);
         if (!FitsStamp(batch)) MoveRepliesToPage(batch, index, keys);
@@ -111,8 +142,8 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     public bool IsOvertaken(CommandBatch batch, int from)
     {
         if (batch.Owner is ForwardOrigin { IsOver: true }) return true;
-        // A batch that has not started is checked as a whole by Resume.
-        if (from == 0 || !batch.Stamp.IsPresent) return false;
+        // A batch that has not started is checked as a whole by Resume. One that only repeats reads appends nothing.
+        if (from == 0 || !batch.Stamp.IsPresent || batch.Attempt.AppliedThrough == batch.Count - 1) return false;
         long highest = store.Sessions.HighestOf(batch.Stamp.Id);
         if (highest < batch.Stamp.Sequence) return !batch.Attempt.NewestRecord.IsNone;
         return highest > batch.Stamp.Sequence
@@ -146,25 +177,37 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
         return ReplyDependency.None;
     }
 
+    /// <summary>The size of the unrecorded replies through that command. The maximum if a kept read still waits for the disk.</summary>
+    private static long BytesToKeep(CommandBatch batch, int through, bool countsWrites)
+    {
+        long bytes = 0;
+        for (int i = batch.Attempt.RecordedThrough + 1; i <= through; i++)
+        {
+            if (batch[i].IsKept && !batch.Replies.IsAnswered(i)) return long.MaxValue;
+            if (batch[i].IsKept || (countsWrites && batch[i].IsWrite)) bytes += batch.ReplyBytes(i).Length;
+        }
+
+        return bytes;
+    }
+
     /// <summary>
-    /// Before the first record of that sequence. From then on no leader may evaluate an earlier one again, so the writes that changed
-    /// nothing and still wait here need their replies in the log.
+    /// Before the first record of that batch. From then on no leader may evaluate an earlier sequence again, so the writes that changed
+    /// nothing need their replies in the log, unless the client's node has them.
     /// Nobody waits for such a record. If it is lost, so are all later ones, and a retry is evaluated again. If it cannot be appended, a
     /// retry is rejected.
     /// </summary>
-    private void RecordEarlier(SessionStamp next)
+    private void RecordEarlier(CommandBatch next)
     {
-        long first = Math.Max(store.Sessions.HighestOf(next.Id), next.Sequence - SessionLimits.Window);
-        for (long sequence = first; sequence < next.Sequence; sequence++)
+        while (Unrecorded.TryTakeBefore(next, out var copy))
         {
-            // Only after the end of its stream can another attempt have appended.
-            if (!Unrecorded.TryTake(next with { Sequence = sequence }, out var batch) || batch.Owner is ForwardOrigin { IsOver: true })
-                continue;
-            int last = batch.Attempt.LastUnrecorded;
-            EncodeReplies(batch, last);
-            if (!FitsStamp(batch)) continue; // A reply that is not kept would make the outcome unknown.
-            var result = store.AppendReply(_term, store.Stamp(clock), new SessionWrite(batch.Stamp, _items.Written));
-            if (result.Appended) batch.Attempt.RecordedThrough = last;
+            // Most replies have arrived at a sender that does not tell which, so its long ones are not worth a page.
+            bool isWanted = copy.Bytes is not null && (copy.FitsStamp || next.Attempt.IsOrdered);
+            _items.Reset();
+            if (isWanted) _items.Append(copy.Bytes.AsSpan(0, copy.Length));
+            Unrecorded.Release(copy);
+            if (!isWanted || copy.Sequence < store.Sessions.HighestOf(next.Stamp.Id)) continue;
+            if (!copy.FitsStamp && !TryMoveItemsToPage(writes: null, hasQuotes: false)) continue;
+            store.AppendReply(_term, store.Stamp(clock), new SessionWrite(next.Stamp with { Sequence = copy.Sequence }, _items.Written));
         }
     }
 
@@ -195,11 +238,18 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
 
         batch.Attempt.RecordedThrough = last;
         batch.Attempt.NewestRecord = lsn;
-        for (int i = 0; i < last; i++)
-            if (!batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, ShardErrors.LeaderChanged);
-        if (isNewest) return last + 1;
-        SetDefinite(batch, last + 1, ShardErrors.LeaderChanged);
-        return batch.Count;
+        batch.Attempt.AppliedThrough = isNewest ? last : batch.Count - 1;
+        // A sender that does not order its batches may have let a later sequence write the keys of these reads.
+        bool repeatsReads = isNewest || batch.Attempt.IsOrdered;
+        for (int i = 0; i <= batch.Attempt.AppliedThrough; i++)
+        {
+            bool isRepeated = repeatsReads && batch[i] is { IsWrite: false, IsKept: false };
+            if (!isRepeated && !batch.Replies.IsAnswered(i)) batch.Replies.SetError(i, ShardErrors.LeaderChanged);
+        }
+
+        int first = 0;
+        while (first < batch.Count && batch.Replies.IsAnswered(first)) first++;
+        return first;
     }
 
     /// <summary>Returns false if long replies are gone, or do not fit the batch or the memory.</summary>
@@ -281,20 +331,24 @@ internal sealed class SessionRecords(ShardStore store, HybridClock clock, Staged
     private void MoveRepliesToPage(CommandBatch batch, int index, StagedKeys? keys)
     {
         int bytes = 0;
-        for (int i = batch.Attempt.RecordedThrough + 1; i <= index; i++) bytes += batch[i].IsWrite ? batch.ReplyBytes(i).Length : 0;
+        for (int i = batch.Attempt.RecordedThrough + 1; i <= index; i++)
+            bytes += batch[i].IsWrite || batch[i].IsKept ? batch.ReplyBytes(i).Length : 0;
         if (bytes > LongReplies.BytesMax || !gate.HasRoomForReply(bytes)) return;
-        var lsn = store.LastLsn.Next;
         EncodeReplies(batch, index, LongReplies.BytesMax);
         // The client repeats a named write whenever it likes, so that reply must not depend on old values.
-        if (_items.Length > LongReplies.BytesMax || !TryPutReplies(lsn, keys?.Writes, !batch.Attempt.IsExplicit && TryQuote(keys)))
-        {
+        if (_items.Length > LongReplies.BytesMax || !TryMoveItemsToPage(keys?.Writes, !batch.Attempt.IsExplicit && TryQuote(keys)))
             EncodeReplies(batch, index);
-            return;
-        }
+    }
 
+    /// <summary>On false the encoded replies are spoiled.</summary>
+    private bool TryMoveItemsToPage(StagedWrites? writes, bool hasQuotes)
+    {
+        var lsn = store.LastLsn.Next;
+        if (!TryPutReplies(lsn, writes, hasQuotes)) return false;
         RecentReplies.Add(lsn);
         _items.Reset();
         ReplyItems.WriteReference(_items, lsn);
+        return true;
     }
 
     private bool TryQuote(StagedKeys? keys)

@@ -25,6 +25,16 @@ internal sealed class Outages
         lock (_periods) return _periods.Exists(period => period.Node == node && period.End == long.MaxValue);
     }
 
+    /// <summary>Whether that node and a majority have served all the time since that timestamp.</summary>
+    public bool HasServed(NodeMachine node, long since)
+    {
+        lock (_periods)
+        {
+            var recent = _periods.FindAll(period => period.End > since);
+            return recent.TrueForAll(period => period.Node != node && !IsExcused(Everybody, Math.Max(since, period.Begin)));
+        }
+    }
+
     /// <summary>The longest stretch between two timestamps in which the cluster owed that application an answer.</summary>
     public TimeSpan LongestOwed(string application, long from, long to)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Shards.Batches.Routing;
 using Cluster.Shards.Batches.Sessions;
 using Cluster.Storage.Time;
 using Xunit;
@@ -18,6 +19,7 @@ public abstract class ForwardStreamFixture
     private protected ForwardReceiver Receiver { get; } = new();
     private protected List<string> Applied { get; } = [];
     private readonly HybridClock _clock = new(TimeProvider.System);
+    private readonly ShardQueue _queue = new(3, batchesMax: 1, bytesMax: 1, TimeProvider.System);
 
     /// <summary>What the asked node says about leadership when it does not accept.</summary>
     private protected (long Term, Guid Leader) Known { get; set; } = (1, Leader);
@@ -76,7 +78,7 @@ public abstract class ForwardStreamFixture
         batch.Owner = owner;
         batch.Session = session;
         batch.Add(kind, Encoding.ASCII.GetBytes(key), kind == CommandKind.Set ? "v"u8 : default);
-        batch.Attempt.TakeSequence(_clock);
+        Assert.True(batch.Attempt.TryAdmit(_queue, _clock));
         Sender.Enqueue(batch);
     }
 

@@ -152,7 +152,7 @@ public sealed class ForwardingTests : ForwardStreamFixture
     }
 
     [Fact]
-    public void A_read_is_not_repeated_after_a_later_write_of_its_connection_was_answered()
+    public void A_batch_that_was_answered_before_an_earlier_one_of_its_session_is_repeated_behind_it()
     {
         Leads(Leader, 1);
         var session = new ConnectionSession();
@@ -164,13 +164,14 @@ public sealed class ForwardingTests : ForwardStreamFixture
         Assert.Equal(ForwardVerdict.Accept, Receiver.Judge(Client, read.Stream, read.Term, ref number));
         Link.Sent.RemoveAt(0);
         DeliverAll();
-        Assert.Equal(["w=OK"], Caller.Completed);
+        Assert.Empty(Caller.Completed);
 
         Leads(Other, 2, 0);
+
+        var repeated = Link.Sent.Select(static sent => ((ForwardRequest)sent.Message).Batch);
+        Assert.Equal([(false, false), (true, true)], repeated.Select(static batch => (batch.HasWrite, batch.Attempt.MayBeAppended)));
         DeliverAll();
-        Assert.Equal(["w=OK"], Caller.Completed);
-        Sender.Tick(now: 600_000);
-        Assert.StartsWith("r=TRYAGAIN", Caller.Completed[1]);
+        Assert.Equal(["r=OK", "w=OK"], Caller.Completed);
     }
 
     [Fact]

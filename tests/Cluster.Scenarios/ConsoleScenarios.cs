@@ -46,6 +46,32 @@ public sealed class ConsoleScenarios
         await browser.FinishAsync();
     }
 
+    /// <summary>The nodes are those of hocon/three-nodes: TLS, users, and an encrypted archive whose key no node has.</summary>
+    [Fact]
+    public async Task A_team_mends_all_kinds_of_data_and_changes_settings_within_its_rights()
+    {
+        using var folder = new Folder();
+        string secrets = Path.Combine(folder.Path, "secrets"), keep = Path.Combine(folder.Path, "keep");
+        Shell.Run(NodeProcess.DefaultProgram, "secrets", "--to", secrets, "--keep", keep);
+        using var cluster = ThreeNodes.WithTls(
+            $"cluster.secrets-dir=\"{secrets}\"", $"cluster.archive.url=\"{folder.Path}/archive\"", "cluster.shards=3");
+        foreach (var node in cluster.All) node.Variables["XDG_DATA_HOME"] = folder.Path;
+        await cluster.StartAsync();
+        using var browser = new ChildProcess("node", ScriptOf("team"), keep, $"{cluster.All[0].HttpPort}", $"{cluster.All[0].RespPort}");
+        await RunAsync(browser, "prepare", "signIn admin", "signIn clerk", "offers clerk");
+        await RunAsync(browser, "keys clerk", "documents clerk", "sql admin");
+        await RunAsync(browser, "undoKeys clerk", "undoRows admin", "undoDocuments clerk", "undoEvents admin", "archiveRights clerk");
+        await RunAsync(browser, "keyHistory clerk", "commands admin", "settings admin", "everyPage admin", "leave admin");
+
+        // From here on, the administrator uses the phone behind the proxy.
+        await RunAsync(browser, "anotherUser clerk", "everyPage clerk", "settings clerk", "restart clerk", "restarted clerk");
+        await Task.WhenAll(cluster.All[1].KillAsync(), cluster.All[2].KillAsync());
+        await RunAsync(browser, "outage clerk");
+        await browser.FinishAsync();
+    }
+
+    private static string ScriptOf(string name) => Path.Combine(AppContext.BaseDirectory, "Browser", $"{name}.cjs");
+
     private static void DiagnoseWithoutQuorum(Member node)
     {
         using var folder = new Folder();
@@ -61,8 +87,8 @@ public sealed class ConsoleScenarios
     {
         await cluster.StartAsync();
         await cluster.IsWholeAsync();
-        var (script, node) = (Path.Combine(AppContext.BaseDirectory, "Browser", "steps.cjs"), cluster.All[0]);
-        return new ChildProcess("node", script, $"http://127.0.0.1:{node.HttpPort}", $"{node.RespPort}");
+        var node = cluster.All[0];
+        return new ChildProcess("node", ScriptOf("steps"), $"http://127.0.0.1:{node.HttpPort}", $"{node.RespPort}");
     }
 
     private static async Task RunAsync(ChildProcess browser, params string[] steps)

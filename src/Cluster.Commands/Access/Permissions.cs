@@ -66,6 +66,18 @@ internal sealed class Permissions(string user, Selector[] selectors)
 
     internal bool AllowReadOfAll(int database) => selectors.Any(selector => selector.Databases.Allow(database) && selector.ReadsAllKeys);
 
+    /// <summary>Whether one selector allows that reading command for every key that the pattern can match.</summary>
+    internal bool AllowReadOfMatches(CommandInfo command, CommandArguments arguments, int database, ReadOnlySpan<byte> pattern)
+    {
+        foreach (var selector in selectors)
+        {
+            bool allowsCommand = selector.AllowsCommand(command.Name, AclCategories.Of(command), arguments);
+            if (allowsCommand && selector.Databases.Allow(database) && selector.ReadsAllMatches(pattern)) return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Whether each rule holds for both databases or for neither.</summary>
     internal bool TreatAlike(int first, int second) =>
         selectors.All(selector => selector.Databases.Allow(first) == selector.Databases.Allow(second));

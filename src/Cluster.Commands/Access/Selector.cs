@@ -107,6 +107,22 @@ internal sealed class Selector
         return false;
     }
 
+    /// <summary>True for a plain name that it may read, one of its own patterns, or one that begins like its own `prefix*`.</summary>
+    internal bool ReadsAllMatches(ReadOnlySpan<byte> glob)
+    {
+        var special = @"*?[\"u8;
+        int plain = glob.IndexOfAny(special);
+        if (plain < 0 || _hasAllKeys) return AllowsKey(glob, KeyUse.Access);
+        foreach (var (pattern, rights) in _keys)
+        {
+            bool isPrefix = pattern is [.., (byte)'*'] && pattern.AsSpan().IndexOfAny(special) == pattern.Length - 1;
+            bool covers = glob.SequenceEqual(pattern) || (isPrefix && glob[..plain].StartsWith(pattern.AsSpan(..^1)));
+            if (covers && (rights & KeyRights.Read) != 0) return true;
+        }
+
+        return false;
+    }
+
     /// <summary>A subscription to a pattern is allowed only by that very pattern.</summary>
     internal bool AllowsChannel(ReadOnlySpan<byte> channel, bool isPattern)
     {

@@ -125,6 +125,7 @@ internal sealed record Launch(StartRequest Request)
                     () => NextProgram.TryAsync(StoredTopology.In(loaded.Settings.DataDir)!.RequiredLevel),
                     () => restart.TrySetResult());
                 host.Health.AdviceSources.Enqueue(() => environment.AdviceFor(loaded.Settings.NodeName));
+                host.StartVerb = new VerbProcess(host, hasLocalAccess: start.Folder.IsMember).Start;
                 Guide(host, start);
                 await host.StartAsync().ConfigureAwait(false);
                 using var ended = new CancellationTokenSource();

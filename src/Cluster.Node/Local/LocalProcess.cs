@@ -30,7 +30,13 @@ internal sealed class LocalProcess : IDisposable
 
     public StreamReader Errors => _process.StandardError;
 
-    public static LocalProcess Start(LocalNode node)
+    public static LocalProcess Start(LocalNode node) => new(
+        node.Name,
+        Process.Start(OfThisProgram([.. node.Arguments, WithParentOption]))
+            ?? throw new InvalidOperationException("the process did not start"));
+
+    /// <summary>How to run this program with pipes for its three streams.</summary>
+    public static ProcessStartInfo OfThisProgram(IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo
         {
@@ -44,9 +50,8 @@ internal sealed class LocalProcess : IDisposable
         };
         // Started as `dotnet Cluster.Node.dll` the program is the second argument.
         if (Path.GetFileNameWithoutExtension(start.FileName) == "dotnet") start.ArgumentList.Add(Assembly.GetExecutingAssembly().Location);
-        foreach (string argument in node.Arguments) start.ArgumentList.Add(argument);
-        start.ArgumentList.Add(WithParentOption);
-        return new LocalProcess(node.Name, Process.Start(start) ?? throw new InvalidOperationException("the process did not start"));
+        foreach (string argument in arguments) start.ArgumentList.Add(argument);
+        return start;
     }
 
     /// <summary>A clean stop. It is a line on stdin, because Windows has no signal for a single process.</summary>

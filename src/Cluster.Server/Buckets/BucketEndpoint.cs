@@ -128,7 +128,14 @@ internal sealed class BucketEndpoint(PageLogHost host, Lazy<ClusterBuckets> buck
     {
         var all = await Buckets.ListAsync().ConfigureAwait(false);
         var shown = all.Where(bucket => caller.Has(Right.View) || caller.Has(Right.ReadBucket, bucket));
-        await ReplyAsync(new BsonDocument("buckets", new BsonArray(shown))).ConfigureAwait(false);
+        var reply = new BsonDocument("buckets", new BsonArray(shown));
+        if (context.Query("rights") == "true")
+        {
+            reply["readable"] = new BsonArray(all.Where(bucket => caller.Has(Right.ReadBucket, bucket)));
+            reply["writable"] = new BsonArray(all.Where(bucket => caller.Has(Right.WriteBucket, bucket)));
+        }
+
+        await ReplyAsync(reply).ConfigureAwait(false);
     }
 
     private Task<T> ParseAsync<T>(Func<ReadOnlyMemory<byte>, T> parse, ReadOnlyMemory<byte> body) =>

@@ -4,12 +4,18 @@ import { ask, request } from './api.js';
 import { h } from './dom.js';
 import { bytes, capital, counted, sum } from './format.js';
 import { live } from './live.js';
-import { confirmAction, facts, field, input, notice, prose, scroller, select } from './parts.js';
+import { confirmAction, facts, field, input, notice, previewed, prose, scroller, select } from './parts.js';
 
 /** @typedef {{ leaders: number, replicas: number, bytes: number, copies: number, lowersCopies: boolean, warnings: string[] }} Cost */
 
 /** @param {Shard[]} shards */
 const sizeOf = shards => bytes(sum(shards.map(shard => shard.bytes ?? 0)));
+
+/** @param {Cost} cost */
+export const drainFacts = cost => facts([
+  ['Leaders to move', cost.leaders], ['Replicas to remove', cost.replicas], ['Data to copy', bytes(cost.bytes)],
+  ['Copies left', cost.copies],
+]);
 
 /** @param {NodeRow} node */
 export async function drain(node) {
@@ -22,11 +28,7 @@ export async function drain(node) {
     preview: [
       h('p', '', 'It hands over its leaders, then its replicas. Its clients stay connected. For a restart you need no drain.'),
       ...cost instanceof Error ? [notice('warn', `Its cost is unknown: ${cost.message}`)] : [
-        facts([
-          ['Leaders to move', cost.leaders], ['Replicas to remove', cost.replicas], ['Data to copy', bytes(cost.bytes)],
-          ['Copies left', cost.copies],
-        ]),
-        ...cost.warnings.map(warning => notice('warn', warning)),
+        drainFacts(cost), ...cost.warnings.map(warning => notice('warn', prose(warning))),
       ],
     ],
     verb: 'Drain',
@@ -42,11 +44,6 @@ export const endDrain = node => confirmAction({
   verb: 'Resume',
   run: () => request('drain', { node: node.name }, { method: 'DELETE' }).then(() => `${node.name} serves again.`),
 });
-
-/** Opens the dialog once the preview is known. @param {string} title @param {() => Promise<Parameters<typeof confirmAction>[0]>} plan */
-async function previewed(title, plan) {
-  confirmAction(await plan().catch(error => ({ title, preview: notice('bad', error.message) })));
-}
 
 /** An order names a node by its id, because a new node may take its name while the dialog is open. @param {string} name */
 async function memberOf(name) {
@@ -69,7 +66,7 @@ export function replace({ name, status }) {
     return {
       title,
       preview: [
-        h('p', '', prose('Other nodes re-create its replicas now, and not after `cluster.replace-after`. It stays a member.')),
+        h('p', '', prose('Other nodes re-create its replicas now, and not after `replace-after`. It stays a member.')),
         facts([['Its data replicas', cost.replicas], ['Data to copy', bytes(cost.bytes)], ['Copies on running nodes', cost.copies]]),
         cost.lowersCopies && notice('warn', 'No other node can take its replicas. They are re-created when you add a node.'),
         live.overview?.shards.some(shard => !shard.leader) && notice('warn', 'A shard without a leader gets no new replica.'),
@@ -103,17 +100,20 @@ export function forget({ name, status }) {
   });
 }
 
+/** The dry run of a resharding, whose last line is the verdict. @param {string[]} lines @param {'good' | 'warn'} tone */
+export function planOf(lines, tone = 'warn') {
+  const { kept = [], changed = [] } = Object.groupBy(lines.slice(0, -1), line => line.startsWith('keeps ') ? 'kept' : 'changed');
+  const steps = [...changed, ...kept.length > 0 ? [`leaves ${counted(kept.length, 'shard')} untouched`] : []]
+    .map(line => h('li', '', line.replace(/^(retires|creates|leaves) /, capital)));
+  return [steps.length > 0 && scroller('Plan', h('ul', 'plan', steps)), notice(tone, `${capital(lines.at(-1) ?? '')}.`)];
+}
+
 /** @param {{ goal: string, subject: number, rate?: string }} wish */
 export const reshard = wish => previewed('Reshard?', async () => {
   /** @type {{ move: number, canBegin: boolean, lines: string[] }} */
   const { move, canBegin, lines } = await ask('reshard', wish);
   const force = h('input', { type: 'checkbox' });
-  const { kept = [], changed = [] } = Object.groupBy(lines.slice(0, -1), line => line.startsWith('keeps ') ? 'kept' : 'changed');
-  const steps = [...changed, ...kept.length > 0 ? [`leaves ${counted(kept.length, 'shard')} untouched`] : []]
-    .map(line => h('li', '', line.replace(/^(retires|creates|leaves) /, capital)));
-  const preview = [
-    steps.length > 0 && scroller('Plan', h('ul', 'plan', steps)), notice(canBegin ? 'good' : 'warn', `${capital(lines.at(-1) ?? '')}.`),
-  ];
+  const preview = planOf(lines, canBegin ? 'good' : 'warn');
   return !canBegin ? { title: 'Reshard?', preview } : {
     title: 'Reshard?',
     preview: [...preview, h('label', 'check', force, 'Go on even if a running application would then get CROSSSLOT')],

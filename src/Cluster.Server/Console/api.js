@@ -1,8 +1,11 @@
 import { hex } from './bytes.js';
 
-/** @typedef {Record<string, string | number | boolean | undefined>} Query */
-/** @typedef {{ method?: string, body?: object, signal?: AbortSignal }} Options */
-/** @typedef {{ user: string | null, rights: string[], token?: string }} Session */
+/** @typedef {Record<string, string | string[] | number | boolean | undefined>} Query */
+/**
+ * A body that is text is JSON already. A question has a body but changes nothing, so it may be repeated.
+ * @typedef {{ method?: string, body?: object | string, signal?: AbortSignal, isQuestion?: boolean }} Options
+ */
+/** @typedef {{ user: string | null, rights: string[], namedRights?: string[], token?: string }} Session */
 
 export class ApiError extends Error {
   /** @param {string} message @param {number} status */
@@ -15,26 +18,32 @@ export class ApiError extends Error {
 /** @type {Session} */
 export let session = { user: null, rights: [] };
 
-/** It only decides what is offered. The node checks every request. @param {string} right */
-export const may = right => session.rights.includes(right);
+let archiveKey = '';
+
+/** For the requests that read the archive, from now on. @param {string} identities */
+export function sendArchiveKey(identities) {
+  archiveKey = identities;
+}
 
 /** @param {Query} query */
 export function search(query) {
-  const pairs = Object.entries(query).filter(([, value]) => value !== undefined).map(([name, value]) => [name, String(value)]);
+  const pairs = Object.entries(query).flatMap(([name, value]) => [value ?? []].flat().map(one => [name, String(one)]));
   return pairs.length > 0 ? `?${new URLSearchParams(pairs).toString()}` : '';
 }
 
 /** The URL is relative, so a proxy may add a prefix. @param {string} path @param {Query} query @param {Options} options */
-export async function request(path, query = {}, { method, body, signal } = {}) {
+export async function request(path, query = {}, { method, body, signal, isQuestion } = {}) {
   const token = sessionStorage.getItem('token');
   const headers = {
     'X-Requested-With': 'fetch',
     'Content-Type': 'application/json',
     ...token && { Authorization: `Bearer ${token}` },
+    ...archiveKey && path.startsWith('archive/') && { 'Cluster-Archive-Identity': archiveKey },
     // The browser repeats a request if its connection breaks. The node runs one with this ID only once.
     ...method && { 'Cluster-Console-Request': Array.from(crypto.getRandomValues(new Uint8Array(16)), hex).join('') },
   };
-  const response = await fetch(`api/${path}${search(query)}`, { method, headers, signal, body: JSON.stringify(body) }).catch(cause => {
+  const sent = { method: isQuestion ? 'POST' : method, headers, signal, body: typeof body === 'string' ? body : JSON.stringify(body) };
+  const response = await fetch(`api/${path}${search(query)}`, sent).catch(cause => {
     throw new Error(`The node does not answer.${method ? ' The request may or may not have run.' : ''}`, { cause });
   });
   if (response.ok) return response;
@@ -48,15 +57,16 @@ export async function request(path, query = {}, { method, body, signal } = {}) {
 /** @template T @param {string} path @param {Query} [query] @param {Options} [options] @returns {Promise<T>} */
 export const ask = async (path, query, options) => (await request(path, query, options)).json();
 
-/** @param {{ user: string, password: string }} [credentials] Without them it continues this tab's session. */
-export async function signIn(credentials) {
-  session = await ask('session', {}, credentials && { method: 'POST', body: credentials });
-  if (session.token) sessionStorage.setItem('token', session.token);
+/** Continues this tab's session. */
+export async function resumeSession() {
+  session = await ask('session');
 }
 
-export function forgetSession() {
-  sessionStorage.removeItem('token');
-  session = { user: null, rights: [] };
+/** Every change of the user loads the page anew, so that nothing of the last one stays in it. @param {string} [token] */
+export function switchSession(token) {
+  if (token) sessionStorage.setItem('token', token);
+  else sessionStorage.removeItem('token');
+  location.reload();
 }
 
 export const pollMillis = 2000;

@@ -3,6 +3,9 @@
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })];
 const letters = new Map([['\\\\', 92], ['\\n', 10], ['\\r', 13], ['\\t', 9]]);
 
+/** The invisible characters that are a part of an emoji, a flag or a word. */
+const joining = /(?<=\P{ASCII})(?:\u200c|\u200d)(?=\P{ASCII})|(?<=\u{1f3f4})[\u{e0020}-\u{e007f}]+/gu;
+
 /** A backslash that begins no escape stands for itself. @param {string} escaped */
 export const unescaped = escaped => Uint8Array.from(escaped.split(/(\\[\\nrt]|\\x[\da-fA-F]{2})/).flatMap((part, index) =>
   index % 2 === 0 ? [...encoder.encode(part)] : letters.get(part) ?? parseInt(part.slice(2), 16)));
@@ -24,7 +27,7 @@ export const quoted = escaped => word(unescaped(escaped));
 export function plainText(escaped) {
   try {
     const text = decoder.decode(unescaped(escaped));
-    return /(?![\n\t])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text) ? null : text;
+    return /(?![\n\t])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text.replace(joining, '')) ? null : text;
   } catch (error) {
     if (error instanceof TypeError) return null;
     throw error;

@@ -1,14 +1,11 @@
+/** @import { Content } from './dom.js' */
 /** @import { Page } from './parts.js' */
 import { ask } from './api.js';
 import { h } from './dom.js';
+import { effectPart, effectsOf } from './effects.js';
 import { counted, number, readable } from './format.js';
-import { Outlet, card, confirmAction, databases, empty, field, form, scroller } from './parts.js';
-
-/** The commands that need a confirmation. */
-const questions = [
-  { command: /^flush(all|db)\b/i, title: 'Delete all keys?' },
-  { command: /^config\s+set\b/i, title: 'Change a setting? That can stop writes or evict keys.' },
-];
+import { Outlet, card, confirmAction, databases, empty, field, form, problem, scroller } from './parts.js';
+import { selectable } from './rights.js';
 
 /** @typedef {{ type: string, text?: string, items?: Reply[], omitted?: number }} Reply */
 
@@ -17,6 +14,13 @@ export async function runCommands(db, commands) {
   /** @type {{ replies: Reply[] }} */
   const { replies } = await ask('commands', { db }, { method: 'POST', body: { commands } });
   return replies;
+}
+
+/** @param {Reply[]} replies */
+export function firstOf(replies) {
+  const failed = replies.find(({ type }) => type === 'error');
+  if (failed) throw new Error(failed.text);
+  return replies[0];
 }
 
 /** @param {Reply} reply @returns {string} */
@@ -30,7 +34,7 @@ function textOf({ type, text = '', items, omitted }) {
 
 /** @type {Page} */
 export function commandPage(parameters, signal) {
-  const database = databases(parameters);
+  const database = databases(parameters, selectable);
   const editor = h('textarea', { class: 'mono', rows: 1, placeholder: 'SET greeting "hello"', autocapitalize: 'off', spellcheck: 'false' });
   const hint = empty('Run a command as your user', 'Shift+Enter adds a line, such as for `MULTI` and `EXEC`. ↑ recalls earlier commands.');
   const log = h('div', { class: 'stack', role: 'log' }, hint);
@@ -38,27 +42,41 @@ export function commandPage(parameters, signal) {
   const earlier = [];
   let recalled = 0;
 
-  function submit() {
-    const lines = editor.value.split('\n').map(line => line.trim()).filter(Boolean);
+  /** @param {string} db @param {string[]} lines @param {Content} outcome */
+  function note(db, lines, outcome) {
+    hint.remove();
+    log.prepend(card(h('span', 'mono', lines.join(' ⏎ ')), `database ${db}`, outcome));
+    log.children[20]?.remove();
+  }
+
+  /** @param {string} db @param {string[]} lines */
+  function run(db, lines) {
+    const replies = runCommands(db, lines);
+    note(db, lines, new Outlet(signal).load(async () =>
+      scroller('Reply', (await replies).map(reply => h('pre', reply.type === 'error' ? 'bad' : '', textOf(reply)))), 'Running…'));
+    return replies;
+  }
+
+  async function submit() {
+    const [db, lines] = [database.value, editor.value.split('\n').map(line => line.trim()).filter(Boolean)];
     if (lines.length === 0) return;
-    const run = () => {
-      const replies = runCommands(database.value, lines);
-      const outcome = new Outlet(signal).load(async () =>
-        scroller('Reply', (await replies).map(reply => h('pre', reply.type === 'error' ? 'bad' : '', textOf(reply)))), 'Running…');
-      hint.remove();
-      log.prepend(card(h('span', 'mono', lines.join(' ⏎ ')), `database ${database.value}`, outcome));
-      log.children[20]?.remove();
-      [recalled, editor.value] = [earlier.push(editor.value), ''];
-      return Promise.resolve('The command is sent.');
-    };
-    const title = questions.find(({ command }) => lines.some(line => command.test(line)))?.title;
-    if (title === undefined) void run();
-    else confirmAction({ title, preview: h('pre', '', lines.join('\n')), verb: 'Run', isDangerous: true, run });
+    [recalled, editor.value] = [earlier.push(editor.value), ''];
+    const effects = await effectsOf(db, lines).catch(error => note(db, lines, problem(error)));
+    if (!effects || signal.aborted) return;
+    if (effects.length === 0) return void run(db, lines);
+    const preview = effects.map(effect => h('div', 'stack', h('pre', '', lines[effect.index]), effectPart(effect)));
+    confirmAction(effects.some(effect => effect.refusal) ? { title: 'Nothing is run', preview } : {
+      title: 'This changes the cluster. Run it?',
+      preview,
+      verb: 'Run',
+      isDangerous: true,
+      run: () => run(db, lines).then(firstOf).then(() => 'It has run.'),
+    });
   }
 
   editor.onkeydown = event => {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
-    if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) submit();
+    if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) void submit();
     else if (step && editor.value === (earlier[recalled] ?? '')) {
       recalled = Math.min(earlier.length, Math.max(0, recalled + step));
       editor.value = earlier[recalled] ?? '';

@@ -4,12 +4,13 @@
 /** @import { Value } from './value.js' */
 import { ApiError, ask } from './api.js';
 import { encoded, plainText, quoted, unescaped, word } from './bytes.js';
-import { runCommands } from './command.js';
+import { firstOf, runCommands } from './command.js';
 import { h } from './dom.js';
 import { age, keyName } from './format.js';
 import { compact, formatted, isJson } from './json.js';
 import { live } from './live.js';
 import { button, confirmAction, field, notice, prose } from './parts.js';
+import { allowedActions } from './rights.js';
 import { columns, valueFacts } from './value.js';
 
 /** @typedef {[command: string, reply: string | null]} Check */
@@ -40,6 +41,27 @@ export class KeyEditor {
     this.key = quoted(key);
     this.value = value;
     this.changed = changed;
+  }
+
+  /** Those of `edit`, `add`, `remove`, `expire` and `delete` whose commands the user may run on this key. */
+  allowed() {
+    const { key, value: { type } } = this;
+    const guard = [`WATCH ${key}`, 'MULTI', 'EXEC'];
+    /** @type {Record<string, [edit: string, add?: string, remove?: string]>} */
+    const writes = {
+      'hash': [`HSETEX ${key} KEEPTTL FIELDS 1 a b`, `HSETNX ${key} a b`, `HDEL ${key} a`],
+      'list': [`LSET ${key} 0 a`, `RPUSH ${key} a`, `LREM ${key} 1 a`],
+      'set': [`SADD ${key} a`, `SADD ${key} a`, `SREM ${key} a`],
+      'zset': [`ZADD ${key} 1 a`, `ZADD ${key} 1 a`, `ZREM ${key} a`],
+      'ReJSON-RL': [`JSON.SET ${key} $ 1`],
+    };
+    const [edit, add, remove] = writes[type] ?? [];
+    return allowedActions(this.db, {
+      edit: edit ? [...guard, edit] : [`SET ${key} a IFEQ b KEEPTTL`],
+      ...add && remove && { add: [...guard, add], remove: [...guard, remove] },
+      expire: [`EXPIRE ${key} 1`],
+      delete: [`DEL ${key}`],
+    });
   }
 
   /** @param {string} old The whole value. */
@@ -117,7 +139,10 @@ export class KeyEditor {
       ],
       verb: 'Delete',
       isDangerous: true,
-      run: () => this.#run([`DEL ${this.key}`]).then(this.changed).then(() => 'The key is deleted.'),
+      run: async () => {
+        const reply = await this.#run([`DEL ${this.key}`]).finally(this.changed);
+        return reply?.text === '0' ? 'The key was gone already.' : 'The key is deleted.';
+      },
     });
   }
 
@@ -168,11 +193,4 @@ export class KeyEditor {
       throw error instanceof ApiError && error.status === 409 ? new Error(conflict) : error;
     }
   }
-}
-
-/** @param {import('./command.js').Reply[]} replies */
-function firstOf(replies) {
-  const failed = replies.find(({ type }) => type === 'error');
-  if (failed) throw new Error(failed.text);
-  return replies[0];
 }

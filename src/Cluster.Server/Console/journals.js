@@ -24,13 +24,13 @@ function drop(journal, dropped) {
 
 /** @param {() => unknown} reload @param {AbortSignal} signal */
 async function journalList(reload, signal) {
-  /** @type {{ journals: { name: string, state: string }[] }} */
+  /** @type {{ journals: { name: string, state: string, mayDrop: boolean }[] }} */
   const { journals } = await ask('journals', {}, { signal });
   if (journals.length === 0) return card('Journals', '', empty('No journals', 'An application with `Cluster.Journal` creates one.'));
   return card('Journals', '', table('Journals', journals, [
     ['Name', row => link('journals', { journal: row.name }, row.name), 'mono'],
     ['State', row => badge(row.state, row.state === 'open' ? 'good' : 'warn')],
-    ['Action', row => button('Drop', () => drop(row.name, reload), { 'aria-label': `Drop ${row.name}` }), 'number'],
+    ['Action', row => row.mayDrop && button('Drop', () => drop(row.name, reload), { 'aria-label': `Drop ${row.name}` }), 'number'],
   ]));
 }
 

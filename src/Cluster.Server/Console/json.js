@@ -33,3 +33,16 @@ export function formatted(text) {
     return token === ',' ? token + line(0) : token === ':' ? ': ' : token;
   }).join('');
 }
+
+/** The JSON of one member of an object. @param {string} json @param {string} name */
+export function memberOf(json, name) {
+  const all = tokensOf(json);
+  for (let [index, depth, start] = [0, 0, -1]; index < all.length; index++) {
+    const token = all[index];
+    if (depth === 1 && start >= 0 && (token === ',' || token === '}')) return all.slice(start, index).join('');
+    if (depth === 1 && token === ':' && all[index - 1] === JSON.stringify(name)) start = index + 1;
+    if (token === '{' || token === '[') depth++;
+    if (token === '}' || token === ']') depth--;
+  }
+  throw new Error(`The document has no ${name}.`);
+}

@@ -17,10 +17,22 @@ import { types, valueFacts, valuePart } from './value.js';
 /** Up to this size a string is read whole, so that it can be formatted and edited. */
 const wholeBytesMax = 64 << 10;
 
-/** @param {{ db: string, key: string }} place @param {string | undefined} cursor @param {AbortSignal} signal */
+/** A search goes on until it has this many results, or has some and has taken this long. */
+const [resultsAim, searchMillis] = [50, 2000];
+
+/** @param {number} results @param {number} begun */
+const goesOn = (results, begun) => results === 0 || (results < resultsAim && performance.now() - begun < searchMillis);
+
+/** @param {{ db: string, key: string, find?: string }} place @param {string | undefined} cursor @param {AbortSignal} signal */
 async function readValue(place, cursor, signal) {
+  const begun = performance.now();
   /** @type {Value} */
   let value = await ask('keys/value', { ...place, cursor }, { signal });
+  while (place.find && value.next !== null && goesOn(value.rows.length, begun)) {
+    /** @type {Value} */
+    const part = await ask('keys/value', { ...place, cursor: value.next }, { signal });
+    value = { ...part, rows: [...value.rows, ...part.rows] };
+  }
   while (!cursor && value.type === 'string' && value.length <= wholeBytesMax && value.next !== null) {
     /** @type {Value} */
     const part = await ask('keys/value', { ...place, cursor: value.next }, { signal });
@@ -78,7 +90,11 @@ export function keysPage(parameters, signal) {
     list.load(async signal => {
       /** @type {KeyList} */
       let page = { keys: [], tooLong: 0, next: trail.at(-1) ?? '0' };
-      while (page.keys.length + page.tooLong === 0 && page.next) page = await ask('keys', { ...filter, cursor: page.next }, { signal });
+      for (const begun = performance.now(); page.next && goesOn(page.keys.length + page.tooLong, begun);) {
+        /** @type {KeyList} */
+        const { keys, tooLong, next } = await ask('keys', { ...filter, cursor: page.next }, { signal });
+        page = { keys: [...page.keys, ...keys].sort((a, b) => a.key < b.key ? -1 : 1), tooLong: page.tooLong + tooLong, next };
+      }
       return [
         page.tooLong > 0 && notice('warn', `Not shown: ${counted(page.tooLong, 'name')} of over 1 KiB.`),
         page.keys.length === 0
@@ -109,35 +125,53 @@ export function keysPage(parameters, signal) {
     detail.element.focus();
   }
 
-  /** @param {string} key @param {string[]} trail */
-  function showValue(key, trail) {
+  /** @param {string} key @param {string} find */
+  function elementSearch(key, find) {
+    const text = input({ type: 'search', placeholder: 'text in a name or a value', value: find });
+    return form('Search', () => {
+      remember('keys', { ...address(), key, find: text.value || undefined });
+      showValue(key, [], text.value);
+    }, field('Find elements', text));
+  }
+
+  /** @param {string} key @param {string[]} trail @param {string} find Only the elements with this text. */
+  function showValue(key, trail, find = '') {
     const place = { db: filter.db, key };
     detail.load(async signal => {
-      const value = await readValue(place, trail.at(-1), signal);
+      const value = await readValue({ ...place, find: find || undefined }, trail.at(-1), signal);
       const [title, past] = [h('span', 'mono', keyName(key)), link('time', place, 'History', 'button')];
       if (value.type === 'none') return card(title, past, empty('This key does not exist', 'Its history may have what it held.'));
       const editor = new KeyEditor(place, value, () => {
         refresh(key);
-        showValue(key, trail);
+        showValue(key, trail, find);
       });
+      const allowed = await editor.allowed();
+      /** @param {string} action */
+      const offers = action => allowed.includes(action);
+
       const [text, hasElements] = [value.rows[0]?.[0] ?? '', value.type !== 'string' && value.type !== 'stream'];
       const isWhole = value.type === 'string' && unescaped(text).length === value.length;
       /** @param {string[]} row */
       const actions = row => [
-        button('Edit', () => editor.editElement(row), { 'aria-label': `Edit ${row[0]}` }),
-        button('Remove', () => editor.removeElement(row), { 'aria-label': `Remove ${row[0]}` }),
+        offers('edit') && button('Edit', () => editor.editElement(row), { 'aria-label': `Edit ${row[0]}` }),
+        offers('remove') && button('Remove', () => editor.removeElement(row), { 'aria-label': `Remove ${row[0]}` }),
       ];
+      const hasActions = hasElements && (offers('edit') || offers('remove'));
       return card(title, [
-        isWhole && button('Edit', () => editor.editString(text)), hasElements && button('Add', () => editor.add()),
-        button('Expiry', () => editor.changeExpiry()), past, button('Delete', () => editor.remove()),
-      ], valueFacts(value), valuePart(value, hasElements ? actions : undefined), pager(trail, value.next, next => showValue(key, next)));
+        isWhole && offers('edit') && button('Edit', () => editor.editString(text)), offers('add') && button('Add', () => editor.add()),
+        offers('expire') && button('Expiry', () => editor.changeExpiry()), past,
+        offers('delete') && button('Delete', () => editor.remove()),
+      ], valueFacts(value), (hasElements || value.type === 'stream') && elementSearch(key, find),
+      find && value.rows.length === 0 ? empty('No element matches', 'Case matters, and only the first 1 KiB of each is searched.')
+        : valuePart(value, hasActions ? actions : undefined),
+      pager(trail, value.next, next => showValue(key, next, find)));
     });
   }
 
   database.onchange = type.onchange = separator.onchange = find;
   showKeys();
   const linked = parameters.get('key');
-  if (linked !== null) showValue(linked, []);
+  if (linked !== null) showValue(linked, [], parameters.get('find') ?? '');
   return [
     form('Find', find, field('Database', database), field('Type', type), separatorField, field('Pattern', pattern)),
     h('div', 'split lead-narrow', card('Keys', views, list.element), detail.element),

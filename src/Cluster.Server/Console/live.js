@@ -17,7 +17,7 @@ import { ask, poll } from './api.js';
  * @typedef {{ node: string, health: 'healthy' | 'degraded' | 'unavailable' | 'starting', summary: string, archives: boolean,
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: Finding[],
  *   events: { time: string, kind: string, text: string, nodes: string[] }[], move?: Move, adviceDetails?: Finding[], meta?: Shard,
- *   epoch?: number, level?: number, backup?: Backup }} Overview
+ *   epoch?: number, level?: number, backup?: Backup, lacksArchiveKey?: boolean }} Overview
  * @typedef {Record<'restorableTo' | 'checkedAt' | 'verifiedAt' | 'testRestoredAt', string | null>
  *   & { isOutdated?: boolean, isInDoubt?: boolean }} Backup
  * @typedef {{ at: number, samples: Sample[] }} Point
@@ -67,6 +67,16 @@ class Live extends EventTarget {
   /** When the overview was requested, by this browser's clock. */
   at = 0;
   recent = new History(300, 2);
+
+  /** The overview, unless it is old or the user may not see it. Every page takes the state of the cluster from it. */
+  get current() {
+    return this.error || Date.now() - this.at > 15_000 ? undefined : this.overview;
+  }
+
+  /** False if the verdict says that it has no leader. @param {number} shard */
+  serves(shard) {
+    return this.current?.health !== 'starting' && this.current?.shards.find(one => one.shard === shard)?.leader !== null;
+  }
 
   /** @param {AbortSignal} signal */
   follow(signal) {

@@ -2,12 +2,12 @@
 /** @import { NodeRow, Overview } from './live.js' */
 /** @import { Page } from './parts.js' */
 import { drain, endDrain, forget, replace } from './actions.js';
-import { may } from './api.js';
 import { h, patch } from './dom.js';
 import { age, bytes, duration, number } from './format.js';
 import { loadCharts } from './history.js';
 import { live } from './live.js';
 import { badge, button, card, empty, facts, heading, link, table, waiting } from './parts.js';
+import { may } from './rights.js';
 import { alarmList, eventList, nodeTone, replicaState } from './status.js';
 
 /** @type {Page} */
@@ -33,7 +33,7 @@ function title(node, { nodes }) {
   const text = isDown ? 'It does not answer.' : node.mayStop ? 'It may stop.' : `It must keep running: ${node.neededBecause}.`;
   return heading(node.name, text, may('admin') && nodes.length > 1 && h('div', 'aside',
     node.duty === 'draining' ? button('Resume', () => endDrain(node)) : button('Drain', () => drain(node)),
-    button('Replace', () => replace(node)), button('Forget', () => forget(node))));
+    may('replace') && button('Replace', () => replace(node)), may('forget') && button('Forget', () => forget(node))));
 }
 
 /** @param {NodeRow} node */

@@ -1,12 +1,12 @@
 /** @import { NodeRow, Overview, Shard } from './live.js' */
 /** @import { Page } from './parts.js' */
 import { drain, endDrain } from './actions.js';
-import { may } from './api.js';
 import { h, patch, svg } from './dom.js';
 import { age, bytes, capital, counted, duration, number, percent, rate, sum } from './format.js';
 import { loadCharts } from './history.js';
 import { live, tones } from './live.js';
 import { badge, button, card, facts, link, table, waiting } from './parts.js';
+import { may } from './rights.js';
 import { adviceList, alarmList, backupCard, eventList, inService, isInService, moveProgress, nodeTone, transferButton } from './status.js';
 
 const [labelledShardsMax, listedShardsMax] = [6, 10];

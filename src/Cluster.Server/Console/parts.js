@@ -3,6 +3,7 @@
 /** @import { Query } from './api.js' */
 import { search } from './api.js';
 import { fill, h, svg } from './dom.js';
+import { databases as listable } from './rights.js';
 
 /** @typedef {(parameters: URLSearchParams, signal: AbortSignal) => Content} Page The signal ends when the visitor leaves. */
 
@@ -37,7 +38,26 @@ export const button = (label, onclick, attributes) => h('button', { type: 'butto
 export const link = (page, query, label, className = '') => h('a', { href: `#/${page}${search(query)}`, class: className }, label);
 
 /** Puts a page's state into the address, so that it can be shared. @param {string} page @param {Query} query */
-export const remember = (page, query) => history.replaceState(null, '', `#/${page}${search(query)}`);
+export const replaceAddress = (page, query) => history.replaceState(null, '', `#/${page}${search(query)}`);
+
+/** The same for a step of the visitor, which the browser's Back takes back. @param {string} page @param {Query} query */
+export function remember(page, query) {
+  const address = `#/${page}${search(query)}`;
+  if (address !== location.hash) history.pushState(null, '', address);
+}
+
+/** @param {string} text @param {string} label */
+export function copyButton(text, label) {
+  const element = button('Copy', async () => {
+    // Browsers have no clipboard for a page that came over plain HTTP.
+    const isCopied = isSecureContext && await navigator.clipboard.writeText(text).then(() => true, () => false);
+    const shown = element.parentElement?.querySelector('.mono');
+    if (!isCopied && shown) getSelection()?.selectAllChildren(shown);
+    element.textContent = isCopied ? 'Copied' : 'Press Ctrl+C';
+    setTimeout(() => element.textContent = 'Copy', 3000);
+  }, { 'aria-label': label, 'aria-live': 'polite' });
+  return element;
+}
 
 /** @param {string} label @param {HTMLElement} control */
 export const field = (label, control) => h('label', 'field', h('span', '', label), control);
@@ -52,8 +72,9 @@ export const select = (options, chosen) => h('select', '', options.map(option =>
   return h('option', { value, selected: value === chosen }, label);
 }));
 
-/** @param {URLSearchParams} parameters */
-export const databases = parameters => select([...Array(16).keys()].map(String), parameters.get('db'));
+/** A link must not lead to another database than it names, so its own is always there. @param {URLSearchParams} parameters */
+export const databases = (parameters, offered = listable) =>
+  select([...new Set([...offered, ...parameters.getAll('db')])], parameters.get('db'));
 
 /** @param {string} label @param {string[]} options @param {string} chosen @param {(option: string) => void} choose */
 export const switcher = (label, options, chosen, choose) => h('div', { class: 'switcher', role: 'group', 'aria-label': label },
@@ -128,29 +149,55 @@ export class Outlet {
 }
 
 /**
- * Shows what an action will do, and runs it once it is confirmed. The dialog then shows the outcome.
- * Without `run`, the preview says why the action is not possible.
- * @param {{ title: string, preview: Content, verb?: string, isDangerous?: boolean, run?: () => Promise<Content> }} action
+ * With `next`, the dialog only collects input, and gives way to that action. With neither, the preview says why nothing can be done.
+ * @typedef {{ title: string, preview: Content, verb?: string, isDangerous?: boolean, run?: () => Promise<Content>,
+ *   next?: () => Promise<Action> }} Action
  */
-export function confirmAction({ title, preview, verb, isDangerous, run }) {
+
+/** Shows what an action will do, and runs it once it is confirmed. The dialog then shows the outcome. @param {Action} action */
+export function confirmAction({ title, preview, verb, isDangerous, run, next }) {
   // The page takes further clicks while a preview is being fetched.
   if (document.querySelector('dialog[open]')) return;
-  const outcome = h('div');
-  const cancel = button(run ? 'Cancel' : 'Close', () => dialog.close(), { autofocus: true });
+  const [outcome, fields] = [h('div'), h('fieldset', '', preview)];
+  const cancel = button(run || next ? 'Cancel' : 'Close', () => dialog.close(), { autofocus: true });
   const confirm = button(verb, async () => {
-    [confirm.disabled, cancel.textContent] = [true, 'Close'];
+    // What is typed from now on would not be saved.
+    confirm.disabled = fields.disabled = true;
+    if (run) cancel.textContent = 'Close';
     cancel.focus();
     fill(outcome, waiting('Working…'));
     try {
+      if (next) return giveWay(await next());
       fill(outcome, notice('good', await run?.()));
       confirm.remove();
     } catch (error) {
       fill(outcome, problem(error));
-      confirm.disabled = false;
+      confirm.disabled = fields.disabled = false;
       if (!dialog.open) document.body.appendChild(dialog).showModal();
     }
   }, { class: isDangerous ? 'primary danger' : 'primary' });
-  const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), preview, outcome, h('footer', '', cancel, run && confirm));
-  dialog.onclose = () => dialog.remove();
+  const footer = h('footer', '', cancel, (run || next) && confirm);
+  const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), fields, outcome, footer);
+  /** @param {Action} following */
+  function giveWay(following) {
+    if (!dialog.open) return;
+    dialog.close();
+    confirmAction(following);
+  }
+  fields.onkeydown = event => {
+    if (event.key !== 'Enter' || !(event.target instanceof HTMLInputElement) || isDangerous || event.isComposing) return;
+    event.preventDefault();
+    confirm.click();
+  };
+  dialog.onclose = () => {
+    dialog.remove();
+    // The action may have replaced the button that had the focus.
+    if (document.activeElement === document.body) document.querySelector('main')?.focus({ preventScroll: true });
+  };
   document.body.appendChild(dialog).showModal();
+}
+
+/** Opens the dialog once the preview is known. @param {string} title @param {() => Promise<Action>} plan */
+export async function previewed(title, plan) {
+  confirmAction(await plan().catch(error => ({ title, preview: notice('bad', error.message) })));
 }

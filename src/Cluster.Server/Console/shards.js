@@ -2,11 +2,11 @@
 /** @import { Overview } from './live.js' */
 /** @import { Page } from './parts.js' */
 import { reshard } from './actions.js';
-import { may } from './api.js';
 import { h, patch } from './dom.js';
 import { bytes, number, rate } from './format.js';
 import { live } from './live.js';
 import { badge, card, facts, field, form, heading, link, select, table, waiting } from './parts.js';
+import { may } from './rights.js';
 import { adviceList, eventList, inService, moveProgress, replicaState, transferButton } from './status.js';
 
 /** @type {[goal: string, label: string, subject: string][]} */
@@ -22,7 +22,7 @@ const goals = [
 /** @type {Page} */
 export function shardsPage(_, signal) {
   const [top, bottom] = [h('div', 'stack live', waiting()), h('div', 'split live')];
-  const order = may('admin') && reshardForm();
+  const order = may('admin') && may('reshard') && reshardForm();
   live.watch(signal, overview => {
     if (order) order.hidden = Boolean(overview.move);
     patch(top, moveProgress(overview), adviceList(overview), dataShards(overview));

@@ -1,11 +1,11 @@
 // What the overview, the page of a node and the page of the shards have in common.
 /** @import { Finding, Overview, Replica, Shard } from './live.js' */
 import { cancelMove, transfer } from './actions.js';
-import { may } from './api.js';
 import { h } from './dom.js';
 import { bytes, capital, counted, moment } from './format.js';
 import { tones } from './live.js';
 import { badge, bar, button, card, empty, facts, prose, scroller } from './parts.js';
+import { may } from './rights.js';
 
 /** @param {string} status */
 export const nodeTone = status => status === 'up' ? 'good' : status === 'unreachable' ? 'bad' : 'warn';
@@ -40,7 +40,8 @@ export const adviceList = ({ adviceDetails }) => adviceDetails && h('ul', { clas
 
 /** @param {Overview} overview */
 export const moveProgress = ({ move }) => move && card('Resharding',
-  [badge(move.state, move.reason ? 'warn' : ''), may('admin') && move.state === 'copying' && button('Cancel move', () => cancelMove(move))],
+  [badge(move.state, move.reason ? 'warn' : ''), may('admin') && may('reshard') && move.state === 'copying'
+    && button('Cancel move', () => cancelMove(move))],
   facts([
     ['Move', move.move],
     ['From', counted(move.parents.length, 'shard')],

@@ -2,14 +2,16 @@
 /** @import { Points } from './timeline.js' */
 /** @import { Value } from './value.js' */
 import { snapshot } from './actions.js';
-import { ask, may, request } from './api.js';
+import { ask, request } from './api.js';
+import { exactMoment, keyCard, periodFields, withArchive } from './archive.js';
+import { quoted } from './bytes.js';
 import { fill, h } from './dom.js';
-import { bytes, keyName, moment, number } from './format.js';
+import { bytes, keyName, number } from './format.js';
 import { live } from './live.js';
 import {
-  Outlet, badge, button, card, confirmAction, databases, empty, field, form, heading, input, link, notice, remember, scroller, select,
-  waiting,
+  Outlet, badge, button, card, confirmAction, databases, empty, field, form, input, link, notice, remember, replaceAddress, scroller,
 } from './parts.js';
+import { allowedActions, may } from './rights.js';
 import { timeline } from './timeline.js';
 import { valueFacts, valuePart } from './value.js';
 
@@ -20,19 +22,7 @@ import { valueFacts, valuePart } from './value.js';
 /** @typedef {{ db: string, key: string, shard: number, lsn: number }} Version */
 
 /** @type {Page} */
-export function timePage(parameters, signal) {
-  const [body, known] = [h('div', 'stack', waiting()), new AbortController()];
-  live.watch(AbortSignal.any([signal, known.signal]), ({ archives, health }) => {
-    if (!archives && health === 'starting') return;
-    known.abort();
-    fill(body, archives ? archive(parameters, signal) : card('Archive', '', empty('This node keeps no archive',
-      'Set `cluster.archive.url` to a folder or an S3 bucket. From then on you can see what any key held, and bring it back.')));
-  });
-  return [heading('Time', 'See what a key held at any archived moment, and bring it back.'), body];
-}
-
-/** @type {Page} */
-function archive(parameters, signal) {
+export const timePage = withArchive((parameters, signal) => {
   const [line, drawing] = [new Outlet(signal), h('div')];
   /** @type {Points | undefined} */
   let points;
@@ -50,29 +40,30 @@ function archive(parameters, signal) {
   const order = may('admin') && button('Take a snapshot', () => live.overview && snapshot(live.overview));
   return [
     card('Archive', [button('Refresh', refresh), order], refresh()),
-    ...may('keys') ? keyHistory(parameters, signal, draw) : [h('p', 'empty', link('keys', {}, 'Sign in to see the history of keys.'))],
+    ...may('scan') ? [keyCard(), ...keyHistory(parameters, signal, draw)] : [],
   ];
-}
+});
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} signal @param {(times: number[]) => void} mark */
 function keyHistory(parameters, signal, mark) {
   const [database, name] = [databases(parameters), input({ placeholder: 'empty: all deleted keys', value: parameters.get('key') ?? '' })];
-  const period = select([['900', '15 minutes'], ['3600', '1 hour'], ['86400', '1 day'], ['0', 'whole archive']],
-    parameters.get('seconds') ?? '3600');
-  const end = h('input', { type: 'datetime-local', step: 1, value: parameters.get('end') ?? '' });
+  const period = periodFields(parameters);
   const unchosen = () => card('Value', '', empty('Choose a change', 'You see what the key held. Nothing is written until you confirm it.'));
   const list = new Outlet(signal, empty('Search the archive', 'Name a key for its changes, or none for the keys that were deleted.'));
   const detail = new Outlet(signal, unchosen());
 
   /** @param {string | undefined} key */
-  function find(key) {
-    const query = { db: database.value, key, seconds: period.value };
-    const until = end.value ? Date.parse(end.value) / 1000 : undefined;
-    remember('time', { ...query, end: end.value || undefined });
+  function find(key, putAddress = remember) {
+    const query = { db: database.value, key, ...period.query() };
+    putAddress('time', { db: query.db, key, ...period.address() });
     detail.show(unchosen());
     list.load(async signal => {
       /** @type {Changes} */
-      const { changes, omitted, notSearched } = await ask('archive/changes', { ...query, until }, { signal });
+      let found = await ask('archive/changes', query, { signal });
+      // Its backslashes may be those of the name, and no escapes.
+      if (found.changes.length === 0 && key?.includes('\\'))
+        found = await ask('archive/changes', { ...query, key: key.replaceAll('\\', '\\\\') }, { signal });
+      const { changes, omitted, notSearched } = found;
       mark(changes.map(change => change.time));
       return [
         notSearched.length > 0 && notice('warn', `Not searched: ${notSearched.join('; ')}.`),
@@ -85,14 +76,14 @@ function keyHistory(parameters, signal, mark) {
 
   /** @param {string} db @param {Change} row @param {boolean} namesKey */
   function choice(db, { time, shard, lsn, change, key, type, valueBytes }, namesKey) {
-    const [isSet, when] = [change === 'set', `${moment(time / 1000)}.${String(time).slice(-6, -3)}`];
+    const [isSet, when] = [change === 'set', exactMoment(time)];
     const what = key === null ? `all of shard ${shard}` : namesKey ? keyName(key) : valueBytes === undefined ? type : bytes(valueBytes);
     const element = button([h('time', '', when), h('span', 'mono', what), badge(change, isSet ? '' : 'bad')], () => {
       list.element.querySelector('[aria-current]')?.removeAttribute('aria-current');
       element.ariaCurrent = 'true';
       if (key === null) {
-        return detail.show(card('Many keys', when, empty('Name one key to see what it held',
-          'To bring all back, use `cluster archive find` and `cluster archive undo`.')));
+        return detail.show(card('Many keys', when, empty('Name one key to see what it held', 'An undo brings all of them back.'),
+          may('undo') && h('footer', '', link('undo', { keys: '*', db, ...period.address() }, 'Undo a mistake', 'button'))));
       }
       const version = { db, key, shard, lsn: isSet ? lsn : lsn - 1 };
       const title = isSet ? `as it was set at ${when}` : `just before the ${change} at ${when}`;
@@ -101,10 +92,10 @@ function keyHistory(parameters, signal, mark) {
     return h('li', '', element);
   }
 
-  if (parameters.has('key')) find(name.value);
+  if (parameters.has('key')) find(name.value, replaceAddress);
   return [
     form('Search', () => find(name.value || undefined),
-      field('Database', database), field('Key', name), field('Period', period), field('Until, if not now', end)),
+      field('Database', database), field('Key', name), period.parts),
     h('div', 'split lead-narrow', card('Changes', 'newest first', list.element), detail.element),
   ];
 }
@@ -116,9 +107,10 @@ async function pastValue(version, when, signal) {
   const { db, key } = version;
   const title = link('time', { db, key }, keyName(key), 'mono');
   if (value.type === 'none') return card(title, when, empty('It held nothing then', 'It had expired, or was not set. Try an earlier one.'));
+  const [mayRestore] = await allowedActions(db, { restore: [`RESTORE ${quoted(key)} 0 value`] });
   return card(title, when, valueFacts(value), valuePart(value), h('footer', '',
     h('span', 'muted', value.next !== null && 'This is its start. All of it comes back.'),
-    button('Bring back', () => bringBack(version, when, value), { class: 'primary' })));
+    mayRestore && button('Bring back', () => bringBack(version, when, value), { class: 'primary' })));
 }
 
 /** @param {Version} version @param {string} when @param {Value} value */

@@ -46,11 +46,14 @@ internal static class ApiWiring
         var status = new StatusGatherer(self, health, alarms, topology, peers, recorder.Operations);
         health.Permit = new StopPermit(new StopSurvey(self, health, peers), TimeProvider.System);
         var sources = new FeedSources(self, peers, sqlite, buckets);
+        var restart = new NodeRestart(self, health, alarms);
         return new NodeApi(self, health, peers, resp.Audit, pageLogs ?? new(self, peers), sqlite, buckets)
         {
             WebConsole = new ConsoleApi(self, health, alarms, metrics, new LocalPort(resp), peers)
             {
                 Recorder = recorder,
+                Config = new ConfigPreview(resp, health.Settings),
+                Restart = restart,
                 Load = new LoadGatherer(self, resp.Clients, resp.Statistics.SlowLog, peers),
             },
             Metrics = metrics,
@@ -58,7 +61,7 @@ internal static class ApiWiring
             SharedConfig = new SharedConfigEndpoint(self, () => sharedConfig?.Refresh()),
             Config = new ConfigEndpoint(self, resp.Access, health.Settings, resp.Config.Trials),
             Join = new JoinEndpoint(self, resp.Config.Settings, resp.Audit),
-            Restart = new RestartEndpoint(self, new NodeRestart(self, health, alarms), peers),
+            Restart = new RestartEndpoint(self, restart, peers),
             Keys = new KeysEndpoint(self, keys),
             ArchiveChanges = ArchiveChangesOf(resp, health.Settings, keys),
             Sources = sources,

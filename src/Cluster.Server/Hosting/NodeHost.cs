@@ -7,6 +7,7 @@ using Cluster.Server.Api;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Api.Feeds;
 using Cluster.Server.Backend;
 using Cluster.Server.Control.Health;
@@ -92,6 +93,12 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Verbs on this machine reach the node through a <see cref="NodeSocket"/>.</summary>
     public bool HasSocket { get; set; }
 
+    /// <summary>Null for an embedded node.</summary>
+    public StartVerb? StartVerb { get; set; }
+
+    /// <inheritdoc cref="OwnAddresses.Bound"/>
+    public (string Host, int Port) BoundResp => _addresses.Bound();
+
     /// <summary>A cluster without an archive gets the one that this node's files name.</summary>
     public bool BringsArchive { get; set; }
 
@@ -151,6 +158,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _api = ApiWiring.Create(_resp, _health, _peers, _pageLogs.Sqlite, _pageLogs.Buckets, _control.Config, _pageLogs.Host, keys);
         _api.WebConsole.Space = _machine.Storage.Environment.Space;
         _api.WebConsole.Settings = _settings;
+        _api.WebConsole.StartVerb = StartVerb;
         _telemetry.StartRecording(_api.WebConsole.Recorder);
         HttpExposure.WarnOfPlainHttp(_settings, _log);
 
@@ -357,7 +365,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
             _api!.Restore = new RestoreEndpoint(archive, root);
-            _api.WebConsole.History = new KeyHistory(new LocalPort(_resp!), _settings.NodeName, new OwnArchive(archive, root, storage));
+            _api.WebConsole.OwnArchive = new OwnArchive(archive, _settings.Get(ArchiveSection.Url), root, storage);
             _testRestore = TestRestore.Start(
                 archive, root, shards.Archive!, storage.Folder, () => node.LeadsMeta, _logs.CreateLogger("test-restore"));
             if (_testRestore is not null) _telemetry.Add(_testRestore);

@@ -21,14 +21,19 @@ internal sealed record Caller(User User, Func<bool> IsValid)
     /// <summary>`~* +@all` gives it no right on this port.</summary>
     public bool NeedsGrants { get; init; }
 
+    /// <summary>The password or secret that it has shown. A verb that runs for it signs in with that.</summary>
+    public byte[]? Password { get; init; }
+
     public string Name => IsAnonymous ? AnonymousName : AclText.ToUnicode(User.Rules.Name);
+
+    private bool HasEveryRight => User.Rules.HasAllRights && !NeedsGrants;
 
     /// <summary>For a route that needs more than <see cref="Right.Public"/>.</summary>
     public static Caller Of(HttpContext context) => context.Features.GetRequiredFeature<Caller>();
 
     public static Caller Anonymous(User user, Func<bool> isValid) => new(user, isValid) { IsAnonymous = true };
 
-    public static Caller WithSecret(Func<bool> isValid) => new(User.SecretHolder, isValid);
+    public static Caller WithSecret(byte[] secret, Func<bool> isValid) => new(User.SecretHolder, isValid) { Password = secret };
 
     /// <param name="name">The slot, bucket or database.</param>
     public bool Has(Right right, string name = "") => right switch
@@ -36,8 +41,11 @@ internal sealed record Caller(User User, Func<bool> IsValid)
         Right.Unset => false,
         Right.Probe or Right.Public or Right.SignedIn => true,
         Right.Keys => Has(Right.View),
-        _ => (User.Rules.HasAllRights && !NeedsGrants) || User.Rules.Grants.Any(grant => grant.Gives(right, name)),
+        _ => HasEveryRight || User.Rules.Grants.Any(grant => grant.Gives(right, name)),
     };
+
+    /// <summary>Whether it has that right for any bucket or database.</summary>
+    public bool HasForSome(Right right) => HasEveryRight || User.Rules.Grants.Any(grant => grant.Includes(right));
 
     /// <summary>By the rules on keys and databases alone.</summary>
     public bool MayRead(int database, ReadOnlySpan<byte> key) => User.Restrictions?.AllowRead(database, key) != false;

@@ -12,7 +12,8 @@ internal sealed record DatabaseDocument(
     public string? Lease => null;
 }
 
-internal sealed record DatabaseList(DatabaseDocument[] Databases);
+/// <param name="Readable">The names of those that the caller may read. Only on request, like <paramref name="Writable"/>.</param>
+internal sealed record DatabaseList(DatabaseDocument[] Databases, string[]? Readable = null, string[]? Writable = null);
 
 /// <summary>The LTX files of one level.</summary>
 internal sealed record LevelDocument(LevelDocument.FileRow[] Files)

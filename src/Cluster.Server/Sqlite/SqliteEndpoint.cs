@@ -61,7 +61,12 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         var unread = databases.IsWatching ? [] : ClusterDatabases.ShardsIn(self.Backend!.Router.Map);
         var reads = unread.Select(Task (shard) => databases.FollowAsync(shard, _timeout));
         await Task.WhenAll(reads).WaitAsync(ListPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await ReplyAsync(new DatabaseList([.. databases.All.Where(IsShown).Select(StatusOf)])).ConfigureAwait(false);
+        DatabaseDocument[] shown = [.. databases.All.Where(IsShown).Select(StatusOf)];
+        await ReplyAsync(new DatabaseList(shown, NamesWith(Right.ReadDatabase), NamesWith(Right.WriteDatabase))).ConfigureAwait(false);
+
+        string[]? NamesWith(Right right) => context.Query("rights") == "true"
+            ? [.. shown.Select(one => one.Name).Where(name => Caller.Of(context).Has(right, name))]
+            : null;
     }
 
     public async Task StatusAsync()

@@ -31,13 +31,13 @@ internal sealed record HttpGrant(Right Right, string Pattern)
         return null;
     }
 
-    public bool Gives(Right needed, string name)
-    {
-        bool includes = Right == needed || (Right, needed)
-            is (Right.Admin, Right.View or Right.Metrics or Right.Feed) or (Right.View, Right.Metrics)
-            or (Right.WriteBucket, Right.ReadBucket) or (Right.WriteDatabase, Right.ReadDatabase);
-        return includes && (Pattern.Length == 0 || GlobPattern.Matches(Encoding.Latin1.GetBytes(Pattern), Encoding.UTF8.GetBytes(name)));
-    }
+    public bool Gives(Right needed, string name) =>
+        Includes(needed) && (Pattern.Length == 0 || GlobPattern.Matches(Encoding.Latin1.GetBytes(Pattern), Encoding.UTF8.GetBytes(name)));
+
+    /// <summary>Whether it gives that right for the names of its pattern.</summary>
+    public bool Includes(Right needed) => Right == needed || (Right, needed)
+        is (Right.Admin, Right.View or Right.Metrics or Right.Feed) or (Right.View, Right.Metrics)
+        or (Right.WriteBucket, Right.ReadBucket) or (Right.WriteDatabase, Right.ReadDatabase);
 
     public override string ToString() => Array.Find(Rules, entry => entry.Right == Right).Rule + Pattern;
 }

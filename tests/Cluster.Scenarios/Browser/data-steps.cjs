@@ -153,7 +153,7 @@ function dataSteps(url, shared, markup) {
       const relay = createServer(browser => {
         const node = connect(Number(new URL(url).port), '127.0.0.1');
         let cuts = false;
-        browser.on('data', data => cuts ||= !hasCut && data.includes('INCR')).pipe(node);
+        browser.on('data', data => cuts ||= !hasCut && data.includes('POST /api/commands?')).pipe(node);
         node.on('data', data => {
           hasCut ||= cuts;
           if (cuts) browser.destroy();
@@ -189,16 +189,12 @@ function dataSteps(url, shared, markup) {
 
     async sql(visitor) {
       const { page } = visitor;
-      /** @param {string} sql */
-      const run = async sql => {
-        await page.getByRole('textbox', { name: 'Statement' }).fill(sql);
-        await page.keyboard.press('Control+Enter');
-      };
+      const run = visitor.runSql.bind(visitor);
       for (const name of ['SQLite', 'ledger']) await visitor.click(name);
       await visitor.sees('No tables');
       await run(`CREATE TABLE "${markup}" AS WITH n(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 103)
         SELECT id, ${big} AS account, '${markup};' AS note, x'00ff' AS tag, 2.0 AS price, NULL AS paid FROM n`);
-      await visitor.sees('This statement writes.');
+      await visitor.sees(`Create the table ${markup} with 103 rows`);
       await visitor.click('Run');
       await visitor.sees('It is committed.');
       for (const name of ['Close', markup, 'Next']) await visitor.click(name);

@@ -2,10 +2,9 @@
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
 const { createServer } = require('node:http');
-const { createInterface } = require('node:readline');
 const { Redis } = require('ioredis');
 const { dataSteps } = require('./data-steps.cjs');
-const { Visitor } = require('./visitor.cjs');
+const { Visitor, serve } = require('./visitor.cjs');
 
 const [url = '', port] = process.argv.slice(2);
 const markup = '<img/src=x/onerror=alert(1)>';
@@ -107,7 +106,7 @@ const steps = {
 
   async settings(visitor) {
     await visitor.click('Settings');
-    await visitor.page.getByRole('cell', { name: 'archive.url', exact: true }).waitFor();
+    await visitor.page.getByRole('heading', { name: 'archive.url', exact: true }).waitFor();
     await visitor.page.getByRole('cell', { name: 'default', exact: true }).waitFor();
     await visitor.audit('settings');
     await visitor.click('Data');
@@ -145,6 +144,8 @@ const steps = {
     await visitor.click('Take snapshot');
     await visitor.sees('The snapshot is ordered.');
     await visitor.open('');
+    const advice = await visitor.page.getByRole('list', { name: 'Advice' }).textContent() ?? '';
+    assert.deepEqual([advice.match(/archive is not encrypted/g)?.length, advice.includes('`')], [1, false]);
     await visitor.click('Drain node-3');
     await visitor.sees('No other node can take 3 replicas.');
     await visitor.audit('drain');
@@ -176,9 +177,8 @@ const steps = {
   async signIn(visitor) {
     await redis.set('open:1', 'visible');
     await redis.acl('SETUSER', 'reader', 'on', '>sesame', 'http:view', '~open:*', '+@read', '+select');
-    await redis.acl('SETUSER', 'default', '>locked');
-    await visitor.page.reload();
     await visitor.open('keys?db=3');
+    await redis.acl('SETUSER', 'default', '>locked');
     await visitor.page.getByLabel('User').fill('reader');
     await visitor.enter('Password', 'wrong');
     await visitor.page.getByRole('alert').waitFor();
@@ -188,12 +188,14 @@ const steps = {
     await visitor.sees('open:1');
     assert.equal(await visitor.page.getByText(markup).count(), 0);
     await visitor.click(/^open:1/);
-    await visitor.click('Edit');
-    await visitor.page.getByRole('textbox', { name: 'Value' }).fill('changed');
-    await visitor.click('Save');
+    await visitor.sees('visible');
+    assert.equal(await visitor.page.getByRole('button', { name: 'Edit' }).count(), 0);
+    await visitor.click('Command');
+    await visitor.enter('Command', 'SET open:1 changed');
     await visitor.sees('NOPERM');
-    await visitor.click('Close');
     assert.equal(await redis.get('open:1'), 'visible');
+    await visitor.click('Settings');
+    await visitor.sees(/^Nodes=.*;User=USER;Password=PASSWORD$/);
     await visitor.click('Shards');
     await visitor.sees('Meta shard');
     assert.equal(await visitor.page.getByRole('main').getByRole('button').count(), 0);
@@ -220,8 +222,7 @@ const steps = {
     const { page } = visitor;
     await visitor.click('Sign out');
     await page.getByLabel('Password').waitFor();
-    await page.reload();
-    for (const label of [name, 'Replace']) await visitor.click(label);
+    for (const label of ['Overview', name, 'Replace']) await visitor.click(label);
     await visitor.sees('No other node can take its replicas.');
     await visitor.audit('replace');
     await visitor.click('Replace');
@@ -332,12 +333,7 @@ async function shardOf(name) {
 
 async function main() {
   const visitor = await Visitor.start(url);
-  for await (const line of createInterface({ input: process.stdin })) {
-    const [name = '', argument = ''] = line.split(' ');
-    const step = steps[name] ?? assert.fail(`there is no step ${name}`);
-    await step(visitor, argument).catch(async error => visitor.complaints.push(error.stack, await visitor.page.innerText('body')));
-    console.log(visitor.complaints.length > 0 ? JSON.stringify(visitor.complaints.splice(0)) : 'ok');
-  }
+  await serve(steps, () => visitor);
   redis.disconnect();
   await visitor.page.context().browser()?.close();
 }

@@ -12,6 +12,8 @@ internal sealed class ThreeNodes : NodeGroup
     /// </summary>
     private static readonly string ElectionTimeout = $"cluster.election-timeout={(Scale.Long ? 750 : 1000)}ms";
 
+    private static readonly string[] Patience = ["cluster.election-timeout=5s", "cluster.write-timeout=30s", "cluster.down-after=60s"];
+
     private readonly Folder _folder = new();
     private readonly string[] _common;
 
@@ -23,9 +25,14 @@ internal sealed class ThreeNodes : NodeGroup
 
     /// <param name="seeds">How many of the nodes are seed nodes.</param>
     public ThreeNodes(int seeds, params string[] definitions)
+        : this("akka.tcp", seeds, definitions)
+    {
+    }
+
+    private ThreeNodes(string scheme, int seeds, string[] definitions)
     {
         int[] remoting = [Ports.Take(), Ports.Take(), Ports.Take()];
-        var addresses = remoting[..seeds].Select(port => $"\"akka.tcp://cluster@127.0.0.1:{port}\"");
+        var addresses = remoting[..seeds].Select(port => $"\"{scheme}://cluster@127.0.0.1:{port}\"");
         SeedNodes = $"akka.cluster.seed-nodes=[{string.Join(", ", addresses)}]";
         _common =
         [
@@ -40,8 +47,10 @@ internal sealed class ThreeNodes : NodeGroup
     public string SeedNodes { get; }
 
     /// <summary>For a scenario without faults: no pause of a busy machine causes an election, a failed write or a removed member.</summary>
-    public static ThreeNodes Patient(params string[] definitions) =>
-        new(["cluster.election-timeout=5s", "cluster.write-timeout=30s", "cluster.down-after=60s", .. definitions]);
+    public static ThreeNodes Patient(params string[] definitions) => new([.. Patience, .. definitions]);
+
+    /// <summary>The definitions must give the nodes certificates. The waits of <see cref="NodeGroup"/> speak no TLS.</summary>
+    public static ThreeNodes WithTls(params string[] definitions) => new("akka.ssl.tcp", seeds: 3, [.. Patience, .. definitions]);
 
     /// <summary>A reader with the settings of the three. It is not one of <see cref="NodeGroup.All"/>.</summary>
     public Member Reader(string name, params string[] definitions) =>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Cluster.Server.Api.Administration;
 using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Redis.Config;
@@ -63,7 +62,7 @@ internal static class ConfigVerb
             var (address, values) = (parsed.GetValue(at)!, PairsOf(parsed.GetValue(pairs)!));
             if (values.Exists(pair => pair.Key == KeyOf("requirepass")))
                 throw new NodeRefusedException("a password belongs to a user: send `CONFIG SET requirepass` with a Redis client");
-            RefuseBoundWithoutUnit(values);
+            if (SettingWarnings.LackOfUnit(values) is { } lack) throw new NodeRefusedException(lack);
             var roll = parsed.GetValue(restart)
                 ? new RollingRestart(address, parsed.InvocationConfiguration) { Patience = timeout.Read(parsed) }
                 : null;
@@ -87,10 +86,9 @@ internal static class ConfigVerb
             string[] pending = [.. changed.SelectMany(row => row.Differing).Distinct().Order()];
             if (roll is null && pending is not [])
                 output.WriteLine($"These take it at their next start: {string.Join(", ", pending)}. {Restart}");
-            foreach (string warning in WarningsOf(config, values)) output.WriteLine($"Warning: {warning}");
-            if (left.Length > 0 && ArchiveUrlIn(config) is [_, ..] url && url != left)
-                output.WriteLine($"Warning: the earlier moments stay in the old store. Keep {left} for as long as you may need them. "
-                    + "Only `cluster archive move` takes them along, to a store that this cluster has not used yet.");
+            var after = config.Settings.ToDictionary(row => row.Key, row => row.Value);
+            string[] warnings = [.. config.Warnings ?? [], .. SettingWarnings.OfArchive(values.Select(pair => pair.Key), left, after)];
+            foreach (string warning in warnings) output.WriteLine($"Warning: {warning}");
             if (roll is null) return ExitCode.Ok;
 
             // A node that has not answered may still run with the old value.
@@ -100,25 +98,7 @@ internal static class ConfigVerb
         return command;
     }
 
-    /// <summary>With an evicting policy, it would delete every key. Redis's own command takes it, because programs rely on that.</summary>
-    private static void RefuseBoundWithoutUnit(List<KeyValuePair<string, string>> values)
-    {
-        foreach (var (_, value) in values.Where(pair => pair.Key == KeyOf("maxmemory")))
-        {
-            if (long.TryParse(value, CultureInfo.InvariantCulture, out long bytes) && bytes is > 0 and < 1 << 20)
-                throw new NodeRefusedException($"maxmemory needs a unit, such as {bytes}MiB. If you do mean bytes, write {bytes}B");
-        }
-    }
-
     private static string ArchiveUrlIn(ConfigDocument config) => config.Settings.Single(row => row.Key == Protection.ArchiveKey).Value;
-
-    private static IEnumerable<string> WarningsOf(ConfigDocument config, List<KeyValuePair<string, string>> changes)
-    {
-        foreach (string warning in config.Warnings ?? []) yield return warning;
-        if (changes.Exists(pair => pair.Key.StartsWith("cluster.archive.", StringComparison.Ordinal))
-            && Protection.AdviceOnEncryption(config.Settings.ToDictionary(row => row.Key, row => row.Value)) is { } advice)
-            yield return advice.ToString();
-    }
 
     private static List<KeyValuePair<string, string>> PairsOf(string[] words)
     {

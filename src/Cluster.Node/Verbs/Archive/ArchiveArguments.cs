@@ -1,9 +1,11 @@
 using System.CommandLine;
+using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.ObjectStores.Age;
 using Cluster.ObjectStores.Stores;
 using Cluster.Platform.Files;
+using Cluster.Server.Api.Verbs;
 using Cluster.Storage;
 using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
@@ -14,6 +16,9 @@ namespace Cluster.Node.Verbs.Archive;
 /// <summary>The options that select and open an archive, shared by every verb that reads one.</summary>
 internal sealed class ArchiveArguments
 {
+    /// <summary>In place of a URL, for a verb that a node runs: the standard input has an <see cref="ArchiveAccess"/>.</summary>
+    public const string OnInput = "input:";
+
     private readonly Option<string> _from = new("--from")
     {
         Description = "A folder, abs://ACCOUNT@CONTAINER/PREFIX, gs://BUCKET/PREFIX, "
@@ -89,9 +94,8 @@ internal sealed class ArchiveArguments
         using var signals = new StopSignals(cancellation);
         try
         {
-            var address = StoreAddress.Parse(parsed.GetValue(_from)!);
+            var (address, identities) = ReadAccess(parsed);
             if (address.Doubt is { } doubt) await errors.WriteLineAsync($"cluster: --from {doubt}").ConfigureAwait(false);
-            var identities = Identities(parsed.GetValue(_identity)!);
             var store = address.OpenForReading(Retries);
             await using (store.ConfigureAwait(false))
             {
@@ -132,6 +136,11 @@ internal sealed class ArchiveArguments
             await errors.WriteLineAsync($"cluster: interrupted; {interrupted}").ConfigureAwait(false);
             return ExitCode.Interrupted;
         }
+        catch (AgeException e) when (e.Problem == AgeProblem.NoMatch && parsed.GetValue(_from) == OnInput)
+        {
+            await errors.WriteLineAsync("cluster: that key does not open the archive").ConfigureAwait(false);
+            return ExitCode.Failed;
+        }
         catch (AgeException e) when (e.Problem == AgeProblem.NoMatch)
         {
             await errors.WriteLineAsync("cluster: the archive is encrypted, and "
@@ -144,6 +153,14 @@ internal sealed class ArchiveArguments
             await errors.WriteLineAsync($"cluster: {e.Message.ReplaceLineEndings(" ")}").ConfigureAwait(false);
             return ExitCode.Failed;
         }
+    }
+
+    private (StoreAddress Address, List<AgeIdentity> Identities) ReadAccess(ParseResult parsed)
+    {
+        string url = parsed.GetValue(_from)!;
+        if (url != OnInput) return (StoreAddress.Parse(url), Identities(parsed.GetValue(_identity)!));
+        var access = ApiJson.Read<ArchiveAccess>(Encoding.UTF8.GetBytes(Console.In.ReadToEnd()));
+        return (StoreAddress.Parse(access.Url).With(access.AccessKey, access.SecretKey), [.. access.Identities.Select(AgeIdentity.Parse)]);
     }
 
     private static Guid Choose(List<ArchivedCluster> all, long? time, StoreAddress address, TextWriter errors)

@@ -65,23 +65,21 @@ internal sealed class EventFinder(NamedData.Events named, EarlierState earlier) 
             string actor = Wording.Argument(deletion.Actor!);
             string text = FormattableString.Invariant(
                 $"actor {actor}: {Wording.Count(deletion.Events, "event")} deleted, numbers {deletion.Lowest} to {deletion.Highest}");
-            Found.Add(new(deletion.First, FoundChange.Deletion, text) { Until = deletion.Until, UndoOptions = $" --actor {actor}" });
+            Found.Add(new(deletion.First, FoundChange.Deletion, text) { Until = deletion.Until, Actor = deletion.Actor });
         }
 
         foreach (var drop in JoinedDrops())
         {
             string actor = named.Actor is null ? "" : Wording.Argument(named.Actor);
             string text = $"journal dropped, with {Wording.Count(drop.Events, "event")}{(actor.Length == 0 ? "" : $" of actor {actor}")}";
-            Found.Add(new(drop.First, FoundChange.Drop, text)
-            {
-                Until = drop.Until, IsDrop = true, UndoOptions = actor.Length == 0 ? "" : $" --actor {actor}",
-            });
+            Found.Add(new(drop.First, FoundChange.Drop, text) { Until = drop.Until, IsDrop = true, Actor = named.Actor });
         }
 
         return FoundByTime();
     }
 
-    public override string UndoOptions(FoundChange last) => $"--journal {Wording.Argument(named.Journal)}{last.UndoOptions}";
+    public override string UndoOptions(FoundChange last) =>
+        $"--journal {Wording.Argument(named.Journal)}{(last.Actor is { } actor ? $" --actor {Wording.Argument(actor)}" : "")}";
 
     public override void Dispose()
     {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Cluster.Archive.Layout;
 using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
@@ -30,13 +29,12 @@ internal sealed class FindReport(List<FoundChange> changes, List<string> missing
         else output.WriteLine("nothing found: the archived records contain no such change in that period");
     }
 
-    /// <summary>Commits have their own list, so that `changes` of a bucket has only what ended data.</summary>
-    public void WriteJson(TextWriter output) => output.WriteLine(ApiJson.Indented(new Document(
-        missing,
-        changes.Where(change => change.Name != FoundChange.Commit).Select(RowOf),
-        changes.Where(change => change.Name == FoundChange.Commit).Select(RowOf),
+    public void WriteJson(TextWriter output) => output.WriteLine(ApiJson.Indented(new FindDocument(
+        [.. missing],
+        [.. changes.Where(change => change.Name != FoundChange.Commit).Select(RowOf)],
+        [.. changes.Where(change => change.Name == FoundChange.Commit).Select(RowOf)],
         advice.Before?.Time,
-        advice.Until is { } until ? new UndoSpan(advice.Since, until.Time) : null,
+        advice.Until is { } until ? new FindDocument.UndoSpan(advice.Since, until.Time) : null,
         advice.Before is { Choice: not IfUncertain.Refuse and var choice } ? choice.ToString().ToLowerInvariant() : null)));
 
     /// <summary>A change at a time that cannot be restored is placed by the nearest one that can.</summary>
@@ -83,23 +81,13 @@ internal sealed class FindReport(List<FoundChange> changes, List<string> missing
         ? "not all shards are archived that far. Search again once the cluster runs"
         : "the archive cannot restore the moments just before and after it with certainty";
 
-    private ChangeRow RowOf(FoundChange found)
+    private FindDocument.ChangeRow RowOf(FoundChange found)
     {
         var change = found.First;
         return new(
             change.Time, change.Earliest, change.Shard, change.Lsn.Value, found.Name, found.Text, found.Until,
             advice.CanRestore(change.Time - 1) && advice.CanRestore(found.Until), change.Tag != 0 ? ChangeSearch.TypeOf(change) : null,
             change is { Tag: 0, Kind: ArchivedChangeKind.Set } ? change.ValueBytes : null,
-            change.ExpiresAt != 0 ? HeldExpiry.Release(change.ExpiresAt) : null);
+            change.ExpiresAt != 0 ? HeldExpiry.Release(change.ExpiresAt) : null, found.Actor);
     }
-
-    private sealed record Document(
-        List<string> NotSearched, IEnumerable<ChangeRow> Changes, IEnumerable<ChangeRow> Commits, long? RestoreTime = null,
-        UndoSpan? Undo = null, string? IfUncertain = null);
-
-    private sealed record UndoSpan(long Since, long Until);
-
-    private sealed record ChangeRow(
-        long Time, [Optional] long? Earliest, int Shard, long Lsn, string Change, string Text, long Until, bool IsRestorable,
-        string? Type = null, long? ValueBytes = null, long? ExpiresAt = null);
 }

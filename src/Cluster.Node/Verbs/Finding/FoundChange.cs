@@ -19,6 +19,6 @@ internal sealed record FoundChange(ArchivedChange First, string Name, string Tex
     /// <summary>A whole collection, bucket, table, database or journal has gone.</summary>
     public bool IsDrop { get; init; }
 
-    /// <summary>Options that narrow an undo to it, each after a space.</summary>
-    public string UndoOptions { get; init; } = "";
+    /// <summary>The persistence id that an undo of these events must name.</summary>
+    public string? Actor { get; init; }
 }

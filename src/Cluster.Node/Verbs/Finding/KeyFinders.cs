@@ -3,6 +3,7 @@ using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.Recovery;
 using Cluster.Storage.Keys;
 using Cluster.Storage.Keys.Expiry;
 
@@ -122,7 +123,8 @@ internal sealed class PatternFinder(NamedData.Keys named) : KeyFinder
 
     public override int? Database => named.Database;
 
-    public override Func<ReadOnlySpan<byte>, bool> Keys => name => !SystemKeys.Contains(name) && GlobPattern.Matches(_pattern, name);
+    public override Func<ReadOnlySpan<byte>, bool> Keys =>
+        name => !SystemKeys.Contains(name) && !KeyWriter.IsTemporary(name) && GlobPattern.Matches(_pattern, name);
 
     public override Task TakeAsync(ArchivedChange change, CancellationToken cancellation)
     {

@@ -19,6 +19,16 @@ internal static class CallerCommands
 
     public static bool MaySee(this Caller caller, SampleKey key) => caller.MaySee(key.Database, key.Name);
 
+    /// <summary>Whether it may list and read every key that the pattern can match. In doubt it may not.</summary>
+    public static bool MayReadAllMatches(this Caller caller, int database, byte[] pattern)
+    {
+        var dump = new ArgumentList();
+        dump.Add("DUMP"u8);
+        dump.Add(pattern);
+        return caller.MaySelect(database) && caller.MayRun(database, "SCAN"u8.ToArray(), "0"u8.ToArray())
+            && caller.User.Restrictions?.AllowReadOfMatches(CommandTable.Find("DUMP"u8)!, dump.Arguments, database, pattern) != false;
+    }
+
     public static bool MayRun(this Caller caller, int database, params byte[][] words)
     {
         var command = new ArgumentList();

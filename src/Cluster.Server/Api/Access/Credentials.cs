@@ -37,7 +37,7 @@ internal sealed class Credentials(
         {
             // libSQL's clients have only a token, so it may also be USER:PASSWORD.
             byte[] bytes = Encoding.UTF8.GetBytes(token);
-            return Sessions.Find(token) ?? OfSecret(() => secrets.Contain(bytes)) ?? OfToken(context, bytes);
+            return Sessions.Find(token) ?? OfSecret(bytes) ?? OfToken(context, bytes);
         }
 
         return BasicPair(context) is var (name, password) ? Check(context, name, password) : null;
@@ -46,11 +46,11 @@ internal sealed class Credentials(
     /// <summary>The secret goes with any name. A `nopass` user never passes, or the unconfigured `default` would open the port.</summary>
     public Caller? Check(HttpContext context, byte[] name, byte[] password)
     {
-        if (OfSecret(() => secrets.Contain(password)) is { } holder) return holder;
+        if (OfSecret(password) is { } holder) return holder;
         var named = name is [] ? "default"u8 : name;
         var (user, hash) = (access.Find(named), UserRules.HashOf(password));
         bool IsValid() => user?.Rules is { NeedsNoPassword: false } rules && rules.Admits(hash);
-        if (IsValid()) return new Caller(user!, IsValid) { NeedsGrants = usersNeedGrants };
+        if (IsValid()) return new Caller(user!, IsValid) { NeedsGrants = usersNeedGrants, Password = password };
         access.Log.Add("auth", "http", "AUTH"u8, named, clientAt(AddressOf(context)));
         return null;
     }
@@ -70,5 +70,6 @@ internal sealed class Credentials(
             ? Check(context, token[..colon], token[(colon + 1)..])
             : null;
 
-    private Caller? OfSecret(Func<bool> isValid) => secrets.AreNeeded && isValid() ? Caller.WithSecret(isValid) : null;
+    private Caller? OfSecret(byte[] shown) =>
+        secrets.AreNeeded && secrets.Contain(shown) ? Caller.WithSecret(shown, () => secrets.Contain(shown)) : null;
 }

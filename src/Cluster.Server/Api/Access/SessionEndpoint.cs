@@ -19,12 +19,15 @@ internal sealed record SignInRequest(string Password, string? User = null);
 /// <param name="Rights">Some of `metrics`, `view`, `keys` and `admin`.</param>
 /// <param name="Token">After a sign-in: the bearer token.</param>
 /// <param name="ReadsOnlySomeKeys">Present if its rules hide keys or databases from it, which feeds then leave out.</param>
-internal sealed record SessionDocument(string? User, string[] Rights, string? Token = null, bool? ReadsOnlySomeKeys = null);
+/// <param name="NamedRights">Those of `read-bucket`, `write-bucket`, `read-database` and `write-database` that hold for any name.</param>
+internal sealed record SessionDocument(
+    string? User, string[] Rights, string? Token = null, bool? ReadsOnlySomeKeys = null, string[]? NamedRights = null);
 
 /// <summary>/api/session: who the caller is, signing in and signing out.</summary>
 internal static class SessionEndpoint
 {
     private static readonly Right[] Listed = [Right.Metrics, Right.View, Right.Keys, Right.Admin];
+    private static readonly Right[] Named = [Right.ReadBucket, Right.WriteBucket, Right.ReadDatabase, Right.WriteDatabase];
 
     public static Task GetAsync(HttpContext context) => context.ReplyJsonAsync(DocumentOf(Caller.Of(context)));
 
@@ -65,6 +68,9 @@ internal static class SessionEndpoint
     {
         string[] rights = [.. Listed.Where(right => caller.Has(right)).Select(right => ApiJson.NameOf(right))];
         bool readsAll = caller.User.Restrictions is not { } rules || Enumerable.Range(0, DatabaseTable.Count).All(rules.AllowReadOfAll);
-        return new(caller.IsAnonymous ? null : caller.Name, rights, ReadsOnlySomeKeys: readsAll ? null : true);
+        string[] named = [.. Named.Where(caller.HasForSome).Select(right => ApiJson.NameOf(right))];
+        return new(
+            caller.IsAnonymous ? null : caller.Name, rights, ReadsOnlySomeKeys: readsAll ? null : true,
+            NamedRights: named is [] ? null : named);
     }
 }

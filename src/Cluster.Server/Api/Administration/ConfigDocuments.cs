@@ -5,7 +5,7 @@ namespace Cluster.Server.Api.Administration;
 /// <param name="Users">Only for a caller with all rights.</param>
 internal sealed record ConfigDocument(string Defaults, ConfigDocument.SettingRow[] Settings, ConfigDocument.UserRow[]? Users = null)
 {
-    /// <summary>The recommended connection strings, by client. They lack the credentials.</summary>
+    /// <summary>The recommended connection strings, by client. They have placeholders for the credentials that they need.</summary>
     public IReadOnlyDictionary<string, string> Connections { get; init; } = new Dictionary<string, string>();
 
     /// <summary>What the values of the parameter `with` would do to writes. Absent without it.</summary>
@@ -16,7 +16,9 @@ internal sealed record ConfigDocument(string Defaults, ConfigDocument.SettingRow
 
     /// <param name="Differing">The nodes that act on another value. If this one is stored, they take it at their next start.</param>
     /// <param name="ChangedBy">The command, unless it is `cluster config set`.</param>
-    public sealed record SettingRow(string Key, string Value, string Default, string[] Differing, string? ChangedBy = null);
+    /// <param name="Text">Its explanation in reference.conf.</param>
+    public sealed record SettingRow(
+        string Key, string Value, string Default, string[] Differing, string? ChangedBy = null, string? Text = null);
 
     /// <param name="Passwords">How many it has.</param>
     /// <param name="Rules">Without the passwords' hashes.</param>

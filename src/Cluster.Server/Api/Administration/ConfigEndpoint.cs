@@ -1,4 +1,5 @@
 using Cluster.Commands.Access;
+using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Backend;
 using Cluster.Server.Control;
@@ -6,6 +7,7 @@ using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Cluster.Shards.Topology;
 using ClusterConnections;
@@ -46,7 +48,7 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
         var rows = values.OrderBy(setting => setting.Key, StringComparer.Ordinal).Select(setting => new ConfigDocument.SettingRow(
             setting.Key, setting.Value, defaults.ValueOf(setting.Key),
             [.. nodes.Where(node => node.Values.GetValueOrDefault(setting.Key, setting.Value) != setting.Value).Select(node => node.Name)],
-            SettingScopes.OtherCommandFor(setting.Key)));
+            SettingScopes.OtherCommandFor(setting.Key), SettingTable.Explain(setting.Key)));
         return new ConfigDocument(set, [.. rows], request.HasAllRights ? [.. access.All.Select(RowOf)] : null)
         {
             Connections = ConnectionsTo([.. self.Topology.Current.Nodes.Where(node => !node.IsReader)], watch!.Settings.InForce.Settings),
@@ -85,20 +87,25 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
         }
     }
 
-    private static Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
+    private Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
     {
-        string scheme = settings.EnableSsl ? "https://" : "";
-        string http = string.Join(',', voters.Select(node => scheme + HostAndPort.InUrl(node.Http)));
+        const string SignIn = ";User=USER;Password=PASSWORD", Authority = "authority.pem";
+        bool hasTls = settings.RespTls, hasHttps = settings.EnableSsl;
+        bool needsUser = !access.Default.Rules.IsUnprotected, httpNeedsUser = HttpExposure.NeedsCredentials(settings, access);
+        string http = string.Join(',', voters.Select(node => If(hasHttps, "https://") + HostAndPort.InUrl(node.Http)));
         return new()
         {
             ["Cluster.Client"] = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
-                + (settings.RespTls ? ";User=USER;Password=PASSWORD;Authority=authority.pem" : ""),
-            ["StackExchange.Redis"] =
-                RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp)) + (settings.RespTls ? ",ssl=true" : ""),
-            ["SQL"] = $"Nodes={http};Database=NAME",
+                + If(httpNeedsUser, SignIn) + If(hasTls, $";Authority={Authority}"),
+            ["StackExchange.Redis"] = RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp))
+                + If(needsUser, ",user=USER,password=PASSWORD") + If(hasTls, ",ssl=true"),
+            ["SQL"] = $"Nodes={http};Database=NAME" + If(httpNeedsUser, SignIn) + If(hasHttps, $";Root Certificate={Authority}"),
             ["buckets"] = http,
-            ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}" + (settings.RespTls ? ", tls = on" : ""),
+            ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}"
+                + If(needsUser, ", user = \"USER\", password = \"PASSWORD\"") + If(hasTls, $", tls = on, tls-authority = \"{Authority}\""),
         };
+
+        static string If(bool holds, string text) => holds ? text : "";
     }
 
     private string[] SilentBesides(NodeValues[] nodes) =>

@@ -12,7 +12,7 @@ internal sealed class DrainEndpoint(NodeHandle self, NodeHealth health, CommandE
 {
     public const string Path = "/api/drain";
 
-    public Task<DrainCost> PreviewAsync(ConsoleRequest request) => Task.FromResult(Judge(request));
+    public Task<DrainCost> PreviewAsync(ConsoleRequest request) => Task.FromResult(Judge(request.Text("node")));
 
     public Task<CommandReply> BeginAsync(ConsoleRequest request)
     {
@@ -27,10 +27,11 @@ internal sealed class DrainEndpoint(NodeHandle self, NodeHealth health, CommandE
         _ => throw ConsoleRequest.Invalid($"{flag}: expected true or false"),
     };
 
-    private DrainCost Judge(ConsoleRequest request)
+    /// <param name="name">A node's name or id.</param>
+    public DrainCost Judge(string name)
     {
         if (self.Backend is null) throw new RequestRefusedException(Status503ServiceUnavailable, self.Loading);
-        var (verdict, name) = (health.Verdict, request.Text("node"));
+        var verdict = health.Verdict;
         var node = Array.Find(verdict.Nodes, one => one.Name == name || ClusterCommands.NodeIdText(one.Id) == name || $"{one.Id}" == name)
             ?? throw ConsoleRequest.Invalid($"there is no node {name}: `cluster nodes` lists them");
         return DrainCost.Of(verdict, node);

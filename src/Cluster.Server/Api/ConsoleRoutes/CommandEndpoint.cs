@@ -40,6 +40,10 @@ internal sealed class CommandEndpoint(LocalPort port)
             .ConfigureAwait(false));
     }
 
+    /// <summary>The words of each command in the body.</summary>
+    public static async Task<byte[][][]> ReadCommandsAsync(ConsoleRequest request) =>
+        [.. (await ReadAsync(request).ConfigureAwait(false)).Commands.Select(Split)];
+
     /// <summary>The route's right stands for the command's. An anonymous caller must still not pass the client port's rules.</summary>
     public Task<CommandReply> AdministerAsync(ConsoleRequest request, params object[] command) =>
         request.Caller.IsAnonymous && !request.Caller.MayRun(0, ConsoleRequest.Words(command))

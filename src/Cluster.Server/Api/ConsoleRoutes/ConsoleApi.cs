@@ -4,12 +4,15 @@ using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.Journals;
 using Cluster.Server.Api.Metrics;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Backend;
 using Cluster.Server.Control.Health;
+using Cluster.Server.Control.Restarts;
 using Cluster.Server.Control.Status;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
+using Cluster.Server.Redis.Config;
 using Cluster.Server.Settings;
 using Cluster.Server.Users;
 using Cluster.Storage.Log.DiskSpace;
@@ -23,6 +26,10 @@ namespace Cluster.Server.Api.ConsoleRoutes;
 internal sealed class ConsoleApi(
     NodeHandle self, NodeHealth health, NodeAlarms alarms, NodeMetrics metrics, LocalPort port, PeerClient peers)
 {
+    public required ConfigPreview Config { private get; init; }
+
+    public required NodeRestart Restart { private get; init; }
+
     public required NodeRecorder Recorder { get; init; }
 
     public required LoadGatherer Load { private get; init; }
@@ -35,10 +42,19 @@ internal sealed class ConsoleApi(
     public NodeShards? Shards { private get; set; }
 
     /// <summary>Null until the shards are known, or if archiving is off.</summary>
-    public KeyHistory? History { private get; set; }
+    public OwnArchive? OwnArchive { private get; set; }
 
-    private KeyHistory Archive => History ?? throw new RequestRefusedException(
+    /// <summary>Null for an embedded node.</summary>
+    public StartVerb? StartVerb { private get; set; }
+
+    private OwnArchive Archive => OwnArchive ?? throw new RequestRefusedException(
         StatusCodes.Status404NotFound, "this node is starting, or has no archive (cluster.archive.url)");
+
+    private KeyHistory History => new(port, self.NodeName, Archive);
+
+    private MistakeEndpoint Mistakes => new(Archive, StartVerb);
+
+    private RollEndpoint Roll => new(self, Restart, StartVerb);
 
     public HttpRoute[] Routes()
     {
@@ -57,9 +73,15 @@ internal sealed class ConsoleApi(
             new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
             .. JournalEndpoint.Routes(port),
             new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
-            new(Get, "/api/archive/changes", Replying(request => Archive.ChangesAsync(request)), Right.Keys),
-            new(Get, "/api/archive/value", Replying(request => Archive.ValueAsync(request)), Right.Keys),
-            new(Post, "/api/archive/restore-key", Replying(request => Archive.RestoreAsync(request)), Right.Keys) { IsAudited = true },
+            new(Post, "/api/commands/effects", Replying(new CommandPreview(port, Config, drains).EffectsAsync), Right.Keys),
+            new(Post, "/api/commands/rights", Replying(CommandPreview.RightsAsync), Right.Keys),
+            new(Get, MistakeEndpoint.FindPath, VerbRun.Replying(request => Mistakes.FindAsync(request)), Right.Keys),
+            new(Get, MistakeEndpoint.UndoPath, Undo(isDryRun: true), Right.Keys),
+            new(Post, MistakeEndpoint.UndoPath, Undo(isDryRun: false), Right.Keys) { IsAudited = true },
+            new(Post, RollEndpoint.Path, VerbRun.Replying(request => Roll.RunAsync(request)), Right.Admin),
+            new(Get, "/api/archive/changes", Replying(request => History.ChangesAsync(request)), Right.Keys),
+            new(Get, "/api/archive/value", Replying(request => History.ValueAsync(request)), Right.Keys),
+            new(Post, "/api/archive/restore-key", Replying(request => History.RestoreAsync(request)), Right.Keys) { IsAudited = true },
             new(Get, DrainEndpoint.Path, Replying(drains.PreviewAsync), Right.View),
             new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
             new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
@@ -70,6 +92,8 @@ internal sealed class ConsoleApi(
             new(Post, ReshardEndpoint.Path, Permitted(request => ReshardEndpoint.WordsOf(request, request.Text("move"))), Right.Admin),
             new(Delete, ReshardEndpoint.Path, Permitted(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
         ];
+
+        RequestDelegate Undo(bool isDryRun) => VerbRun.Replying(request => Mistakes.UndoAsync(request, isDryRun));
 
         RequestDelegate Order(Func<ConsoleRequest, string[]> words) =>
             Replying(request => commands.AdministerAsync(request, ["CLUSTER", .. words(request)]));
@@ -100,6 +124,6 @@ internal sealed class ConsoleApi(
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
         return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
-            with { Archives = History is not null, Events = Recorder.Events.Recent };
+            with { Archives = OwnArchive is not null, Events = Recorder.Events.Recent, LacksArchiveKey = OwnArchive?.LacksKey };
     }
 }

@@ -18,15 +18,17 @@ internal sealed class KeyBrowser(LocalPort port)
 {
     private const int KeysAim = 100, CountMax = 1000, LookedAtMax = 300_000, NamesMax = 1500;
 
+    /// <summary>The elements of one step of a search. Each is cut at 1 KiB, so they fit the budget of a reply.</summary>
+    private const int SearchedMax = 1000;
+
     public Task<KeyListDocument> ListAsync(ConsoleRequest request) => AsCallerAsync(request, async client =>
     {
         if (request.Context.Query("key") is not null)
             return new(await RowsAsync(request, client, [ByteText.Of(request.Key)]).ConfigureAwait(false), TooLong: 0, Next: null);
         int aim = (int)Math.Clamp(request.Number("count"), KeysAim, CountMax);
         var (context, names) = (request.Context, new List<string>());
-        // A glob needs its doubled backslash as it is.
-        byte[] pattern = ByteText.Parse(context.Query("match")?.Replace(@"\\", @"\\\\", StringComparison.Ordinal) ?? "*");
-        object[] filter = context.Query("type") is { } type ? ["MATCH", pattern, "TYPE", type] : ["MATCH", pattern];
+        var pattern = new TypedPattern(context.Query("match") ?? "*");
+        object[] filter = context.Query("type") is { } type ? ["MATCH", pattern.Glob, "TYPE", type] : ["MATCH", pattern.Glob];
         string cursor = context.Query("cursor") ?? "0";
         int tooLong = 0, scans = 0, lookedAt = 0, received = 0;
         do
@@ -38,8 +40,8 @@ internal sealed class KeyBrowser(LocalPort port)
             // SCAN itself lists every name, as in Redis.
             foreach (var name in found.Where(name => request.Caller.MayRead(request.Database, ByteText.Parse(name.Text!))))
             {
-                if (name.Omitted is null) names.Add(name.Text!);
-                else tooLong++;
+                if (name.Omitted is not null) tooLong++;
+                else if (pattern.Matches(ByteText.Parse(name.Text!))) names.Add(name.Text!);
             }
         }
         while (cursor != "0" && names.Count < aim && lookedAt < LookedAtMax && received < NamesMax);
@@ -48,8 +50,14 @@ internal sealed class KeyBrowser(LocalPort port)
         return new KeyListDocument(rows, tooLong, cursor == "0" ? null : cursor);
     });
 
-    public Task<ValueDocument> ReadAsync(ConsoleRequest request) =>
-        AsCallerAsync(request, client => ValueDocument.ReadAsync(client.CallAsync, request.Key, request.Context.Query("cursor")));
+    public Task<ValueDocument> ReadAsync(ConsoleRequest request) => AsCallerAsync(request, async client =>
+    {
+        string? cursor = request.Context.Query("cursor");
+        if (request.Context.Query("find") is not [_, ..] wanted)
+            return await ValueDocument.ReadAsync(client.CallAsync, request.Key, cursor).ConfigureAwait(false);
+        var part = await ValueDocument.ReadAsync(client.CallAsync, request.Key, cursor, SearchedMax).ConfigureAwait(false);
+        return part.Containing(wanted);
+    });
 
     private static async Task<KeyListDocument.KeyRow[]> RowsAsync(ConsoleRequest request, LocalClient client, string[] names)
     {

@@ -41,7 +41,7 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
         request.Require(key is null ? ["SCAN", 0] : ["TYPE", key]);
         long until = Math.Min(request.Number("until"), uint.MaxValue), end = until > 0 ? until : DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var period = (seconds > 0 ? (end - seconds) * 1_000_000 : long.MinValue, until > 0 ? (until + 1) * 1_000_000 : long.MaxValue);
-        return archive.SearchAsync(database, key, name => request.Caller.MayRead(database, name), period, request.Aborted);
+        return archive.SearchAsync(request, key, name => request.Caller.MayRead(database, name) && !KeyWriter.IsTemporary(name), period);
     }
 
     /// <summary>The caller needs the commands that would show a live value.</summary>
@@ -49,7 +49,7 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
     {
         byte[] key = request.Key;
         request.Require("TYPE", key);
-        return archive.VisitAsync(request.Database, key, ShardOf(request), RecordOf(request), Read, request.Aborted);
+        return archive.VisitAsync(request, key, ShardOf(request), RecordOf(request), Read);
 
         ValueDocument Read(PastKeys past) =>
             ValueDocument.ReadAsync(command => RunAsync(past, request, command), key, cursor: null).GetAwaiter().GetResult();
@@ -61,8 +61,8 @@ internal sealed class KeyHistory(LocalPort port, string nodeName, OwnArchive arc
         var (key, record, replaces) = (request.Key, RecordOf(request), request.Context.Query("replace") == "true");
         int? shard = ShardOf(request);
         request.Require("RESTORE", key, 0, "");
-        return LocalClient.RunAsync(port, request, Caller.Node.User, client => archive.VisitAsync(request.Database, key, shard, record,
-            past => Restore(past, new ClusterKeys(nodeName, _ => client.Blocking()), request.Database, key, replaces), request.Aborted));
+        return LocalClient.RunAsync(port, request, Caller.Node.User, client => archive.VisitAsync(request, key, shard, record,
+            past => Restore(past, new ClusterKeys(nodeName, _ => client.Blocking()), request.Database, key, replaces)));
     }
 
     private static CommandReply Restore(PastKeys past, ClusterKeys cluster, int database, byte[] name, bool replaces)

@@ -2,9 +2,11 @@ using Cluster.Archive.Layout;
 using Cluster.Archive.Restore;
 using Cluster.Archive.Verify;
 using Cluster.Commands.Execution;
+using Cluster.ObjectStores.Age;
 using Cluster.Platform.Memory;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.Recovery;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Control.Health;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Resources;
@@ -13,6 +15,7 @@ using Cluster.Shards.Resharding;
 using Cluster.Shards.Topology;
 using Cluster.Shards.UnsafeRecovery;
 using Cluster.Storage;
+using Cluster.Storage.Archive.Age;
 using Cluster.Storage.Archive.Stores;
 using Cluster.Storage.Log;
 using Cluster.Storage.Records;
@@ -21,32 +24,74 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
 
-/// <summary>Reads the past of keys from the node's archive, for one request at a time.</summary>
-internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeStorage storage)
+/// <param name="Options">They select the cluster's part of the archive, and a place for temporary files.</param>
+internal sealed record ArchiveLoan(ArchiveAccess Access, string[] Options);
+
+/// <summary>Reads the past from the node's archive, for one request at a time.</summary>
+/// <param name="url">As it is set. That of the target's address may lack parameters.</param>
+internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot root, NodeStorage storage)
 {
+    /// <summary>It has age identities, with spaces between them. The node uses them for that request, and keeps none.</summary>
+    public const string IdentityHeader = "Cluster-Archive-Identity";
+
     /// <summary>Inside the data folder.</summary>
     public const string FolderName = "key-history";
 
     private const int ChangesMax = 200, Attempts = 3;
-    private const string Advice = "use `cluster archive find` and `cluster archive restore --keys` on another machine";
+    private const string Advice = "use `cluster archive find`, `undo` or `restore` on another machine";
 
     private static readonly RetryPolicy Retries = new() { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20) };
 
     private readonly SemaphoreSlim _one = new(1);
 
-    public static RequestRefusedException Lacks(string what) => new(Status503ServiceUnavailable, $"this node lacks {what}: {Advice}");
+    /// <summary>The archive is encrypted, and a request must bring its key.</summary>
+    public bool LacksKey => target is { Recipients.Count: > 0, TestRestoreIdentities.Count: 0 };
+
+    public static RequestRefusedException Lacks(string what) => new(Status503ServiceUnavailable, LackOf(what));
+
+    /// <summary>Lets a verb read the archive in its turn. The verb must end as soon as <see cref="WhyNoRoom"/> has a cause.</summary>
+    public async Task<T> LendAsync<T>(ConsoleRequest request, Func<ArchiveLoan, Task<T>> use)
+    {
+        string[] identities = [.. IdentitiesOf(request).Select(identity => identity.ToSecretText())];
+        await _one.WaitAsync(request.Aborted).ConfigureAwait(false);
+        try
+        {
+            CheckRoom(0, 0);
+            using var folder = ScratchFolder.Create(Path.Combine(storage.Folder, FolderName));
+            var keys = target.Keys;
+            string place = Directory.CreateDirectory(folder.Content).FullName;
+            string[] options = [$"--cluster={root.Cluster}", $"--generation={root.Generation}", $"--to={place}"];
+            return await use(new(new(url, identities, keys.AccessKey, keys.SecretKey), options)).ConfigureAwait(false);
+        }
+        catch (StorageException e)
+        {
+            throw new RequestRefusedException(Status503ServiceUnavailable, e.Message);
+        }
+        finally
+        {
+            _one.Release();
+        }
+    }
+
+    /// <summary>Why a copy of the past must give way to the live shards, or null.</summary>
+    public string? WhyNoRoom(long diskBytes, long memoryBytes)
+    {
+        var memory = MemoryBudget.OfProcess;
+        if (storage.Environment.Space?.CanSpare(diskBytes) == false) return LackOf("the disk space for a copy of the shard");
+        return memory.KeyRoom - memoryBytes < memory.Plan.KeyBytesMax / 5 ? LackOf("the memory for a copy of the shard") : null;
+    }
 
     /// <param name="key">Null for the deletions of all keys that <paramref name="shows"/> accepts.</param>
     /// <param name="period">µs since 1970.</param>
     public Task<KeyChangesDocument> SearchAsync(
-        int database, byte[]? key, Func<ReadOnlySpan<byte>, bool> shows, (long From, long Through) period,
-        CancellationToken cancellation) =>
-        OpenAsync(async (store, planning) =>
+        ConsoleRequest request, byte[]? key, Func<ReadOnlySpan<byte>, bool> shows, (long From, long Through) period) =>
+        OpenAsync(request, async (store, planning, identities) =>
         {
+            var (database, cancellation) = (request.Database, request.Aborted);
             var (newest, total, ends) = (new PriorityQueue<ArchivedChange, (long, long)>(), 0L, planning.Catalog.KnownEnds());
             var missing = await ChangeSearch.RunAsync(
                 planning,
-                catalog => new(store, catalog, target.TestRestoreIdentities, Retries)
+                catalog => new(store, catalog, identities, Retries)
                 {
                     From = period.From, Through = period.Through, Ends = ends, Database = database, Deletions = key is null ? shows : null,
                 },
@@ -60,17 +105,17 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
                 newest.Enqueue(change, (key is null ? change.Time : 0, ++total));
                 if (newest.Count > ChangesMax) newest.Dequeue();
             }
-        }, cancellation);
+        });
 
     /// <summary>
     /// Restores the key's shard up to that record into a scratch folder, and lets the visitor read it. The visitor may block.
     /// Invariant: the copy gives way before the live shards run short of disk or memory.
     /// </summary>
     /// <param name="named">The record's shard, which a move may have replaced since. Null for the one that has the key now.</param>
-    public Task<T> VisitAsync<T>(
-        int database, byte[] key, int? named, Lsn record, Func<PastKeys, T> visit, CancellationToken cancellation) =>
-        OpenAsync(async (store, planning) =>
+    public Task<T> VisitAsync<T>(ConsoleRequest asking, byte[] key, int? named, Lsn record, Func<PastKeys, T> visit) =>
+        OpenAsync(asking, async (store, planning, identities) =>
         {
+            var (database, cancellation) = (asking.Database, asking.Aborted);
             int shard = named ?? ArchivedMap.MapOf(planning.Catalog.History, planning.Catalog.ShardCount).ShardOf(database, key);
             if (!ChangeSearch.ShardsOf(planning.Catalog, database, key).Contains(shard))
                 throw ConsoleRequest.Invalid("shard: expected a shard of the archive that has had the key");
@@ -83,7 +128,7 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
             {
                 Store = store, Root = root, Folder = folder.Content, Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
                 FolderOf = ShardFolders.NameOf, Environment = StorageEnvironment.ForProcess(writers),
-                Identities = target.TestRestoreIdentities, Retries = Retries, Progress = (_, _) => CheckRoom(0, 0),
+                Identities = identities, Retries = Retries, Progress = (_, _) => CheckRoom(0, 0),
             };
             var report = await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
             return await Task.Factory.StartNew(Visit, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)
@@ -94,19 +139,39 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
                 using var past = new PastKeys(options, request, report, cancellation);
                 return visit(past);
             }
-        }, cancellation);
+        });
+
+    private static string LackOf(string what) => $"this node lacks {what}: {Advice}";
 
     private void CheckRoom(long diskBytes, long keyBytes)
     {
-        var memory = MemoryBudget.OfProcess;
-        if (storage.Environment.Space?.CanSpare(diskBytes) == false) throw Lacks("the disk space for a copy of the shard");
-        if (memory.KeyRoom - keyBytes < memory.Plan.KeyBytesMax / 5) throw Lacks("the memory for a copy of the shard");
+        if (WhyNoRoom(diskBytes, keyBytes) is { } cause) throw new RequestRefusedException(Status503ServiceUnavailable, cause);
     }
 
-    private async Task<T> OpenAsync<T>(Func<IObjectStore, RestorePlanSession, Task<T>> read, CancellationToken cancellation)
+    private IReadOnlyList<AgeIdentity> IdentitiesOf(ConsoleRequest request)
     {
-        if (target is { Recipients.Count: > 0, TestRestoreIdentities.Count: 0 })
-            throw Lacks("the key of its encrypted archive (cluster.archive.test-restore-identity)");
+        string given = request.Context.Request.Headers[IdentityHeader].ToString();
+        if (given.Length == 0)
+        {
+            return LacksKey
+                ? throw Lacks("the key of its encrypted archive (cluster.archive.test-restore-identity)")
+                : target.TestRestoreIdentities;
+        }
+
+        try
+        {
+            return [.. target.TestRestoreIdentities, .. AgeKeyFile.ParseIdentities(given.Replace(' ', '\n'))];
+        }
+        catch (AgeException)
+        {
+            throw ConsoleRequest.Invalid("that is no key of an archive: expected AGE-SECRET-KEY-…");
+        }
+    }
+
+    private async Task<T> OpenAsync<T>(
+        ConsoleRequest request, Func<IObjectStore, RestorePlanSession, IReadOnlyList<AgeIdentity>, Task<T>> read)
+    {
+        var (identities, cancellation) = (IdentitiesOf(request), request.Aborted);
         await _one.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -117,7 +182,7 @@ internal sealed class OwnArchive(ArchiveTarget target, ArchiveRoot root, NodeSto
                 try
                 {
                     var catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, cancellation).ConfigureAwait(false);
-                    return await read(store, new(store, catalog, target.TestRestoreIdentities, Retries)).ConfigureAwait(false);
+                    return await read(store, new(store, catalog, identities, Retries), identities).ConfigureAwait(false);
                 }
                 catch (ArchiveException) when (attempt < Attempts)
                 {

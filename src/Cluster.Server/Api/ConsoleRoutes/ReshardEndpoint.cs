@@ -21,9 +21,12 @@ internal sealed class ReshardEndpoint(NodeHandle self, CommandEndpoint commands)
     {
         int move = (self.Backend?.Directory.Map.Moves ?? 0) + 1;
         var reply = await commands.AdministerAsync(request, ["CLUSTER", .. WordsOf(request, $"{move}"), "DRYRUN"]).ConfigureAwait(false);
-        string[] lines = Encoding.UTF8.GetString(reply.Bytes!).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
+        string[] lines = LinesOf(reply);
         return new(move, lines[^1] == MoveCost.Fits, lines);
     }
+
+    public static string[] LinesOf(CommandReply dryRun) =>
+        Encoding.UTF8.GetString(dryRun.Bytes!).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
 
     public static string[] WordsOf(ConsoleRequest request, string move)
     {

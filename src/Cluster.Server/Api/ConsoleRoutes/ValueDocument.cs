@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Server.Http.Serving;
 
 namespace Cluster.Server.Api.ConsoleRoutes;
@@ -14,11 +15,12 @@ internal sealed record ValueDocument(string Type, long? TtlMs, long Length, stri
     private const int RowsAim = 50;
 
     /// <param name="call">Runs a command on the live keys, or on those of a restored shard.</param>
-    public static async Task<ValueDocument> ReadAsync(Func<object[], Task<CommandReply>> call, byte[] key, string? cursor)
+    public static async Task<ValueDocument> ReadAsync(
+        Func<object[], Task<CommandReply>> call, byte[] key, string? cursor, int rowsAim = RowsAim)
     {
         string type = (await call(["TYPE", key]).ConfigureAwait(false)).Text!;
         if (type == None.Type) return None;
-        long from = 0, step = type == "string" ? ReplyReader.StringBytesMax : RowsAim;
+        long from = 0, step = type == "string" ? ReplyReader.StringBytesMax : rowsAim;
         if (type is "string" or "list" or "zset" && !HttpExchange.TryNumber(cursor ?? "0", out from))
             throw ConsoleRequest.Invalid("cursor: expected `next` of the part before");
         (string Count, object[] Read) commands = type switch
@@ -41,10 +43,20 @@ internal sealed record ValueDocument(string Type, long? TtlMs, long Length, stri
             "hash" or "set" => (items[1].Items!.Select(CellOf).Chunk(type == "hash" ? 2 : 1), items[0].Text == "0" ? null : items[0].Text),
             "stream" => (
                 items.Select(entry => entry.Items!.Select(CellOf).ToArray()),
-                items.Length >= RowsAim || part.Omitted > 0 ? "(" + items.Last(entry => entry.Items is [_, ..]).Items![0].Text : null),
+                items.Length >= rowsAim || part.Omitted > 0 ? "(" + items.Last(entry => entry.Items is [_, ..]).Items![0].Text : null),
             _ => (items.Select(CellOf).Chunk(2), after),
         };
         return new(type, ttl < 0 ? null : ttl, length, [.. rows], next);
+    }
+
+    /// <summary>With only the elements that contain that text, as it is typed or as its escapes mean it.</summary>
+    public ValueDocument Containing(string text)
+    {
+        byte[][] readings = [Encoding.UTF8.GetBytes(text), ByteText.Parse(text)];
+        int indexes = Type == "list" ? 1 : 0;
+        return this with { Rows = Array.FindAll(Rows, row => row.Skip(indexes).Select(ByteText.Parse).Any(Contains)) };
+
+        bool Contains(byte[] cell) => readings.Any(wanted => cell.AsSpan().IndexOf(wanted) >= 0);
     }
 
     private static string CellOf(CommandReply reply) =>

@@ -7,7 +7,8 @@ namespace Cluster.Server.Api.Journals;
 internal sealed record JournalsDocument(JournalsDocument.JournalRow[] Journals)
 {
     /// <param name="State">open, migrating or dropping.</param>
-    public sealed record JournalRow(string Name, string State);
+    /// <param name="MayDrop">The caller's rules allow that.</param>
+    public sealed record JournalRow(string Name, string State, bool? MayDrop = null);
 }
 
 /// <param name="Next">The cursor of the next page, or null. A page may be empty although more follow.</param>

@@ -61,7 +61,8 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
             if (!request.Caller.MayRun(0, Words("JOURNAL.STATE", KeysOf(name)[0]))) continue;
             var states = await EachAsync(KeysOf(name), key => ["JOURNAL.STATE", key]).ConfigureAwait(false);
             rows.Add(new(name, states.Any(state => state.Bytes is [PartitionState.Dropping, ..]) ? "dropping"
-                : states.Any(state => state.Bytes is [PartitionState.Migrating, ..]) ? "migrating" : "open"));
+                : states.Any(state => state.Bytes is [PartitionState.Migrating, ..]) ? "migrating" : "open",
+                MayDrop: request.Caller.MayRun(0, Words(["JOURNAL.ERASE", 0, .. KeysOf(name)]))));
         }
 
         return new([.. rows]);

@@ -139,7 +139,8 @@ internal static class ApiOperations
             Flag("now", "Store the position at once.")),
         "DELETE /api/slots/{slot}" => OnSlot("dropSlot", "Drop a slot"),
 
-        "GET /api/sqlite" => new("listDatabases", "This node's SQLite databases", Of<DatabaseList>()),
+        "GET /api/sqlite" => new(
+            "listDatabases", "This node's SQLite databases", Of<DatabaseList>(), Flag("rights", "Add which the caller may use.")),
         "GET /api/sqlite/{database}" => new(
             "getDatabase", "Its writer and files", Of<DatabaseDocument>(), Number("txid", "First wait until the replica file has it.")),
         "DELETE /api/sqlite/{database}" => new(

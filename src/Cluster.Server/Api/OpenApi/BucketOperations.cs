@@ -65,7 +65,9 @@ internal static class BucketOperations
     private static ApiOperation? Route(string method, string path) => (method, path.Split('/')[1..]) switch
     {
         (_, not ["api", "buckets", ..]) => null,
-        ("GET", [_, _]) => new("listBuckets", "The buckets", Result(new ApiField("buckets", "array", "Their names."))),
+        ("GET", [_, _]) => new(
+            "listBuckets", "The buckets", Result(new ApiField("buckets", "array", "Their names.")),
+            Flag("rights", "Add the lists readable and writable, for the caller.")),
         ("GET", [_, _, _]) => Command("status")! with { Id = "getBucket" },
         ("DELETE", [_, _, _]) => new("deleteBucket", "Delete a whole bucket", Result(Number("deletedBytes", "The size of its log."))),
         ("GET", [.., "documents"]) => Command("find")! with { Id = "getDocuments" },

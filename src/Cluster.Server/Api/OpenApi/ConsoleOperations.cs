@@ -1,6 +1,7 @@
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Journals;
 using Cluster.Server.Api.Overview;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Control.Health;
 using static Cluster.Server.Api.OpenApi.ApiBody;
 using static Cluster.Server.Api.OpenApi.ApiField;
@@ -21,6 +22,15 @@ internal static class ConsoleOperations
     private static readonly ApiField Goal = Text("goal", "As for `cluster reshard`.", ReshardEndpoint.Goals).Required();
     private static readonly ApiField Subject = Number("subject", "The goal's number of shards, shard or database.").Required();
     private static readonly ApiField Rate = Text("rate", "The limit of the copy per second, such as 20MiB.");
+    private static readonly ApiField Since = Number("since", "The start, in µs since 1970."), Until = Number("until", "The end.");
+    private static readonly ApiField[] Data =
+    [
+        Text("keys", "A glob pattern. Give this, bucket, sqlite or journal."), Number("db", "With keys. The default is all."),
+        Text("bucket", "A bucket's name."), Text("collection", "With bucket."), Text("sqlite", "A database's name."),
+        Text("table", "With sqlite, also repeated."), Text("journal", "A journal's name."), Text("actor", "With journal."),
+    ];
+    private static readonly ApiField[] UndoFields =
+        [.. Data, Since.Required(), Until.Required(), Text("if-uncertain", "As the search has returned it.")];
 
     public static ApiOperation? Describe(string row) => row switch
     {
@@ -35,7 +45,8 @@ internal static class ConsoleOperations
             "listKeys", "A page of the keys that the caller may read", Of<KeyListDocument>(),
             Database, Text("match", "A glob pattern."), Text("type", "Only keys of this type."), Cursor,
             Number("count", "About how many keys, from 100 to 1000."), Text("key", "Only this key, without a scan.")),
-        "GET /api/keys/value" => new("getValue", "A part of a key's value", Of<ValueDocument>(), Database, Key.Required(), Cursor),
+        "GET /api/keys/value" => new("getValue", "A part of a key's value", Of<ValueDocument>(), Database, Key.Required(), Cursor,
+            Text("find", "Only the elements that contain this text. A part may be empty although more follow.")),
         "GET /api/journals" => new("listJournals", "The journals that the caller may read", Of<JournalsDocument>()),
         "DELETE /api/journals" => new("dropJournal", "Delete all of a journal", Of<CommandReply>(), Journal),
         "GET /api/journals/ids" => new("listPersistenceIds", "A page of a journal's ids", Of<JournalIdsDocument>(), Journal, Cursor),
@@ -46,6 +57,20 @@ internal static class ConsoleOperations
         {
             Request = Of<CommandsRequest>(),
         },
+        "POST /api/commands/effects" => new(
+            "previewCommands", "What the commands that change the cluster would do", Of<CommandEffectsDocument>(), Database)
+        {
+            Request = Of<CommandsRequest>(),
+        },
+        "POST /api/commands/rights" => new("checkCommands", "Which commands the caller may run", Of<CommandRightsDocument>(), Database)
+        {
+            Request = Of<CommandsRequest>(),
+        },
+        "GET /api/archive/find" => new("findMistakes", "Run `archive find`", Of<MistakesDocument>(), [.. Data, Since, Until]),
+        "GET /api/archive/undo" => new("previewUndo", "Run `archive undo --dry-run`", Of<UndoDocument>(), UndoFields),
+        "POST /api/archive/undo" => new("undo", "Run `archive undo` as the caller", Of<UndoDocument>(), UndoFields),
+        "POST /api/restart/roll" => new(
+            "restartNodes", "Run `cluster restart`", Of<RollDocument>(), Text("node", "A node's name, also repeated.").Required()),
         "GET /api/archive/changes" => new(
             "findKeyChanges", "The archived changes of a key, or without one all deletions", Of<KeyChangesDocument>(), Database, Key,
             Number("seconds", "The length of the period. The default is all."), Number("until", "Its end, in seconds since 1970.")),

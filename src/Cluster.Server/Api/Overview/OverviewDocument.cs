@@ -11,12 +11,13 @@ namespace Cluster.Server.Api.Overview;
 /// <param name="Node">The one that has answered.</param>
 /// <param name="Health">starting, healthy, degraded or unavailable.</param>
 /// <param name="Spare">That of the weakest shard.</param>
+/// <param name="LacksArchiveKey">A request that reads the archive through this node must bring the key.</param>
 /// <param name="Events">Newest first.</param>
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
     MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null,
-    BackupStatus? Backup = null, Advice[]? AdviceDetails = null)
+    BackupStatus? Backup = null, Advice[]? AdviceDetails = null, bool? LacksArchiveKey = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(

@@ -23,6 +23,9 @@ internal sealed class KeyWriter(IKeyCommands cluster, int database)
 
     private const long TemporaryMillis = 10 * 60_000;
 
+    /// <summary>Whether it is the name under which a large value is built. Searches for a mistake leave those out.</summary>
+    public static bool IsTemporary(ReadOnlySpan<byte> name) => name.StartsWith("cluster-restore:{"u8);
+
     /// <summary>The write that is left to do. It must run before the temporary key expires.</summary>
     public GuardedWrite Prepare(byte[] name, WholeValue value, params WriteGuard[] guards)
     {

@@ -17,6 +17,9 @@ internal sealed class NodeRestart(NodeHandle self, NodeHealth health, NodeAlarms
     private readonly string _process = Guid.NewGuid().ToString("N");
     private volatile bool _isRestarting;
 
+    /// <summary>It has its permit, and stops.</summary>
+    public bool IsRestarting => _isRestarting;
+
     /// <param name="process">The one to restart. An order for another process only gets the state.</param>
     public async Task<RestartDocument> OrderAsync(string process)
     {

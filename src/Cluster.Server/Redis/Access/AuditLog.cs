@@ -36,15 +36,21 @@ internal sealed class AuditLog(ILogger log)
             && (traits.HasFlag(CommandTraits.ChangesNode) || name.StartsWith("cluster|", StringComparison.Ordinal)),
     };
 
-    /// <summary>Called before the command runs, so a command that ends its own connection or user is logged too.</summary>
-    public void Command(ClientSession session, CommandSpec named, CommandArguments arguments)
+    /// <summary>Whether this very command is logged, because it changes the cluster or a whole database.</summary>
+    public static bool Logs(CommandSpec named, CommandArguments arguments)
     {
         string third = arguments.Count > 2 ? arguments.Text(2).ToUpperInvariant() : "";
         bool onlyShows = (named.Name, third)
             is ("acl|log", not "RESET") or ("cluster|level", "") or ("cluster|archive", "STATUS") or ("cluster|replslot", "LIST")
             or ("cluster|reshard", "STATUS");
         // A consumer acknowledges all the time.
-        if (onlyShows || (named.Name, third) is ("cluster|replslot", "ADVANCE")) return;
+        return named.IsAudited && !onlyShows && (named.Name, third) is not ("cluster|replslot", "ADVANCE");
+    }
+
+    /// <summary>Called before the command runs, so a command that ends its own connection or user is logged too.</summary>
+    public void Command(ClientSession session, CommandSpec named, CommandArguments arguments)
+    {
+        if (!Logs(named, arguments)) return;
         var words = new List<string>();
         for (int i = 0; i < Math.Min(arguments.Count, WordsMax); i++)
             words.Add(i > 2 && MayBeSecret(named.Name, arguments, i) ? Redacted : TextOf(arguments[i]));
@@ -66,8 +72,8 @@ internal sealed class AuditLog(ILogger log)
         "acl|setuser" => arguments.Text(index).ToLowerInvariant() is var rule && (rule.AsSpan().ContainsAny("><#!")
             || !(rule is ['+' or '-' or '~' or '%' or '&' or '(', ..] or ['d', 'b', '=', ..] || PlainRules.Contains(rule)
                 || HttpGrant.Parse(rule) is not null)),
-        "config|set" when SettingScopes.Stored.Contains(arguments.Text(index - index % 2)) =>
-            arguments.Text(index - 1) is "cluster.archive.url" or "cluster.archive.recipients",
+        "config|set" when StoredSettingCommands.KeyOf(arguments.Text(index - index % 2)) is { } key && SettingScopes.Stored.Contains(key) =>
+            index % 2 == 1 && key is "cluster.archive.url" or "cluster.archive.recipients",
         "config|set" => ConfigSettings.Find(arguments.Text(index - index % 2).ToLowerInvariant()) is not { } setting
             || (index % 2 == 1 && setting.Name == AccessSettings.Password),
         _ => false,

@@ -63,9 +63,17 @@ internal static class ConfigCommand
     /// <summary>Stores all values or none. Returns an error, or null if it has replied.</summary>
     private static string? Set(CommandRouter router, CommandArguments arguments)
     {
-        var services = router.Services;
         if (arguments.Count % 2 != 0) return "ERR syntax error";
-        if (StoredSettingCommands.IsKey(arguments.Text(2))) return StoredSettingCommands.Set(router, arguments);
+        if (StoredSettingCommands.KeyOf(arguments.Text(2)) is not null) return StoredSettingCommands.Set(router, arguments);
+        if (Check(router.Services, arguments, out var changes) is { } error) return error;
+        SharedCommands.SetSettings(router, changes);
+        return null;
+    }
+
+    /// <summary>Takes the values of a CONFIG SET that has names of Redis. Returns an error, or null.</summary>
+    public static string? Check(RespServices services, CommandArguments arguments, out List<(ConfigSetting Setting, string Value)> changes)
+    {
+        changes = [];
         var settings = new List<ConfigSetting>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
@@ -76,15 +84,13 @@ internal static class ConfigCommand
             settings.Add(setting);
         }
 
-        var values = new List<string>();
         for (int i = 2; i < arguments.Count; i += 2)
         {
             string value = Encoding.Latin1.GetString(arguments[i + 1]);
-            if (settings[values.Count].Check(services, value).Refusal is { } refusal) return Failure(arguments.Text(i), refusal);
-            values.Add(value);
+            if (settings[changes.Count].Check(services, value).Refusal is { } refusal) return Failure(arguments.Text(i), refusal);
+            changes.Add((settings[changes.Count], value));
         }
 
-        SharedCommands.SetSettings(router, settings.Zip(values));
         return null;
     }
 

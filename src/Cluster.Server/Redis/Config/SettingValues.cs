@@ -38,6 +38,14 @@ internal static class SettingValues
                 ? Quantities.Size(setting.Value)!.Value.ToString(CultureInfo.InvariantCulture)
                 : setting.Value);
 
+    /// <summary>The reverse of <see cref="ForRedis"/>, for values that have passed their checks.</summary>
+    public static Dictionary<string, string> FromRedis(IReadOnlyDictionary<string, string> values) =>
+        RedisNames.Where(names => values.ContainsKey(names.Value)).ToDictionary(
+            names => names.Key,
+            names => names.Key == MaxMemory && ConfigSetting.TryParseSize(values[names.Value], out long bytes)
+                ? Quantities.TextOf(bytes)
+                : values[names.Value].ToLowerInvariant());
+
     private static Dictionary<string, string> WithChanges(RespServices services, Dictionary<string, string> values)
     {
         values["cluster.identity"] = services.Identity == Identity.Standalone ? "standalone" : "cluster";

@@ -22,4 +22,20 @@ internal static class SettingTable
     private static Dictionary<string, Setting> ByKey { get; } = All.ToDictionary(setting => setting.Key, StringComparer.Ordinal);
 
     public static Setting? Find(string key) => ByKey.GetValueOrDefault(key);
+
+    /// <summary>The comment of a setting in one line. One that has none shares that of the entry before it, or of its group.</summary>
+    public static string Explain(string key) => Explain(key, Entries, inherited: "") ?? "";
+
+    private static string? Explain(string key, IEnumerable<SettingEntry> entries, string inherited)
+    {
+        string comment = inherited;
+        foreach (var entry in entries)
+        {
+            if (entry.Comment.Length > 0) comment = entry.Comment;
+            if (entry.Key == key) return comment.ReplaceLineEndings(" ");
+            if (entry is SettingGroup group && Explain(key, group.Entries, group.Comment) is { } found) return found;
+        }
+
+        return null;
+    }
 }

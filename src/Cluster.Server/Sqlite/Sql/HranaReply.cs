@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Cluster.Server.Http.Serving;
 using Cluster.Sqlite.Client;
 
 namespace Cluster.Server.Sqlite.Sql;
@@ -15,7 +16,7 @@ internal sealed record StatementDescription(string?[] Parameters, SqlColumn[] Co
 
 /// <summary>
 /// Writes the outcomes of requests as Hrana's JSON. An outcome is a result, a description, a <see cref="StatementException"/>, the
-/// outcomes of a batch, a <see cref="RewriteResult"/>, the state of autocommit, or null.
+/// outcomes of a batch, a <see cref="RewriteResult"/>, a <see cref="ChangeResult"/>, the state of autocommit, or null.
 /// </summary>
 internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> bytes, ResultBudget results)
 {
@@ -143,6 +144,11 @@ internal sealed class HranaReply(Utf8JsonWriter json, ArrayBufferWriter<byte> by
                 json.WriteNumber("done", rewrite.Done);
                 if (rewrite.Failed is { } failed) json.WriteNumber("failed", failed);
                 if (rewrite.Error is not null) Field("error", rewrite.Error);
+                break;
+            case ChangeResult change:
+                json.WritePropertyName("effect");
+                JsonSerializer.Serialize(json, change.Effect, ApiJson.Compact);
+                if (change.Result is not null) Field("result", change.Result);
                 break;
             case object?[] steps:
                 List("step_results", steps.Select(step => step as StatementResult), Value);

@@ -44,6 +44,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
             "close" or "get_autocommit" or "import" => true,
             "upload" => request.Part is not null,
             "rewrite" => request.SchemaVersion is not null && request.Groups?.All(group => group?.All(IsValid) == true) == true,
+            "change" => IsValid(request.Stmt)
+                && (request.Limit is not { } limit || !limit.Tables.Concat<object?>(limit.Schema).Contains(null)),
             "execute" => IsValid(request.Stmt),
             "batch" => request.Batch?.Steps.Index().All(step => IsValid(step.Item?.Stmt)
                 && (step.Item!.Condition is null || IsValid(step.Item.Condition, step.Index))) == true,
@@ -115,7 +117,7 @@ internal sealed record HranaSession(
 
 internal sealed record HranaRequest(
     string Type, HranaStatement? Stmt = null, HranaBatch? Batch = null, string? Sql = null, int? SqlId = null, byte[]? Part = null,
-    bool Replaces = false, HranaStatement[][]? Groups = null, long? SchemaVersion = null);
+    bool Replaces = false, HranaStatement[][]? Groups = null, long? SchemaVersion = null, SqlEffect? Limit = null);
 
 internal sealed record HranaStatement(
     string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null);

@@ -132,6 +132,8 @@ internal sealed class PipelineRun(
                     return null;
                 case "rewrite":
                     return await RewriteAsync(request.Groups!, request.SchemaVersion!.Value).ConfigureAwait(false);
+                case "change":
+                    return await ChangeAsync(request.Stmt!, request.Limit).ConfigureAwait(false);
                 default:
                     NeedsSync |= stream.HasTurn;
                     stream.Dispose();
@@ -166,7 +168,8 @@ internal sealed class PipelineRun(
         };
     }
 
-    private async ValueTask<StatementResult> ExecuteAsync(SqlText text, HranaStatement request, bool isOnly = true)
+    /// <param name="isDryRun">It shows no rows and is rolled back, so the keys that it generates may be generated again.</param>
+    private async ValueTask<StatementResult> ExecuteAsync(SqlText text, HranaStatement request, bool isOnly = true, bool isDryRun = false)
     {
         var (hadTurn, wasInTransaction, beginsReadOnly) = (stream.HasTurn, stream.IsInTransaction, text.TakeReadOnlyMode());
         bool writes = false;
@@ -186,7 +189,7 @@ internal sealed class PipelineRun(
             bool Run() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
             await UntilUnlockedAsync(() => InSnapshot(statement, Run)).ConfigureAwait(false);
             _hasReader |= result is { HasSnapshot: true };
-            FollowKeys(statement, movesKeys);
+            FollowKeys(statement, movesKeys && !isDryRun);
             stream.IsReadOnlyTransaction |= beginsReadOnly;
             return result!;
         }
@@ -302,6 +305,19 @@ internal sealed class PipelineRun(
         CheckRight();
         var rewrite = new RowRewrite(stream, statement => ExecuteAsync(stream.TextOf(statement.Sql, statement.SqlId), statement));
         return await rewrite.RunAsync(groups, schemaVersion).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the stream.</summary>
+    private async ValueTask<ChangeResult> ChangeAsync(HranaStatement statement, SqlEffect? limit)
+    {
+        using var ending = stream;
+        NeedsSync = true;
+        CheckRight();
+        var change = new CheckedChange(
+            stream, one => Prepare(TextOf(one), isOnly: true), one => ExecuteAsync(TextOf(one), one, isDryRun: limit is null));
+        return await change.RunAsync(statement, limit).ConfigureAwait(false);
+
+        SqlText TextOf(HranaStatement one) => stream.TextOf(one.Sql, one.SqlId);
     }
 
     private SqlStatement Prepare(SqlText text, bool isOnly)

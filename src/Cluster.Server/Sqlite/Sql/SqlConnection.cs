@@ -282,12 +282,16 @@ internal sealed class SqlConnection : IDisposable
     /// <param name="capture">Null ends the reports. A connection has only one capture in its life.</param>
     public void ReportRowsTo(RowCapture? capture)
     {
-        if (capture is null == _rows is null) return;
-        _rows?.Dispose();
-        _rows = capture is null ? null : new(_db, capture);
+        if (capture is null != _rows?.Capture is null) SetHook(capture, _rows?.Counts);
+    }
 
-        // This makes SQLite compile a prepared statement again. Without the hook, it compiles a DELETE of all rows so that none is seen.
-        sqlite3_set_authorizer(_db, (strdelegate_authorizer)_authorizer.Authorize, null);
+    /// <summary>Counts the changed rows from now on. The connection serves no other stream afterwards.</summary>
+    public RowCounts CountRows()
+    {
+        IsRetired = true;
+        var counts = new RowCounts();
+        SetHook(_rows?.Capture, counts);
+        return counts;
     }
 
     /// <summary>Runs the node's own SQL, which the rules for clients do not concern.</summary>
@@ -307,7 +311,7 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Rolls back.</summary>
     public void Dispose()
     {
-        if (_rows is not null && Snapshot.IsWriting) _rows.Capture.Restart();
+        if (_rows is not null && Snapshot.IsWriting) _rows.Capture?.Restart();
         Interlocked.Exchange(ref _rows, null)?.Dispose();
         Snapshot.Release();
         _connection.Dispose();
@@ -316,6 +320,15 @@ internal sealed class SqlConnection : IDisposable
 
     private static StatementException LongChain() => new(
         SQLITE_TOOBIG, $"all views together, or a statement with over 100 CTEs, may have {SqlThreads.ChainBytesMax} bytes on this node");
+
+    private void SetHook(RowCapture? capture, RowCounts? counts)
+    {
+        _rows?.Dispose();
+        _rows = capture is null && counts is null ? null : new(_db, capture, counts);
+
+        // This makes SQLite compile a prepared statement again. Without the hook, it compiles a DELETE of all rows so that none is seen.
+        sqlite3_set_authorizer(_db, (strdelegate_authorizer)_authorizer.Authorize, null);
+    }
 
     private StatementResult? TryRunOnce(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
     {

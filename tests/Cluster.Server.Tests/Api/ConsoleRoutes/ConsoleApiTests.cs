@@ -1,6 +1,9 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Text;
 using Cluster.Commands.Placement;
+using Cluster.Commands.Protocol;
+using Cluster.Server.Api.Administration;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -63,6 +66,84 @@ public sealed class ConsoleApiTests(ConsoleApiTests.ArchivedNode node) : IClassF
             Assert.DoesNotMatch(@"[\p{Cc}\p{Cf}]", ByteText.Of(bytes));
             Assert.Equal(bytes, ByteText.Parse(ByteText.Of(bytes)));
         }
+    }
+
+    [Theory]
+    [InlineData("👩\u200d👩\u200d👧 ❤️\u200d🔥 می\u200cخواهم 🏴\U000E0067\U000E0062\U000E007F", null)]
+    [InlineData("ad\u200dmin 😀\u200d", @"ad\xe2\x80\x8dmin 😀\xe2\x80\x8d")]
+    [InlineData("a\U000E0067", @"a\xf3\xa0\x81\xa7")]
+    public void An_invisible_character_stays_only_inside_an_emoji_or_a_word_that_needs_it(string text, string? shown) =>
+        Assert.Equal(shown ?? text, ByteText.Of(Encoding.UTF8.GetBytes(text)));
+
+    [Theory]
+    [InlineData(@"win\path\new", @"win\path\new", true)]
+    [InlineData(@"win\\path\\new", @"win\path\new", true)]
+    [InlineData(@"win\path\*", @"win\path\new", true)]
+    [InlineData(@"a\nb", "a\nb", true)]
+    [InlineData("a[1]", "a[1]", true)]
+    [InlineData("a[12]", "a2", true)]
+    [InlineData(@"a\*", "ab", false)]
+    public void A_pattern_finds_a_key_by_its_name_and_by_its_escapes(string typed, string name, bool matches)
+    {
+        var (pattern, key) = (new TypedPattern(typed), Encoding.UTF8.GetBytes(name));
+        Assert.Equal(matches, GlobPattern.Matches(pattern.Glob, key) && pattern.Matches(key));
+    }
+
+    /// <summary>This node runs no verbs, so a request that passes the check of its rights gets 404.</summary>
+    [Theory]
+    [InlineData("~app:* +@all", "keys=app:*", true)]
+    [InlineData("~app:* +@all", "keys=app:user:?", true)]
+    [InlineData("~a?p +@all", "keys=app", true)]
+    [InlineData("~app:* +@all", "keys=ap*", false)]
+    [InlineData("~app:* +@all", "keys=app[:x]*", false)]
+    [InlineData("~a?p +@all", "keys=a*p", false)]
+    [InlineData("%W~app:* +@all", "keys=app:*", false)]
+    [InlineData("~app:* +@all -dump", "keys=app:*", false)]
+    [InlineData("~app:* +scan +time (~other:* +@all)", "keys=app:*", false)]
+    [InlineData("~app:* +@all db=0,1", "keys=app:*&db=1", true)]
+    [InlineData("~app:* +@all db=0,1", "keys=app:*", false)]
+    [InlineData("+time sqlite-read:shop", "sqlite=shop&table=t", true)]
+    [InlineData("+time bucket:shop", "sqlite=shop", false)]
+    [InlineData("+time sqlite:shop", "bucket=shop", false)]
+    [InlineData("~journal:a:* +@all", "journal=a", true)]
+    [InlineData("~journal:a:* +@all", "journal=b", false)]
+    public async Task The_archive_opens_only_for_data_that_the_caller_may_read_now(string rules, string data, bool isAllowed)
+    {
+        Assert.Equal("OK", (await RunAsync(node.Admin, 0, $"ACL SETUSER finder reset on >p http:view {rules}"))[0].Text);
+        foreach (string route in (string[])["GET find", "GET undo", "POST undo"])
+        {
+            using var request = new HttpRequestMessage(new(route.Split(' ')[0]), $"archive/{route.Split(' ')[1]}?{data}&since=1&until=2");
+            request.Headers.Authorization = new("Bearer", "finder:p");
+            using var response = await node.Admin.SendAsync(request);
+            Assert.Equal((route, isAllowed ? HttpStatusCode.NotFound : HttpStatusCode.Forbidden), (route, response.StatusCode));
+        }
+    }
+
+    [Fact]
+    public async Task A_preview_names_the_commands_that_change_the_cluster_and_runs_none()
+    {
+        await RunAsync(node.Admin, 11, "SET a 1");
+        string[] commands =
+        [
+            "SET b 1", "SELECT 11", "FLUSHDB", "CLUSTER RESHARD STATUS", "CONFIG SET archive.keep-for 14d", "CONFIG SET requirepass hidden",
+            "CONFIG SET cluster.archive.keep-for soon", "CONFIG SET",
+        ];
+        using var response = await node.Admin.PostAsJsonAsync("commands/effects", new CommandsRequest(commands));
+        var effects = (await ReadAsync<CommandEffectsDocument>(response)).Effects;
+        Assert.Equal([2, 4, 5, 6], effects.Select(effect => effect.Index));
+        Assert.Equal(1, effects[0].Keys);
+        Assert.Equal([new("archive.keep-for", NeedsRestart: true, "7d", "14d")], effects[1].Settings!);
+        Assert.Equal([new("requirepass", NeedsRestart: false)], effects[2].Settings!);
+        Assert.Contains("soon", effects[3].Refusal);
+        var replies = await RunAsync(node.Admin, 11, "DBSIZE", "CONFIG GET archive.keep-for");
+        Assert.Equal(("1", "7d"), (replies[0].Text, replies[1].Items![1].Text));
+    }
+
+    [Fact]
+    public async Task Every_setting_has_an_explanation()
+    {
+        var config = await GetAsync<ConfigDocument>(node.Admin, "config");
+        Assert.Empty(config.Settings.Where(row => string.IsNullOrEmpty(row.Text)).Select(row => row.Key));
     }
 
     [Fact]

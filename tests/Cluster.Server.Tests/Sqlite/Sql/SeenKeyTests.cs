@@ -84,6 +84,13 @@ public sealed class SeenKeyTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_dry_run_shows_no_key_and_uses_up_none()
+    {
+        Assert.Equal("", await RunAsync($$$"""{"type": "change", "stmt": {"sql": "{{{Add}}}"}}"""));
+        Assert.Equal("1", await RunAsync(Add));
+    }
+
+    [Fact]
     public async Task A_committed_transaction_can_begin_the_keys_anew()
     {
         Assert.Equal("1 2 1", await RunAsync("BEGIN", Add, Add, "DROP TABLE k", Create, Add, "COMMIT"));

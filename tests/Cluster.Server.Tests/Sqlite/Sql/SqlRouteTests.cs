@@ -152,7 +152,7 @@ public sealed class SqlRouteTests(SqlRouteTests.Server node) : IClassFixture<Sql
         [
             "INSERT INTO t VALUES(1)", "BEGIN IMMEDIATE", "PRAGMA user_version=1", "VACUUM", "CREATE TEMP TABLE x(v)", "PRAGMA optimize",
             "SELECT optimize(f) FROM f LIMIT 1", """{"type": "upload", "part": ""}""", """{"type": "import", "replaces": true}""",
-            """{"type": "rewrite", "schema_version": 0, "groups": []}""",
+            """{"type": "rewrite", "schema_version": 0, "groups": []}""", """{"type": "change", "stmt": {"sql": "DELETE FROM t"}}""",
         ];
         foreach (string sql in writes) Assert.Equal((sql, "SQLITE_READONLY"), (sql, (await PostAsync(Body(null, sql), "r")).Summary()));
         Assert.Equal("SQLITE_AUTH", (await PostAsync(Body(null, "PRAGMA query_only=0"), "r")).Summary());

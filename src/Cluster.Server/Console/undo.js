@@ -1,0 +1,167 @@
+// Finds a mistake in any kind of data, and takes it back. The node runs `archive find` and `archive undo` as the user.
+/** @import { Query } from './api.js' */
+/** @import { Content } from './dom.js' */
+/** @import { Page } from './parts.js' */
+/** @import { Outcome } from './verbs.js' */
+import { ask } from './api.js';
+import { exactMoment, keyCard, periodFields, withArchive } from './archive.js';
+import { fill, h } from './dom.js';
+import { capital, counted, number } from './format.js';
+import {
+  Outlet, badge, button, card, confirmAction, empty, facts, field, form, input, notice, prose, remember, scroller, select, table,
+} from './parts.js';
+import { databases, may } from './rights.js';
+import { failureOf, notesOf } from './verbs.js';
+
+/**
+ * Times are µs since 1970.
+ * @typedef {{ time: number, until: number, text: string, isRestorable: boolean, actor?: string }} Change
+ * @typedef {{ since: number, until: number }} Span
+ * @typedef {{ changes: Change[], commits: Change[], notSearched: string[], undo?: Span, ifUncertain?: string }} Found
+ * @typedef {{ state?: string, item?: string, reason?: string, text?: string, totals?: Record<string, number> }} Line
+ * @typedef {{ outcome: Outcome, lines: Line[], omitted: number }} Undo
+ */
+
+/** Each is named like its option of the verbs, and so is the part that narrows it. */
+const kinds = [
+  { kind: 'keys', label: 'Keys', name: 'Pattern', example: 'user:*', part: 'db', right: 'scan' },
+  { kind: 'bucket', label: 'Documents', name: 'Bucket', example: 'shop', part: 'collection', right: 'read-bucket' },
+  { kind: 'sqlite', label: 'SQL rows', name: 'SQLite database', example: 'shop', part: 'table', right: 'read-database' },
+  { kind: 'journal', label: 'Events', name: 'Journal', example: 'default', part: 'actor', right: 'keys' },
+];
+
+const writes = ['restored', 'reverted', 'removed'];
+
+/** @param {Undo} undo */
+const totalsOf = ({ lines }) => lines.findLast(line => line.totals)?.totals ?? {};
+
+/** @param {Undo} undo */
+const totalFacts = undo => facts(Object.entries(totalsOf(undo)).filter(([, count]) => count > 0)
+  .map(([state, count]) => [state === 'conflict' ? 'Conflicts' : capital(state), number(count)]));
+
+/** Conflicts first. @param {Undo} undo @returns {Content} */
+function itemsOf({ lines, omitted }) {
+  const { conflicts = [], others = [] } =
+    Object.groupBy(lines.filter(line => line.state), line => line.state === 'conflict' ? 'conflicts' : 'others');
+  return [
+    conflicts.length + others.length > 0 && table('Effect', [...conflicts, ...others], [
+      ['Effect', line => badge(line.state ?? '', line.state === 'conflict' ? 'warn' : '')],
+      ['Item', line => [h('span', 'mono', line.item), line.reason && h('p', 'muted', line.reason)], 'wrap'],
+    ]),
+    omitted > 0 && h('p', 'muted remark', `${number(omitted)} more are counted, but not listed.`),
+  ];
+}
+
+/** The verb exits with 1 for conflicts too. @param {Undo} undo */
+const hasFinished = undo => undo.outcome.exitCode === 0 || (undo.outcome.exitCode === 1 && undo.lines.at(-1)?.totals !== undefined);
+
+/** @param {Query} order @param {Undo} preview @param {(done: Undo) => void} show */
+const confirmUndo = (order, preview, show) => confirmAction({
+  title: 'Undo it?',
+  preview: [h('p', '', 'An item is written only if it is still as the mistake left it. Conflicts stay as they are.'), totalFacts(preview)],
+  verb: 'Undo',
+  isDangerous: true,
+  async run() {
+    /** @type {Undo} */
+    const done = await ask('archive/undo', order, { method: 'POST' });
+    if (!hasFinished(done)) throw failureOf(done.outcome);
+    show(done);
+    const conflicts = totalsOf(done).conflict;
+    return conflicts ? `It is undone, except for ${counted(conflicts, 'conflict')}.` : 'It is undone.';
+  },
+});
+
+/** @type {Page} */
+export const undoPage = withArchive((parameters, signal) => {
+  const offered = kinds.filter(({ right }) => may(right));
+  const kind = select(offered.map(one => [one.kind, one.label]), offered.find(one => parameters.has(one.kind))?.kind);
+  const chosen = () => offered[kind.selectedIndex] ?? { kind: '', name: '', example: '', part: '' };
+  const name = input({ required: true, value: parameters.get(kind.value) ?? '' });
+  const part = input({ placeholder: 'all', value: chosen().part === 'db' ? '' : parameters.get(chosen().part) ?? '' });
+  /** @type {[string, string][]} */
+  const all = databases.length === 16 ? [['', 'all']] : [];
+  const database = select([...all, ...databases], parameters.get('db'));
+  const [fields, period] = [h('div', 'fields'), periodFields(parameters)];
+  const unchosen = () => card('Undo', '', empty('Choose a change', 'You see what an undo would do. Nothing is written until you confirm.'));
+  const list = new Outlet(signal, empty('Search the archive', 'Name the data that is missing or wrong. It may have been deleted.'));
+  const detail = new Outlet(signal, unchosen());
+
+  function showFields() {
+    name.placeholder = chosen().example;
+    fill(fields, field(chosen().name, name), kind.value === 'keys' ? field('Database', database) : field(capital(chosen().part), part));
+  }
+
+  function find() {
+    const data = { [kind.value]: name.value, [chosen().part]: (kind.value === 'keys' ? database : part).value || undefined };
+    const { seconds, until } = period.query();
+    const since = seconds === '0' ? undefined : Math.floor((until ?? Date.now() / 1000) - Number(seconds)) * 1e6;
+    remember('undo', { ...data, ...period.address() });
+    detail.show(unchosen());
+    list.load(async signal => {
+      /** @type {{ outcome: Outcome, mayUndo: boolean, omitted: number, found?: Found }} */
+      const { outcome, mayUndo, omitted, found } =
+        await ask('archive/find', { ...data, since, until: until && (until + 1) * 1e6 }, { signal });
+      if (!found) throw failureOf(outcome);
+      return [...notesOf(outcome), ...changeList({ ...data, 'if-uncertain': found.ifUncertain }, found, mayUndo),
+        omitted > 0 && h('footer', 'muted', `${number(omitted)} earlier ones are not listed. End the period earlier for them.`)];
+    }, 'Searching the archive…');
+  }
+
+  /** @param {Query} data @param {Found} found @param {boolean} mayUndo */
+  function changeList(data, { changes, commits, notSearched, undo }, mayUndo) {
+    const rows = [...changes, ...commits].sort((a, b) => a.time - b.time).reverse();
+    /** @param {Change} row */
+    function choice(row) {
+      const isSuspect = undo !== undefined && row.time >= undo.since && row.time <= undo.until;
+      const label = [h('time', '', exactMoment(row.time)), h('span', 'change', row.text)];
+      const element = button([...label, !row.isRestorable && !isSuspect && badge('not restorable', 'warn')], () => {
+        list.element.querySelector('[aria-current]')?.removeAttribute('aria-current');
+        element.ariaCurrent = 'true';
+        if (data.journal && row.actor === undefined) return detail.show(card('Undo', '', empty('An undo takes one actor at a time',
+          'Name one above. `cluster archive restore --journal` brings a whole journal back.')));
+        preview({ ...data, actor: row.actor }, rows, isSuspect ? undo : { since: row.time, until: row.until }, mayUndo);
+      });
+      return h('li', '', element);
+    }
+    return [
+      notSearched.length > 0 && notice('warn', `Not searched: ${notSearched.join('; ')}.`),
+      rows.length === 0 ? empty('Nothing in this period', 'Check the name. A change takes a few seconds to reach the archive.')
+        : scroller('Changes', h('ul', 'choices', rows.map(choice))),
+    ];
+  }
+
+  /** @param {Query} data @param {Change[]} rows @param {Span} span @param {boolean} mayUndo */
+  function preview(data, rows, span, mayUndo) {
+    const order = { ...data, ...span };
+    /** @param {number} chosen @param {number[]} times */
+    const times = (chosen, times) => select([...new Set([...times, chosen])].sort((a, b) => b - a)
+      .map(time => [String(time), exactMoment(time)]), String(chosen));
+    const [from, through] = [times(span.since, rows.map(row => row.time)), times(span.until, rows.map(row => row.until))];
+    const widen = form('Preview', () => preview(data, rows, { since: Number(from.value), until: Number(through.value) }, mayUndo),
+      field('From', from), field('Through', through));
+    const effect = new Outlet(signal);
+    /** @param {Undo} done */
+    const showDone = done => detail.show(card('Undone', '', totalFacts(done), itemsOf(done), notesOf(done.outcome),
+      done.lines.flatMap(line => line.text ? h('p', 'muted remark', prose(capital(line.text))) : [])));
+    detail.load(async own => {
+      own.addEventListener('abort', () => effect.show());
+      effect.load(async signal => {
+        /** @type {Undo} */
+        const undo = await ask('archive/undo', order, { signal });
+        if (!hasFinished(undo)) throw failureOf(undo.outcome);
+        const hasWrites = writes.some(state => totalsOf(undo)[state]);
+        return [totalFacts(undo), ...[itemsOf(undo)].flat(), h('footer', '',
+          h('span', 'muted', !hasWrites ? 'There is nothing to take back.' : mayUndo ? 'Later writes stay.' : 'Your user may only look.'),
+          hasWrites && mayUndo && button('Undo', () => confirmUndo(order, undo, showDone), { class: 'primary' }))];
+      }, 'Comparing the past with the present…');
+      return card('Undo', 'nothing is written yet', widen, effect.element);
+    }).focus();
+  }
+
+  kind.onchange = showFields;
+  showFields();
+  return [
+    keyCard(), form('Search', find, field('Kind', kind), fields, period.parts),
+    h('div', 'split lead-narrow', card('Changes', 'newest first', list.element), detail.element),
+  ];
+});

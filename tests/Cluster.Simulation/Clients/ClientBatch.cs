@@ -68,6 +68,8 @@ internal sealed class ClientBatch(SimulatedWorld world, Connection connection, i
                 world.Fail($"{replica}: completes a batch without a reply to command {i}");
         }
 
+        if (world.Options.Scenario == Scenario.Transfers && batch.Attempt is { MayBeAppended: true, IsExplicit: false })
+            world.Fail($"{replica}: repeats a write after a leadership transfer");
         bool isDirect = _isSubmitting && !batch.ReadOnly && !batch.IsRefused(0);
         world.Coverage.DirectReads += isDirect ? 1 : 0;
         bool isRerouted = batch.Attempt.IsExplicit && world.Moves?.Checker.IsSealed(shard) == true;

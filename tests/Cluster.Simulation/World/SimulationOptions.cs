@@ -14,7 +14,7 @@ internal enum Scenario : byte
     /// <summary>Some parking heartbeats are lost, and nothing else fails.</summary>
     LostHeartbeats,
 
-    /// <summary>Leadership is transferred again and again, and nothing fails. No command may get an error.</summary>
+    /// <summary>Leadership is transferred again and again, and nothing fails. No command may get an error, and no write a retry.</summary>
     Transfers,
 
     /// <summary>Clients are always busy, and links lose many messages. Pipelines are often held and retried.</summary>

@@ -25,7 +25,8 @@ public sealed class OneRedisTests
         await using var node = await ClusterNode.StartAsync(options => options.Settings["cluster.identity"] = "cluster");
         await using var redis = await ConnectAsync(node);
         Assert.True(await redis.GetDatabase(1).StringSetAsync("a", 1));
-        Assert.Equal(":0\r\n+OK\r\n:1\r\n*0\r\n+OK\r\n", await node.RepliesAsync("EXISTS a", "SELECT 1", "EXISTS a", "MODULE LIST"));
+        Assert.Equal(":0\r\n+OK\r\n:1\r\n+OK\r\n", await node.RepliesAsync("EXISTS a", "SELECT 1", "EXISTS a"));
+        Assert.StartsWith("*1\r\n*8\r\n$4\r\nname\r\n$6\r\nReJSON\r\n", await node.RepliesAsync("MODULE LIST"));
         Assert.Contains("version\r\n$5\r\n7.4.0", await node.RepliesAsync("HELLO"));
     }
 

@@ -24,6 +24,7 @@ internal static class Programs
         new("redis.keys", 2, KeysProgram.RunAsync, "redis-server"),
         new("redis.types", 2, TypesProgram.RunAsync, TypesProgram.OtherPeer ?? "valkey-server"),
         new("redis.streams", 2, StreamsProgram.RunAsync, StreamsProgram.Peer) { IsInRelease = false },
+        new("redis.json", 2, RedisJsonProgram.RunAsync) { IsInRelease = false },
         new("redis.costs", 1, RedisCosts.RunAsync),
         new("sql.calls", 2, RandomCalls.RunAsync),
         new("sql.readers", 1, ReadersProgram.RunAsync),

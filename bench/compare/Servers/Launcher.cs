@@ -16,6 +16,9 @@ internal sealed class Launcher(Workplace place)
 
     private const string Host = "127.0.0.1";
 
+    /// <summary>The path of a build of valkey-json, which Valkey then loads.</summary>
+    public static string? JsonModule => Environment.GetEnvironmentVariable("CLUSTER_JSON_MODULE");
+
     /// <summary>The versions of the other servers that were started.</summary>
     public SortedSet<string> Versions { get; } = [];
 
@@ -75,6 +78,7 @@ internal sealed class Launcher(Workplace place)
         [
             "--bind", Host, "--dir", Directory.CreateDirectory(Path.Combine(folder, $"{port}")).FullName,
             "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0",
+            .. JsonModule is null ? [] : (string[])["--loadmodule", JsonModule],
             .. port == ports[0] ? [] : (string[])["--replicaof", Host, $"{ports[0]}"],
             .. certificate is null ? ["--port", $"{port}"] : (string[])
             [

@@ -18,8 +18,8 @@ namespace Cluster.Archive.Restore;
 /// </summary>
 internal sealed class KeySieve(RestoreOptions options, Func<ReadOnlySpan<byte>, bool> wants, ShardFeed feed)
 {
-    /// <summary>The bit of a tag which says that the value is a head, and where the owner of its pages lies in that.</summary>
-    private const int PagesFlag = 8, OwnerOffset = 2;
+    /// <summary>Where the owner of its pages lies in a head.</summary>
+    private const int OwnerOffset = 2;
 
     private const long Stamp = 1;
     private static readonly Term Term = new(1);
@@ -121,7 +121,7 @@ internal sealed class KeySieve(RestoreOptions options, Func<ReadOnlySpan<byte>, 
             : wants(SpaceKeys.NameOf(key));
         if (!isWanted)
             return;
-        _isPartial |= (tag & PagesFlag) != 0 && _owners.Add(PageOwner.Read(value[OwnerOffset..]));
+        _isPartial |= tag >= KeyOperationFormat.FirstTagWithPages && _owners.Add(PageOwner.Read(value[OwnerOffset..]));
         if (_isPartial)
             return;
         if (_source.Length < key.Length + value.Length)

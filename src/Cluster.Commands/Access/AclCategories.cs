@@ -28,6 +28,7 @@ internal enum AclCategory
     Connection = 1 << 18,
     Transaction = 1 << 19,
     Scripting = 1 << 20,
+    Json = 1 << 21,
 }
 
 /// <summary>Derives the categories of a command from its group and its traits.</summary>
@@ -85,6 +86,7 @@ internal static class AclCategories
         CommandGroup.SortedSet => AclCategory.SortedSet,
         CommandGroup.Geo => AclCategory.Geo,
         CommandGroup.Stream => AclCategory.Stream,
+        CommandGroup.Json => AclCategory.Json,
         CommandGroup.Transactions => AclCategory.Transaction,
         CommandGroup.Scripting => AclCategory.Scripting,
         CommandGroup.PubSub => AclCategory.PubSub,

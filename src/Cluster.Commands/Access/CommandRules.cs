@@ -7,7 +7,7 @@ internal sealed class CommandRules
 {
     /// <summary>Categories of Redis 8 that have no command here.</summary>
     private static readonly string[] EmptyCategories =
-        ["@array", "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk"];
+        ["@array", "@bloom", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk"];
 
     private List<Rule> _rules = [];
     private bool _startsWithAll;

@@ -3,8 +3,8 @@ using Cluster.Commands.Hashes;
 namespace Cluster.Commands.Collections;
 
 /// <summary>
-/// An open hash, list, set, sorted set or stream: a hash table, some trees and a few bytes of state, of which each type uses what it
-/// needs. The key's value is its head (docs/formats/collection.md). Small parts lie in the head, and larger ones in pages.
+/// An open key of any type but string: a hash table, some trees and a few bytes of state, of which each type uses what it needs.
+/// The key's value is its head (docs/formats/collection.md). Small parts lie in the head, and larger ones in pages.
 /// Spans that it returns are valid until it is changed. Copy them before you pass them to a change of the same collection.
 /// </summary>
 internal sealed class Collection

@@ -118,9 +118,15 @@ internal sealed partial class Tree
     public void SetAt(long rank, scoped ReadOnlySpan<byte> value)
     {
         _notes.Begin(NoteCode.LSet)?.Add(rank).Add(value);
+        WriteAt(rank, ElementChecksum.KeyOf(value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
+    }
+
+    /// <summary>Replaces the entry at that rank, or inserts one before it. In a tree by key, the two must have the same key.</summary>
+    public void WriteAt(long rank, scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool replaces)
+    {
         Spill();
         SeekRank(rank, Count - 1);
-        Write(ElementChecksum.KeyOf(value, stackalloc byte[ElementChecksum.Bytes]), value, replaces: true);
+        Write(key, value, replaces);
     }
 
     /// <summary>The range must lie within the tree. If the trash takes it, the work is logarithmic.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Collections;
+using Cluster.Commands.Json;
 using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 using Cluster.Storage.Levels;
@@ -31,6 +32,7 @@ internal struct CollectionLoader(Keyspace keys, Collection to, DumpType type) : 
     {
         _hasContent =  true;
         if (to.Type == KeyType.List) to.Tree.InsertAt(to.Tree.Count, element);
+        else if (to.Type == KeyType.Json) StoredJson.Fill(keys, to, element.ToArray());
         else if (_entries is not null) _entries.Append(Cluster.Commands.Collections.Entry.Encode(keys, to.Pages, element, value));
         else if (to.Type == KeyType.SortedSet) ThrowUnless(_sorted.Add(element, BinaryPrimitives.ReadDoubleLittleEndian(value)));
         else ThrowUnless(to.Table.Set(element, value));

@@ -1,4 +1,5 @@
 using Cluster.Commands.Collections;
+using Cluster.Commands.Json;
 using Cluster.Storage.Keys.Usage;
 using static Cluster.Commands.Table.CommandTraits;
 using static Cluster.Commands.Table.KeyPositions;
@@ -90,11 +91,14 @@ internal static class DumpCommands
     private static bool TryLoad(ref CommandCall call, bool appends, long expiresAt)
     {
         var keys = call.Keys;
-        var input = new DumpInput(keys, call[3][..^DumpFormat.FooterBytes]);
+        DumpFormatException.ThrowUnless(call[3].Length > DumpFormat.FooterBytes);
+        var input = new DumpInput(keys, call[3][1..^DumpFormat.FooterBytes]);
         int version = DumpFormat.VersionOf(call[3]);
-        var encoding = DumpTypes.Of(input.Byte(), version);
+        var encoding = DumpTypes.OfPayload(call[3]);
         if (DumpTypes.KeyTypeOf(encoding) is not { } type)
             return call.Fail($"ERR Bad data format: {DumpFormat.Unsupported(encoding, version)}");
+        if (type == KeyType.Json && appends) return call.Fail("ERR a JSON document is restored whole, without APPEND"u8);
+        if (type == KeyType.Json && !JsonWrites.TryAdmit(ref call)) return false;
         ReadOnlySpan<byte> text = default;
         Collection? collection = null;
         if (type == KeyType.String)
@@ -108,6 +112,7 @@ internal static class DumpCommands
             else if (!call.TryOpen(1, type, out collection)) return false;
             var loader = new CollectionLoader(keys, collection, encoding);
             new DumpReader(keys).Read(encoding, ref input, ref loader);
+            if (input.HasSkipped) return call.Fail($"ERR Bad data format: {JsonDump.Rule}");
             DumpFormatException.ThrowUnless(input.IsAtEnd);
             loader.Complete();
         }

@@ -32,7 +32,7 @@ internal static class DumpFormat
     public static int VersionOf(ReadOnlySpan<byte> payload) => BinaryPrimitives.ReadUInt16LittleEndian(payload[^FooterBytes..]);
 
     public static string Unsupported(DumpType type, int version) => type == DumpType.Module
-        ? "the types of modules are not supported"
+        ? "the types of modules other than JSON are not supported"
         : $"type {(byte)type} of RDB version {version} is not supported";
 
     /// <summary>The cluster time for ms since 1970 or, if negative, from now on.</summary>

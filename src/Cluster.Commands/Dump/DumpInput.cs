@@ -26,8 +26,8 @@ internal ref struct DumpInput(Keyspace? keys, ReadOnlySpan<byte> bytes)
     /// <summary>For a payload.</summary>
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
-    /// <summary>A source had a string above <see cref="StringBytesMax"/>, which was read as empty.</summary>
-    public bool HasSkipped { get; private set; }
+    /// <summary>A source had a string above <see cref="StringBytesMax"/>, which was read as empty, or an unfit document.</summary>
+    public bool HasSkipped { get; set; }
 
     /// <summary>A source gives only a few bytes at once, which are valid until the next call.</summary>
     public ReadOnlySpan<byte> Take(ulong count)

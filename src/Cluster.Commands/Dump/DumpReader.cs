@@ -23,6 +23,10 @@ internal readonly struct DumpReader(Keyspace? keys)
             case DumpType.String:
                 to.Element(input.String(_first));
                 break;
+            case DumpType.Json:
+                if (JsonDump.TryRead(ref input, _pack, _first, _second)) to.Element(_second.Span);
+                else input.HasSkipped = true;
+                break;
             case <= DumpType.SortedSet or DumpType.EarlyExpiringHash or DumpType.ExpiringHash or DumpType.ValkeyExpiringHash:
                 for (ulong left = input.Length(); left > 0; left--) ReadElement(type, earliest, ref input, ref to);
                 break;

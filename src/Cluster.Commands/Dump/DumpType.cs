@@ -32,6 +32,9 @@ internal enum DumpType
     StreamWithProducers = 26,
     StreamWithReleases = 27,
     ValkeyExpiringHash = DumpTypes.OfValkey + 22,
+
+    /// <summary>The value of a module, whose id names RedisJSON's type.</summary>
+    Json = 512 + Module,
 }
 
 internal static class DumpTypes
@@ -46,6 +49,7 @@ internal static class DumpTypes
     public static KeyType? KeyTypeOf(DumpType type) => type switch
     {
         DumpType.String => KeyType.String,
+        DumpType.Json => KeyType.Json,
         DumpType.List or DumpType.ListInZiplist or DumpType.ListInZiplists or DumpType.ListInListpacks => KeyType.List,
         DumpType.Set or DumpType.SetOfIntegers or DumpType.SetInListpack => KeyType.Set,
         DumpType.Hash or DumpType.HashInZipmap or DumpType.HashInZiplist or DumpType.HashInListpack => KeyType.Hash,
@@ -59,7 +63,8 @@ internal static class DumpTypes
     public static bool HasFieldTimes(this DumpType type) =>
         type is (>= DumpType.EarlyExpiringHash and <= DumpType.ExpiringHashInListpack) or DumpType.ValkeyExpiringHash;
 
-    public static DumpType OfPayload(ReadOnlySpan<byte> payload) => Of(payload[0], DumpFormat.VersionOf(payload));
+    public static DumpType OfPayload(ReadOnlySpan<byte> payload) =>
+        payload[0] == (byte)DumpType.Module && JsonDump.IsAt(payload[1..]) ? DumpType.Json : Of(payload[0], DumpFormat.VersionOf(payload));
 
     /// <summary>Whether it can hold a stream's idempotent IDs, and perhaps its released entries.</summary>
     public static bool HasStreamOptions(this DumpType type) => type is DumpType.StreamWithProducers or DumpType.StreamWithReleases;
@@ -68,6 +73,7 @@ internal static class DumpTypes
     public static DumpType For(KeyType type, bool hasFieldTimes, int version = DumpFormat.Valkey9) => type switch
     {
         KeyType.String => DumpType.String,
+        KeyType.Json => DumpType.Json,
         KeyType.List => DumpType.List,
         KeyType.Set => DumpType.Set,
         KeyType.SortedSet => DumpType.SortedSet,
@@ -80,7 +86,7 @@ internal static class DumpTypes
     /// <summary>For an encoding that is written: the lowest version of DUMP that has it.</summary>
     public static int FirstVersion(this DumpType type) => type switch
     {
-        DumpType.SortedSet => DumpFormat.Redis4,
+        DumpType.SortedSet or DumpType.Json => DumpFormat.Redis4,
         DumpType.StreamWithoutCounters => DumpFormat.Redis5,
         DumpType.StreamWithoutActiveTimes => DumpFormat.Redis70,
         DumpType.Stream => DumpFormat.Redis72,

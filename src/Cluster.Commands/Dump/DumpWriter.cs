@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Cluster.Commands.Collections;
+using Cluster.Commands.Json;
 using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 
@@ -61,6 +62,12 @@ internal sealed class DumpWriter
         var collection = _keys.Open(key, type)!;
         if (type == KeyType.Stream) return TryWriteStream(new StoredStream(_keys, collection), isForRedis);
         _to.Begin(DumpTypes.For(type, type == KeyType.Hash && collection.Expiries.Any));
+        if (type == KeyType.Json)
+        {
+            _to.Element(StoredJson.TextOf(_keys, collection));
+            return true;
+        }
+
         return type == KeyType.List ? TryWriteList(collection.Tree)
             : type == KeyType.SortedSet ? TryWriteSorted(new SortedSet(_keys, collection))
             : TryWriteTable(collection);

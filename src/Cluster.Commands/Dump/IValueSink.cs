@@ -13,7 +13,7 @@ internal readonly record struct StreamCounters(StreamId Last, StreamId MaxDelete
 /// </summary>
 internal interface IValueSink
 {
-    /// <summary>A whole string, or one element of a list, set, hash or sorted set.</summary>
+    /// <summary>A whole string, the canonical text of a JSON document, or one element of a list, set, hash or sorted set.</summary>
     /// <param name="value">That of a field, or a score as a little-endian double.</param>
     /// <param name="expiresAt">That of a field; 0 for never.</param>
     void Element(scoped ReadOnlySpan<byte> element, scoped ReadOnlySpan<byte> value = default, long expiresAt = 0);

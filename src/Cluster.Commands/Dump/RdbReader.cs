@@ -130,7 +130,8 @@ internal sealed class RdbReader
                     if (type != DumpType.Module && DumpTypes.KeyTypeOf(type) is null)
                         throw new DumpFormatException(DumpFormat.Unsupported(type, _version));
                     item = item with { Type = type, Database = _database, Name = input.String(_name) };
-                    if (type == DumpType.Module) item = item with { Kind = RdbItemKind.ModuleKey, Text = SkipModule() };
+                    if (type == DumpType.Module && JsonDump.IsAt(_source.Peek(JsonDump.IdBytes))) item = item with { Type = DumpType.Json };
+                    else if (type == DumpType.Module) item = item with { Kind = RdbItemKind.ModuleKey, Text = SkipModule() };
                     break;
             }
 

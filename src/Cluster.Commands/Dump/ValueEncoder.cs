@@ -36,6 +36,12 @@ internal sealed class ValueEncoder(Keyspace? keys = null, DumpPartHandler? earli
     public void Element(scoped ReadOnlySpan<byte> element, scoped ReadOnlySpan<byte> value = default, long expiresAt = 0)
     {
         MakeRoom(element.Length + value.Length);
+        if (Type == DumpType.Json)
+        {
+            JsonDump.Append(Body, element);
+            return;
+        }
+
         if (Type == DumpType.ExpiringHash) Body.AppendLength((ulong)expiresAt);
         Body.Next().AppendString(element);
         if (Type == DumpType.SortedSet) Body.Append(value);
@@ -92,7 +98,7 @@ internal sealed class ValueEncoder(Keyspace? keys = null, DumpPartHandler? earli
     {
         // The fields' times count from this one, plus 1.
         if (Type == DumpType.ExpiringHash) to.AppendInteger(1, sizeof(long));
-        if (Type != DumpType.String) to.AppendLength(Body.Count, isWide);
+        if (Type is not (DumpType.String or DumpType.Json)) to.AppendLength(Body.Count, isWide);
     }
 
     /// <summary>Ends the value, or its part, as a payload of DUMP.</summary>

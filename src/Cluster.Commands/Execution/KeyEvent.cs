@@ -17,5 +17,6 @@ internal enum KeyEvent
     Stream = 128,
     New = 256,
     Evicted = 512,
+    Module = 1024,
     Miss = 8192,
 }

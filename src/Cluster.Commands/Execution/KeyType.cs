@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Commands.SortedSets;
+using Cluster.Storage.Keys.Operations;
 
 namespace Cluster.Commands.Execution;
 
@@ -12,9 +13,10 @@ internal enum KeyType : byte
     Set = 3,
     SortedSet = 4,
     Stream = 5,
+    Json = 6,
 }
 
-/// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages.</summary>
+/// <summary>The tag of a stored key: its type in bits 0 to 2, and in bit 3 whether it owns pages. JSON has 6, or 7 with pages.</summary>
 internal static class KeyTags
 {
     /// <summary>A hash in which fields expire. It always has pages.</summary>
@@ -23,17 +25,19 @@ internal static class KeyTags
     /// <summary>Such a hash that is stored with the expiry time of its last field, because no field outlives that.</summary>
     internal const byte EndsWithFields = 7 | PagesFlag;
 
-    private const byte PagesFlag = 8;
+    private const byte PagesFlag = 8, JsonWithPages = KeyOperationFormat.FirstTagWithPages;
 
     private static readonly byte[][] Names = [.. Enum.GetValues<KeyType>().Select(type => Encoding.ASCII.GetBytes(NameOf(type)))];
 
-    public static byte Of(KeyType type, bool hasPages) => (byte)((byte)type | (hasPages ? PagesFlag : 0));
+    public static byte Of(KeyType type, bool hasPages) =>
+        !hasPages ? (byte)type : type == KeyType.Json ? JsonWithPages : (byte)((byte)type | PagesFlag);
 
-    public static KeyType TypeOf(byte tag) => HasFieldExpiry(tag) ? KeyType.Hash : (KeyType)(tag & ~PagesFlag);
+    public static KeyType TypeOf(byte tag) =>
+        HasFieldExpiry(tag) ? KeyType.Hash : tag == JsonWithPages ? KeyType.Json : (KeyType)(tag & ~PagesFlag);
 
     public static bool HasFieldExpiry(byte tag) => tag >= ExpiringFields;
 
-    public static bool HasPages(byte tag) => (tag & PagesFlag) != 0;
+    public static bool HasPages(byte tag) => tag >= KeyOperationFormat.FirstTagWithPages;
 
     public static ReadOnlySpan<byte> NameBytesOf(KeyType type) => Names[(int)type];
 
@@ -45,6 +49,7 @@ internal static class KeyTags
         KeyType.List => "list",
         KeyType.Set => "set",
         KeyType.SortedSet => "zset",
+        KeyType.Json => "ReJSON-RL",
         _ => "stream",
     };
 }

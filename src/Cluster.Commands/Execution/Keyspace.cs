@@ -1,4 +1,5 @@
 using Cluster.Commands.Collections;
+using Cluster.Commands.Json;
 using Cluster.Commands.Scripting;
 using Cluster.Commands.Streams;
 using Cluster.Storage.Keys.Expiry;
@@ -69,6 +70,9 @@ internal sealed class Keyspace
 
     /// <inheritdoc cref="StringHead.PageBits"/>
     internal int StringPageBits { get; set; } = StoredString.DefaultPageBits;
+
+    /// <summary>A longer object, array or string of a document is spread.</summary>
+    internal int JsonFlatBytesMax { get; set; } = SpreadValues.DefaultFlatBytesMax;
 
     /// <summary>A range of more entries goes to the <see cref="Trash"/>.</summary>
     internal int RemovedAtOnceMax { get; set; } = Trash.DefaultRemovedAtOnceMax;
@@ -260,6 +264,15 @@ internal sealed class Keyspace
         if (Delete(key) && collection.IsEmpty) Notify(KeyEvent.Generic, "del"u8, key);
         Name(collection, key);
         collection.ExpiresAt = expiresAt;
+        collection.IsChanged = collection.Notes.IsReplaced = true;
+    }
+
+    /// <summary>Like <see cref="Store"/>, for a missing key or one of that type. It is not deleted, and keeps its expiry.</summary>
+    public void Overwrite(ReadOnlySpan<byte> key, Collection collection)
+    {
+        Release(key);
+        Name(collection, key);
+        collection.ExpiresAt = Staged.Find(key).ExpiresAt;
         collection.IsChanged = collection.Notes.IsReplaced = true;
     }
 

@@ -43,7 +43,7 @@ internal readonly record struct KeyScan(ulong Cursor, int Count, int PatternAt, 
 
     private KeyScan WithType(ReadOnlySpan<byte> name)
     {
-        for (var type = KeyType.String; type <= KeyType.Stream; type++)
+        for (var type = KeyType.String; type <= KeyType.Json; type++)
             if (Ascii.EqualsIgnoreCase(name, KeyTags.NameBytesOf(type))) return this with { Type = type, IsUnknownType = false };
         return this with { IsUnknownType = true };
     }

@@ -55,6 +55,7 @@ internal static class ObjectCommands
     private static ReadOnlySpan<byte> EncodingOf(Keyspace keys, ReadOnlySpan<byte> name, StoredKey key)
     {
         if (key.Type == KeyType.Stream) return "stream"u8;
+        if (key.Type == KeyType.Json) return "raw"u8;
         if (key.Type == KeyType.String)
         {
             if (key.Length > EmbeddedStringBytesMax || KeyTags.HasPages(key.Tag)) return "raw"u8;

@@ -31,7 +31,7 @@ internal sealed class CollectionNotes(Keyspace keys, Collection collection)
         if (!IsOn) return null;
         // A consumer drops a collection with its last element, even if the same command adds another.
         if (_expiresAt != 0 && (collection.Type == KeyType.List ? collection.Tree.Count : collection.Table.Count) == 0
-            && collection.Type != KeyType.Stream)
+            && collection.Type is not (KeyType.Stream or KeyType.Json))
             _expiresAt = Unknown;
         return Items.Begin(code);
     }

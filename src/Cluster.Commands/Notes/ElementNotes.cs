@@ -1,5 +1,6 @@
 using Cluster.Commands.Collections;
 using Cluster.Commands.Dump;
+using Cluster.Commands.Json;
 using Cluster.Commands.SortedSets;
 using Cluster.Commands.Streams;
 
@@ -26,6 +27,9 @@ internal static class ElementNotes
                 break;
             case KeyType.Hash:
                 Hash(to, keys, collection);
+                break;
+            case KeyType.Json:
+                to.Begin(NoteCode.JsonSet).Add("$"u8).Add(StoredJson.TextOf(keys, collection));
                 break;
             default:
                 StreamNotes.Whole(to, new StoredStream(keys, collection));

@@ -52,4 +52,12 @@ internal enum NoteCode : byte
     XNack = 39,
     XCfgSet = 40,
     XIdmpRecord = 41,
+
+    // Their operations are named like `json.set`.
+    JsonSet = 48,
+    JsonDel = 49,
+    JsonArrAppend = 50,
+    JsonArrInsert = 51,
+    JsonArrTrim = 52,
+    JsonStrAppend = 53,
 }

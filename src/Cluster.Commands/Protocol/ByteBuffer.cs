@@ -17,6 +17,8 @@ internal class ByteBuffer : IBufferWriter<byte>
 
     public Span<byte> Span => _bytes.AsSpan(0, Length);
 
+    public Memory<byte> Memory => _bytes.AsMemory(0, Length);
+
     public void Clear() => Length = 0;
 
     /// <summary>Clears it and gives up a large array.</summary>

@@ -66,7 +66,7 @@ internal enum CommandTraits
     /// <summary>CLIENT PAUSE WRITE holds it, although it is no write.</summary>
     PausedAsWrite = 1 << 25,
 
-    /// <summary>Reads only the hash, set or sorted set that its first argument names. A connection may run it itself (C72).</summary>
+    /// <summary>Reads only the collection that its first argument names. A connection may run it itself (C72).</summary>
     Direct = 1 << 26,
 
     FastRead = ReadOnly | Fast,
@@ -89,6 +89,7 @@ internal enum CommandGroup
     SortedSet,
     Geo,
     Stream,
+    Json,
     Transactions,
     Scripting,
     PubSub,

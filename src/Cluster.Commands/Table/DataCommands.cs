@@ -5,6 +5,7 @@ using Cluster.Commands.Hashes;
 using Cluster.Commands.HyperLogLogs;
 using Cluster.Commands.Import;
 using Cluster.Commands.Journals;
+using Cluster.Commands.Json;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Lists;
 using Cluster.Commands.Requests;
@@ -39,13 +40,16 @@ internal static class DataCommands
         .. CommandInfo.InGroup(CommandGroup.String, StringCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Bitmap, BitCommands.All),
         .. CommandInfo.InGroup(CommandGroup.HyperLogLog, HyperLogLogCommands.All),
+        .. CommandInfo.InGroup(CommandGroup.Json, JsonCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Journal, JournalCommands.All),
         .. CommandInfo.InGroup(CommandGroup.Import, ImportCommands.All),
     ];
 
     /// <summary>Those that a connection handles itself, but a shard runs for a script or a transaction.</summary>
     public static readonly DataCommand[] Unlisted =
-        [.. WholeShardCommands.All, FieldTimers.Sweep, ObjectCommands.MemoryUsage, .. Scripting.NodeCommands.All];
+    [
+        .. WholeShardCommands.All, FieldTimers.Sweep, ObjectCommands.MemoryUsage, JsonCommands.GetOneOfMany, .. Scripting.NodeCommands.All,
+    ];
 
     private static readonly CommandIndex<DataCommand> Index = new([.. All, .. Unlisted]);
 

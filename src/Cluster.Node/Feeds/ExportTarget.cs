@@ -62,6 +62,7 @@ internal sealed class ExportTarget : IDisposable
     private readonly ByteBuffer _queued = new();
     private int _commands, _database;
     private bool _isOwner = true;
+    private bool _hasQueuedJson;
 
     /// <summary>The server tells a script how many errors it has sent.</summary>
     private readonly bool _countsErrors;
@@ -132,6 +133,7 @@ internal sealed class ExportTarget : IDisposable
     public void Queue(int database, ReadOnlySpan<object> first, IReadOnlyList<ReadOnlyMemory<byte>> rest)
     {
         if (database != _database) Queue(_database = database, "SELECT", database);
+        _hasQueuedJson |= first[0] is "json.set";
         var request = new RespOutput(_queued, protocol: 2);
         request.ArrayHeader(first.Length + rest.Count);
         foreach (object word in first) request.Bulk(word is ReadOnlyMemory<byte> bytes ? bytes.Span : RespChannel.BytesOf(word));
@@ -266,7 +268,9 @@ internal sealed class ExportTarget : IDisposable
     private ImportException Refused(string error) =>
         error.Contains("unknown command") && error.Contains("hpexpireat", StringComparison.OrdinalIgnoreCase)
             ? new($"the cluster has hash fields that expire, for which {_name} needs Redis 7.4 or Valkey 9. {StartOver}") { IsFinal = true }
-            : new($"{_name} answers: {error}");
+            : _hasQueuedJson && _channel.Ask("COMMAND", "INFO", "JSON.SET").Items is [{ Items: null }]
+                ? new($"the cluster has JSON documents, for which {_name} needs a JSON module. {StartOver}") { IsFinal = true }
+                : new($"{_name} answers: {error}");
 
     private ImportException Superseded() =>
         new($"this run ends: --finish or another export has taken over {_name}, or a client has changed {StateKey}") { IsFinal = true };

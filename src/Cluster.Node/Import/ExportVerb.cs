@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Cluster.Commands.Execution;
 using Cluster.Node.Feeds;
 using Cluster.Node.Verbs;
 using Cluster.Platform;
@@ -94,7 +95,7 @@ internal static class ExportVerb
     /// <param name="version">Null unless the user has chosen one. Only then may anything be left out.</param>
     private sealed class FileSink(RdbWriter file, DatabaseMap map, int? version) : KeySink
     {
-        private long _withoutTimes, _withoutOptions;
+        private long _withoutTimes, _withoutOptions, _documents;
 
         public long Keys { get; private set; }
 
@@ -119,6 +120,7 @@ internal static class ExportVerb
             if (_withoutTimes > 0) cluster.Log.Say($"the fields of {_withoutTimes} hashes will not expire on that server");
             if (_withoutOptions > 0)
                 cluster.Log.Say($"{_withoutOptions} streams lose their idempotent IDs, and their released entries get a consumer");
+            if (_documents > 0) cluster.Log.Say($"{_documents} keys are JSON, so a server needs a JSON module to load the file");
         }
 
         public override IValueSink Begin(scoped in KeyHeader key)
@@ -143,6 +145,7 @@ internal static class ExportVerb
         {
             file.EndKey();
             Keys++;
+            if (key.Type == KeyType.Json) _documents++;
             if (key.HasFieldTimes && version < DumpFormat.Redis74) _withoutTimes++;
             if (key.HasStreamOptions && version != DumpFormat.Redis88) _withoutOptions++;
         }

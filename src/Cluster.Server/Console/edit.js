@@ -11,7 +11,7 @@ import { compact, formatted, isJson } from './json.js';
 import { live } from './live.js';
 import { button, confirmAction, field, notice, prose } from './parts.js';
 import { allowedActions } from './rights.js';
-import { columns, valueFacts } from './value.js';
+import { columns, jsonType, valueFacts } from './value.js';
 
 /** @typedef {[command: string, reply: string | null]} Check */
 
@@ -68,7 +68,9 @@ export class KeyEditor {
   editString(old) {
     const next = bytesField('Value', old);
     this.#confirm('Edit the value', next.parts, async () => {
-      if ((await this.#run([`SET ${this.key} ${next.word()} IFEQ ${quoted(old)} KEEPTTL`]))?.type === 'nil') throw new Error(conflict);
+      if (this.value.type === jsonType) await this.#guarded([[`JSON.GET ${this.key}`, old]], [`JSON.SET ${this.key} $ ${next.word()}`]);
+      else if ((await this.#run([`SET ${this.key} ${next.word()} IFEQ ${quoted(old)} KEEPTTL`]))?.type === 'nil')
+        throw new Error(conflict);
     });
   }
 

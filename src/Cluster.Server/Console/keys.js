@@ -9,7 +9,7 @@ import {
   Outlet, badge, button, card, databases, empty, field, form, input, link, notice, pager, remember, scroller, select, switcher,
 } from './parts.js';
 import { KeyTree, expiryOf } from './tree.js';
-import { types, valueFacts, valuePart } from './value.js';
+import { isText, types, valueFacts, valuePart } from './value.js';
 
 /** @typedef {{ key: string, type: string, bytes?: number, ttlMs?: number }} KeyRow */
 /** @typedef {{ keys: KeyRow[], tooLong: number, next: string | null }} KeyList */
@@ -149,8 +149,8 @@ export function keysPage(parameters, signal) {
       /** @param {string} action */
       const offers = action => allowed.includes(action);
 
-      const [text, hasElements] = [value.rows[0]?.[0] ?? '', value.type !== 'string' && value.type !== 'stream'];
-      const isWhole = value.type === 'string' && unescaped(text).length === value.length;
+      const [text, hasElements] = [value.rows[0]?.[0] ?? '', !isText(value.type) && value.type !== 'stream'];
+      const isWhole = isText(value.type) && unescaped(text).length === value.length;
       /** @param {string[]} row */
       const actions = row => [
         offers('edit') && button('Edit', () => editor.editElement(row), { 'aria-label': `Edit ${row[0]}` }),

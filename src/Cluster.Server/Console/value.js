@@ -12,11 +12,16 @@ export const columns = {
   hash: ['Field', 'Value'], list: ['Index', 'Element'], set: ['Member'], zset: ['Member', 'Score'], stream: ['ID', 'Fields'],
 };
 
-export const types = ['string', ...Object.keys(columns)];
+export const jsonType = 'ReJSON-RL';
+
+export const types = ['string', ...Object.keys(columns), jsonType];
+
+/** Whether a value of that type is shown as one text. @param {string} type */
+export const isText = type => type === 'string' || type === jsonType;
 
 /** @param {Value} value */
 export const valueFacts = ({ type, length, ttlMs }) => facts([
-  ['Type', type], type === 'string' ? ['Size', bytes(length)] : ['Elements', number(length)],
+  ['Type', type], isText(type) ? ['Size', bytes(length)] : ['Elements', number(length)],
   ['Time to live', ttlMs === null ? 'no limit' : age(ttlMs / 1000)],
 ]);
 
@@ -39,7 +44,7 @@ export function valuePart({ type, rows }, actions) {
     const cells = (columns[type] ?? []).map((title, index) => [title, row => cell(row[index]), 'mono wrap']);
     if (actions) cells.push(['Actions', actions, 'actions']);
     patch(layouts, switcher('JSON', ['Formatted', 'As stored'], layout, show));
-    fill(body, type === 'string' ? scroller('Value', h('pre', '', cell(rows[0]?.[0]))) : table('Value', rows, cells));
+    fill(body, isText(type) ? scroller('Value', h('pre', '', cell(rows[0]?.[0]))) : table('Value', rows, cells));
   }
 
   show('Formatted');

@@ -56,7 +56,8 @@ internal sealed class CommandRuns(BatchAppender appender, StagedKeys staged, Hyb
         {
             {
                 Keys.IsSingle: true,
-                Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream,
+                Group: CommandGroup.Hash or CommandGroup.List or CommandGroup.Set or CommandGroup.SortedSet or CommandGroup.Stream
+                    or CommandGroup.Json,
             } when count > 1 => RunKind.Collections,
             { Group: CommandGroup.Scripting, Keys.CountAt: > 0 } when count > FirstKeyOfScript
                 && (batch[index].Flags & CommandFlags.ReportsReads) == 0 && appender.Events?.Broker.IsTracked != true => RunKind.Scripts,

@@ -40,6 +40,9 @@ internal enum Feature
     /// <summary>A collection has a reserved name, as that with the progress of subscriptions. An older node refuses the name.</summary>
     ReservedCollections = 1185,
 
+    /// <summary>A key is a JSON document. An older node does not know its tags, and would neither keep nor delete its pages.</summary>
+    JsonDocuments = 1190,
+
     /// <summary>A forwarded write says which earlier replies of its connection are still on their way.</summary>
     PipelinePlaces = 1193,
 

@@ -40,6 +40,20 @@ internal static class EveryWrite
         XREADGROUP GROUP g bob COUNT 1 CLAIM 9000000 STREAMS @q > | COPY @q @q2 | RENAME @q2 @q3 | RESTORE @q4 0 ^@q
         """);
 
+    /// <summary>A server needs a module for them.</summary>
+    public static readonly string[] OnJson = Lines($$"""
+        JSON.SET @j $ {"n":1,"on":true,"text":"a","list":[1,2,3,4,5,6],"old":{"a":1},"gone":1,"also":2} | PEXPIREAT @j {{Millis}}
+        JSON.SET @j .new [] NX | JSON.MERGE @j $ {"old":{"a":null,"b":2.5},"more":1} | JSON.DEL @j $.gone | JSON.FORGET @j also
+        JSON.TOGGLE @j $.on | JSON.NUMINCRBY @j $.n 2 | JSON.NUMMULTBY @j .n 5 | JSON.NUMPOWBY @j $.n 2 | JSON.STRAPPEND @j $.text "b"
+        JSON.ARRAPPEND @j $.list 7 8 | JSON.ARRINSERT @j $.list -2 {} | JSON.ARRPOP @j $.list 1 | JSON.ARRTRIM @j $.list 1 6
+        JSON.SET @j $.list[1] "four" | COPY @j @j2 | JSON.CLEAR @j2 $.list | RENAME @j2 @j3
+        JSON.MSET @j4 $ 1 @j5 . [1] | PEXPIREAT @j4 {{Millis}} | JSON.SET @j4 $ 2 | PEXPIREAT @j5 {{Millis}} | JSON.CLEAR @j5
+        JSON.SET @j6 $ {} | JSON.DEL @j6 | JSON.SET @j7 $ [{{string.Join(',', Enumerable.Range(0, 9000))}}] | JSON.ARRTRIM @j7 $ 10 900
+        JSON.ARRINSERT @j7 $ 5 "{{new string('x', 5000)}}" | JSON.STRAPPEND @j7 $[5] "y" | COPY @j7 @j8 | JSON.DEL @j8 $[3:400:2]
+        JSON.SET @j9 $ {"s":"a","on":true,"list":[1,2,3],"all":[1]} | JSON.CLEAR @j9 s | JSON.CLEAR @j9 $.on | JSON.ARRTRIM @j9 list -2 1
+        JSON.ARRTRIM @j9 $.all 0 -1 | JSON.MERGE @j9 $.new {"a":null,"b":1}
+        """);
+
     public static readonly string[] OnKeys = Lines($$"""
         SET @s1 v EX 90000 | SETNX @s2 v | SETEX @s3 90000 v | PSETEX @s4 90000000 v | MSET @s5 a @s6 b | MSETNX @s7 a @s8 b
         MSETEX 2 @s9 a @s10 b EX 90000 | GETSET @s1 w | GETEX @s2 PXAT {{Millis}} | GETEX @s3 PERSIST | GETDEL @s5

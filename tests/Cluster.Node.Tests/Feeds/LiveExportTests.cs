@@ -25,8 +25,12 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
         var table = (await Contents.RunAsync(Port, "COMMAND"))[0].Items!.Select(command => command.Items!);
         var writes = table.Where(command => command[2].Items!.Any(flag => flag.Text == "write")).Select(command => command[0].Text)
             .Union(DataCommands.All.Where(command => command.IsWrite).Select(command => command.Name));
-        string[] run = [.. EveryWrite.OnKeys, .. EveryWrite.AcrossDatabases, .. EveryWrite.OnJournals, .. EveryWrite.OfImports, .. Flushes];
-        Assert.Empty(writes.Except(run.Concat(EveryWrite.OnQueues).Select(command => command.Split(' ')[0].ToLowerInvariant())));
+        string[] run =
+        [
+            .. EveryWrite.OnKeys, .. EveryWrite.OnJson, .. EveryWrite.AcrossDatabases, .. EveryWrite.OnJournals, .. EveryWrite.OfImports,
+            .. EveryWrite.OnQueues, .. Flushes,
+        ];
+        Assert.Empty(writes.Except(run.Select(command => command.Split(' ')[0].ToLowerInvariant())));
     }
 
     [Fact, Trait("Tier", "2")]

@@ -69,10 +69,10 @@ public sealed class MoveTests(RunningNode node) : MoveFixture(node)
     [Fact]
     public async Task Commands_meet_keys_that_have_expired_since_and_an_unfinished_transaction_is_left_out()
     {
-        string file = AppendOnlyFile("SET kept 1 PXAT 5", "INCR kept", "PERSIST kept", "SET gone 1 PXAT 5", "INCR gone", "JSON.SET j $ 1",
+        string file = AppendOnlyFile("SET kept 1 PXAT 5", "INCR kept", "PERSIST kept", "SET gone 1 PXAT 5", "INCR gone", "BF.ADD j 1",
             "HSETEX h PXAT 5 FIELDS 2 a 1 b 1", "HPERSIST h FIELDS 1 a", "SELECT 20", "SET far 1", "SCRIPT LOAD return",
             "EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 0", "MULTI", "INCR far");
-        await ExpectAsync(1, "'j': the command JSON.SET is not supported", "import", file, "--dry-run");
+        await ExpectAsync(1, "'j': the command BF.ADD is not supported", "import", file, "--dry-run");
         await RunAsync("SET mine 1", "SELECT 4", "SET mine 1");
         await ImportAsync(2, "database 0 of the cluster has keys", file, "--partial");
         await ImportAsync(1, "What lies before that was imported", file, "--partial", "--flush", "--db", "20:3");

@@ -12,7 +12,7 @@ public sealed class SelectedImportTests(RunningNode node) : MoveFixture(node)
 
     [Theory]
     [InlineData("MSET a1 1 b 1 a2 2,DEL b a1,MSETNX c 1 a3 3,MSETEX 2 b 1 a2 5 XX", "0 a2 -1 '5',0 a3 -1 '3'")]
-    [InlineData("SET a 5,RENAME a b,INCR a,MOVE a 1,INCR a,COPY a b,BITOP NOT b a,JSON.SET j $ 1", "0 a -1 '1'")]
+    [InlineData("SET a 5,RENAME a b,INCR a,MOVE a 1,INCR a,COPY a b,BITOP NOT b a,BF.ADD j 1", "0 a -1 '1'")]
     [InlineData("RPUSH a 1 2 3,RPOPLPUSH a b,LMOVE a b LEFT LEFT", "0 a -1 [2]")]
     [InlineData("SADD b 1 2,SMOVE b a 1,SMOVE b a 2,SMOVE a b 1,SORT a STORE a", "0 a -1 [2]")]
     [InlineData("SET a 1,SELECT 20,SET a 2,FLUSHALL,SELECT 2,INCR a,SELECT 1,FLUSHDB,SHUFFLE a,SWAPDB 1 3", "2 a -1 '1'")]

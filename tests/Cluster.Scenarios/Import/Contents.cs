@@ -74,6 +74,8 @@ internal static class Contents
                 var pairs = (await ItemsAsync("HGETALL", key)).Chunk(2).ToArray();
                 var times = await client.AnswerAsync(["HPEXPIRETIME", key, "FIELDS", $"{pairs.Length}", .. pairs.Select(p => p[0].Text)]);
                 return Sorted(pairs.Select((pair, i) => $"{pair[0]}={pair[1]}@{times.Items?[i].Text ?? "-1"}"));
+            case "ReJSON-RL":
+                return (await client.AnswerAsync("JSON.GET", key)).Text;
             case "stream":
                 string stream = $"{await client.AnswerAsync("XRANGE", key, "-", "+")} {(await ItemsAsync("XINFO", "STREAM", key))[7]}";
                 foreach (var group in (await ItemsAsync("XINFO", "GROUPS", key)).Select(group => group.Items!))

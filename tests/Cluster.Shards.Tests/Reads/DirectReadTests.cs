@@ -91,6 +91,8 @@ public sealed class DirectReadTests : ShardTestKit
             await queued.Call(0, ["hset", $"Hash{count}", .. members.SelectMany(member => (string[])[member, $"value of {member}"])]);
             await queued.Call(0, ["sadd", $"Set{count}", "a member that is no number", .. members]);
             await queued.Call(0, ["zadd", $"SortedSet{count}", .. members.SelectMany(member => (string[])[member, member])]);
+            string filler = new('x', 20 * count);
+            await queued.Call(0, "json.set", $"Json{count}", "$", $$"""{"1":[1],"filler":"{{filler}}"}""");
         }
 
         await queued.Set(0, "string", "1");
@@ -100,10 +102,13 @@ public sealed class DirectReadTests : ShardTestKit
             foreach (string key in (string[])[$"{command.Group}2", $"{command.Group}200", "absent", "string"])
             {
                 string[] call = command.Arity == 2 ? [command.Name, key] : [command.Name, key, "1"];
+                if (command.Group == CommandGroup.Json) call = [command.Name, key, "$.1", .. command.Arity == -4 ? (string[])["1"] : []];
                 Assert.Equal(await queued.Call(0, call), await direct.Call(0, call));
             }
 
-            Assert.Equal((command.Name, 3), (command.Name, direct.AnsweredDirectly - before));
+            // An error comes from the shard, and these have one for a missing key too.
+            bool needsKey = command.Name is "json.strlen" or "json.arrlen" or "json.arrindex" or "json.objlen" or "json.objkeys";
+            Assert.Equal((command.Name, needsKey ? 2 : 3), (command.Name, direct.AnsweredDirectly - before));
         }
     }
 

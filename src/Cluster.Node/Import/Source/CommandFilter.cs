@@ -68,6 +68,7 @@ internal sealed class CommandFilter(Selection selection)
         {
             ("del" or "unlink", _) or ("rename" or "renamenx" or "move", true) => "DEL"u8,
             ("mset" or "msetnx", _) => "MSET"u8,
+            ("json.mset", _) => "JSON.MSET"u8,
             ("msetex", _) => "MSETEX"u8,
             ("smove", _) => hasOrigin ? "SREM"u8 : "SADD"u8,
             ("rpoplpush" or "brpoplpush", true) => "RPOP"u8,
@@ -78,7 +79,7 @@ internal sealed class CommandFilter(Selection selection)
         part.Clear();
         part.Add(name);
         if (command.Name == "msetex") part.Add(RespChannel.BytesOf(_wanted.Count));
-        int width = name.StartsWith("MSET"u8) ? 2 : 1;
+        int width = command.Name == "json.mset" ? 3 : name.StartsWith("MSET"u8) ? 2 : 1;
         foreach (int key in _wanted)
             for (int i = key; i < key + width; i++) part.Add(arguments[i]);
         for (int i = _keys[^1] + width; command.Name is "msetex" or "smove" && i < arguments.Count; i++) part.Add(arguments[i]);

@@ -122,7 +122,7 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     {
         if (command is null && ModuleKeys.ChangesOnlyThose(arguments))
         {
-            for (int i = 1; i < arguments.Count; i += arguments.Is(0, "JSON.MSET"u8) ? 3 : arguments.Count) found.Modules.Add(arguments[i]);
+            if (arguments.Count > 1) found.Modules.Add(arguments[1]);
             return true;
         }
 
@@ -139,6 +139,8 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     {
         if (command is null || !command.Accepts(arguments.Count)) return $"the command {arguments.Text(0)} is not supported";
         if (_options.Refuses(command, arguments)) return $"an option of the command {arguments.Text(0)} is not supported";
+        if (found.IsOfValkey && ValkeyJson.IsUncertain(command, arguments))
+            return $"valkey-json reads the path of this {arguments.Text(0)} otherwise than the cluster, so it needs --scan or an RDB file";
         if (command.Name == "sort" && map.Of(Selected) is { } database && SortOptions.MayCrossShards(arguments, database, shards))
             return $"a pattern of SORT can name keys of several shards, which needs a whole database (--db {Selected}:1)";
         for (var (at, end) = DatabasesIn(command, arguments); at < end; at++)

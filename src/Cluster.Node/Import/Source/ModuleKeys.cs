@@ -17,7 +17,7 @@ internal sealed class ModuleKeys
     {
         ["FT" or "_FT", var verb] => verb.TrimStart('_') is not ("ADD" or "SAFEADD" or "DEL" or "DROP" or "DROPIFX")
             && !command.Is(command.Count - 1, "DD"u8),
-        [var module, _] => module is "JSON" or "BF" or "CF" or "CMS" or "TOPK" or "TDIGEST" or "TS" or "GRAPH",
+        [var module, _] => module is "BF" or "CF" or "CMS" or "TOPK" or "TDIGEST" or "TS" or "GRAPH",
         var name => name[0] is "VADD" or "VREM" or "VSETATTR"
             or "ARDEL" or "ARDELRANGE" or "ARINSERT" or "ARMSET" or "ARRING" or "ARSEEK" or "ARSET",
     };

@@ -7,7 +7,8 @@ namespace Cluster.Node.Import.Source;
 /// <summary>Passes the keys of an RDB file that a cluster can hold to a sink, and notes the others.</summary>
 internal static class Snapshot
 {
-    public const string TooLarge = "a string or element may have at most 64 MiB", NameTooLong = "a name may have at most 1 MiB";
+    public const string TooLarge = "a string or element may have at most 64 MiB, and " + JsonDump.Rule;
+    public const string NameTooLong = "a name may have at most 1 MiB";
 
     /// <summary>Returns the database that is selected for the commands after it.</summary>
     /// <param name="slots">Those of the master of a Redis Cluster that sends it. The other masters are read too.</param>
@@ -39,6 +40,9 @@ internal static class Snapshot
                     break;
                 case RdbItemKind.ModuleData:
                     found.ModuleData = Encoding.ASCII.GetString(item.Text);
+                    break;
+                case RdbItemKind.Property when item.Name.SequenceEqual("valkey-ver"u8):
+                    found.IsOfValkey = true;
                     break;
                 case RdbItemKind.Property when item.Name.SequenceEqual("repl-stream-db"u8):
                     DumpFormatException.ThrowUnless(StrictInteger.TryParse(item.Text, out selected));

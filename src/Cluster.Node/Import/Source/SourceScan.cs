@@ -193,7 +193,7 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
         else if (name.Length > KeyOperationFormat.KeyBytesMax) found.Refuse(Snapshot.NameTooLong, name);
         else if (size > PayloadBytesMax) found.Refuse("without PSYNC, a key may have at most 1 GiB", name);
         else if (!DumpFormat.HasValidFooter(keys: null, payload)) found.Refuse("its DUMP has a wrong checksum", name);
-        else if (DumpTypes.Of(payload[0], DumpFormat.VersionOf(payload)) is var type && DumpTypes.KeyTypeOf(type) is null)
+        else if (DumpTypes.OfPayload(payload) is var type && DumpTypes.KeyTypeOf(type) is null)
             found.Refuse(DumpFormat.Unsupported(type, DumpFormat.VersionOf(payload)), name);
         else return new ScannedKey(target, name, type, expiresAt, ValueDigest.Hash(0, payload));
         return null;

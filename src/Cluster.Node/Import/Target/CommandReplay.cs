@@ -29,6 +29,9 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
     private SourcePosition _after;
     private int _database;
 
+    /// <inheritdoc cref="Inventory.IsOfValkey"/>
+    public bool IsOfValkey { get; init; }
+
     /// <param name="command">Null if there is nothing to run.</param>
     public void Run(DataCommand? command, CommandArguments arguments, SourcePosition after)
     {
@@ -60,6 +63,9 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
                 break;
             case "msetex" when options.IsPartial:
                 RunAcrossShards(command, arguments);
+                break;
+            case var _ when command.Group == CommandGroup.Json:
+                WriteJson(command, WordsOf(arguments));
                 break;
             case "xadd" or "xtrim":
                 AddOrTrim(arguments);
@@ -144,6 +150,20 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
 
         while (kept > 0 && kept < arguments.Count) _rewritten.Add(arguments[kept++]);
         RunIn(ShardOf(arguments[1]), kept == 0 ? arguments : _rewritten.Arguments);
+    }
+
+    /// <summary>The steps for one shard go into one record, because they cannot be repeated.</summary>
+    private void WriteJson(DataCommand command, object[] words)
+    {
+        foreach (var keys in _keys.GroupBy(key => ShardOf((byte[])words[key])).Where(keys => Lacks(keys.Key)))
+        {
+            foreach (object[] write in keys.Select(key => command.Keys.IsSingle ? words : ["JSON.SET", .. words[key..(key + 3)]]))
+            {
+                foreach (object[] step in IsOfValkey ? ValkeyJson.Translate(write) : [write]) keys.Key.Add(Holds, _database, step);
+            }
+
+            Complete(keys.Key);
+        }
     }
 
     /// <summary>The key has existed at the source, but perhaps with a type that was left out.</summary>

@@ -6,8 +6,8 @@ using Cluster.Server.Api.Recovery;
 namespace Cluster.Node.Verbs.RedisKeys;
 
 /// <summary>
-/// Takes back the mistake key by key. A string or list goes back whole or not at all. So does any key that nobody has written since.
-/// Otherwise the elements of a collection go back one by one.
+/// Takes back the mistake key by key. A string, list or JSON document goes back whole or not at all. So does any key that nobody has
+/// written since. Otherwise the elements of a collection go back one by one.
 /// </summary>
 internal sealed class WholeKeyUndo(UndoJob job, LiveCluster cluster, ElementUndo elements)
 {

@@ -5,14 +5,15 @@ namespace Cluster.Server.Api.ConsoleRoutes;
 
 /// <summary>One part of a key's value.</summary>
 /// <param name="Type">As TYPE names it.</param>
-/// <param name="Length">The bytes of a string, or the elements of a collection.</param>
-/// <param name="Rows">As <see cref="ByteText"/>. A string has one cell.</param>
+/// <param name="Length">The bytes of a string or JSON document, or the elements of a collection.</param>
+/// <param name="Rows">As <see cref="ByteText"/>. A string or JSON document has one cell.</param>
 /// <param name="Next">The cursor of the next part, or null.</param>
 internal sealed record ValueDocument(string Type, long? TtlMs, long Length, string[][] Rows, string? Next)
 {
     public static readonly ValueDocument None = new("none", null, 0, [], null);
 
     private const int RowsAim = 50;
+    private const string Json = "ReJSON-RL";
 
     /// <param name="call">Runs a command on the live keys, or on those of a restored shard.</param>
     public static async Task<ValueDocument> ReadAsync(
@@ -30,10 +31,11 @@ internal sealed record ValueDocument(string Type, long? TtlMs, long Length, stri
             "zset" => ("ZCARD", ["ZRANGE", key, from, from + step - 1, "WITHSCORES"]),
             "hash" => ("HLEN", ["HSCAN", key, cursor ?? "0", "COUNT", step]),
             "set" => ("SCARD", ["SSCAN", key, cursor ?? "0", "COUNT", step]),
+            Json => ("JSON.DEBUG", ["JSON.GET", key]),
             _ => ("XLEN", ["XRANGE", key, cursor ?? "-", "+", "COUNT", step]),
         };
         long ttl = (await call(["PTTL", key]).ConfigureAwait(false)).ToNumber();
-        long length = (await call([commands.Count, key]).ConfigureAwait(false)).ToNumber();
+        long length = (await call(type == Json ? [commands.Count, "MEMORY", key] : [commands.Count, key]).ConfigureAwait(false)).ToNumber();
         var part = await call(commands.Read).ConfigureAwait(false);
         var items = part.Items ?? [part];
         string? after = from + step < length ? $"{from + step}" : null;
@@ -41,6 +43,7 @@ internal sealed record ValueDocument(string Type, long? TtlMs, long Length, stri
         {
             "list" => (items.Select((item, index) => new[] { $"{from + index}", CellOf(item) }), after),
             "hash" or "set" => (items[1].Items!.Select(CellOf).Chunk(type == "hash" ? 2 : 1), items[0].Text == "0" ? null : items[0].Text),
+            Json => ([[CellOf(part)]], null),
             "stream" => (
                 items.Select(entry => entry.Items!.Select(CellOf).ToArray()),
                 items.Length >= rowsAim || part.Omitted > 0 ? "(" + items.Last(entry => entry.Items is [_, ..]).Items![0].Text : null),

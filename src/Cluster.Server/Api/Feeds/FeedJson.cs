@@ -24,8 +24,8 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly JsonSerializerOptions Unescaped = new(ApiJson.Compact) { Encoder = Options.Encoder };
 
-    private static readonly JsonEncodedText[] Names =
-        [.. Enum.GetNames<NoteCode>().Select(static name => JsonEncodedText.Encode(name.ToLowerInvariant()))];
+    private static readonly Dictionary<NoteCode, JsonEncodedText> Names = Enum.GetValues<NoteCode>().ToDictionary(
+        static code => code, static code => JsonEncodedText.Encode($"{code}".Replace("Json", "json.").ToLowerInvariant()));
 
     private readonly List<Item> _changes = [];
     private readonly List<ReadOnlyMemory<byte>> _arguments = [];
@@ -95,7 +95,7 @@ internal sealed class FeedJson(Caller caller, ArrayBufferWriter<byte> lines, Fun
         bool isText = Utf8.IsValid(change.Key.Span[1..]);
         for (int at = change.First; isText && at < change.End; at++) isText = Utf8.IsValid(_arguments[at].Span);
         json.WriteStartObject();
-        json.WriteString("op"u8, Names[(int)change.Code]);
+        json.WriteString("op"u8, Names[change.Code]);
         json.WriteNumber("db"u8, change.Key.Span[0]);
         if (!isText) json.WriteBoolean("base64"u8, true);
         json.WritePropertyName("key"u8);

@@ -1,5 +1,6 @@
 using System.Text;
 using Cluster.Commands.Access;
+using Cluster.Commands.Json;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
 using Cluster.Server.Redis.Commands;
@@ -62,7 +63,7 @@ internal static class CommandCatalog
         string value = arguments.Text(arguments.Count - 1).ToLowerInvariant();
         bool Passes(CommandSpec spec) => filter switch
         {
-            "MODULE" => false,
+            "MODULE" => spec.Group == CommandGroup.Json && value.Equals(JsonCommands.ModuleName, StringComparison.OrdinalIgnoreCase),
             "ACLCAT" => spec.IsIn(AclCategories.Find(value)),
             "PATTERN" => GlobPattern.Matches(Encoding.ASCII.GetBytes(value), spec.NameBytes),
             _ => true,

@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Commands.Json;
 using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
@@ -60,7 +61,7 @@ internal static class CommandTable
                 Local(LatencyMonitor.Answer)),
             new("memory", -2, ReadOnly, ObjectCommands.MemoryUsage.Keys, Subcommand, "Describes the memory of a key or of this node.",
                 Memory),
-            new("module", -2, Loading, NoKey, Subcommand, "Shows that no module is loaded.", Local(ServerCommands.Module)),
+            new("module", -2, Loading, NoKey, Subcommand, "Lists the modules whose commands are built in.", Local(ServerCommands.Module)),
             new("time", 1, Early, NoKey, "", "Returns the time of this node.", Local(ServerCommands.Time)),
             new("role", 1, Early, NoKey, "", "Says master on every voter, and slave on a reader.", Local(RoleReplies.Role)),
             new("sentinel", -2, Early | NoMulti, NoKey, Subcommand, "On the Sentinel port, names a node for Sentinel clients.",
@@ -142,6 +143,7 @@ internal static class CommandTable
 
     private static CommandHandler HandlerOf(DataCommand command) =>
         command.Parser is { } parse ? (router, arguments) => router.Keys.Request(parse(arguments), command, arguments)
+        : command == JsonCommands.GetMany ? (router, arguments) => router.Keys.GetDocuments(arguments)
         : command.HasAny(Blocking) ? (router, arguments) => router.Waits.CallOrBlock(command, arguments)
         : (router, arguments) => router.Keys.Call(command, arguments);
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cluster.Commands.Journals;
+using Cluster.Commands.Json;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
 using Cluster.Commands.Table;
@@ -84,6 +85,19 @@ internal sealed class KeyRouter(CommandRouter router)
         Round.ArgumentBytes += batch.ArgumentBytes - before;
     }
 
+    /// <summary>JSON.MGET is one read if its keys have one hash slot, or the database is whole. Otherwise each key is read alone.</summary>
+    public void GetDocuments(CommandArguments arguments)
+    {
+        int last = arguments.Count - 1, slot = HashSlot.Of(arguments[1]);
+        bool isSpread = false;
+        for (int i = 2; i < last; i++) isSpread |= HashSlot.Of(arguments[i]) != slot;
+        if (!isSpread || router.IsCollecting || router.OnlyShard is not null) Call(JsonCommands.GetMany, arguments);
+        else if (PathParser.Parse(arguments[last], out _) is { } error) router.Fail(error);
+        else if ((long)last * arguments[last].Length > RespLimits.CommandBytesMax)
+            router.Fail("ERR the path is too long for so many keys"u8);
+        else if (!router.RedirectedAll(arguments.Take(last), read: true)) GetEachDocument(arguments);
+    }
+
     /// <summary>While a transaction is collected, sends a command on all keys to the only shard. Returns false at other times.</summary>
     public bool TryCollect(DataCommand command, CommandArguments arguments)
     {
@@ -164,6 +178,24 @@ internal sealed class KeyRouter(CommandRouter router)
 
         if (kind == CommandKind.Get) Round.Plan.EndArray();
         else Round.Plan.EndSum();
+    }
+
+    private void GetEachDocument(CommandArguments arguments)
+    {
+        var (one, last) = (new ArgumentList(), arguments.Count - 1);
+        Round.Plan.BeginParts();
+        for (int i = 1; i < last; i++)
+        {
+            one.Clear();
+            one.Add(JsonCommands.GetOneOfMany.NameBytes);
+            one.Add(arguments[i]);
+            one.Add(arguments[last]);
+            int batch = router.BatchFor(router.ShardOf(arguments[i]), read: true);
+            Round.Plan.AddPart(batch, Round.Batch(batch).Arguments.AddCall(one.Arguments, writes: false, Round.Protocol));
+            Round.ArgumentBytes += arguments[i].Length + arguments[last].Length + RespLimits.KeyOverheadBytes;
+        }
+
+        Round.Plan.EndArray();
     }
 
     /// <summary>MSET is one atomic record, so all keys must be in one shard.</summary>

@@ -1,3 +1,4 @@
+using Cluster.Commands.Json;
 using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Redis.Commands;
@@ -13,9 +14,23 @@ internal static class ServerCommands
         output.Bulk(micros % 1_000_000);
     }
 
+    public static void WriteModules(ref RespOutput output)
+    {
+        output.ArrayHeader(1);
+        output.MapHeader(4);
+        output.Bulk("name"u8);
+        output.Bulk(JsonCommands.ModuleName);
+        output.Bulk("ver"u8);
+        output.Integer(JsonCommands.ModuleVersion);
+        output.Bulk("path"u8);
+        output.Bulk(""u8);
+        output.Bulk("args"u8);
+        output.ArrayHeader(0);
+    }
+
     public static void Module(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Is(1, "LIST"u8)) output.ArrayHeader(0);
+        if (arguments.Is(1, "LIST"u8)) WriteModules(ref output);
         else Subcommands.HelpOrRefuse(ref output, "module", arguments);
     }
 

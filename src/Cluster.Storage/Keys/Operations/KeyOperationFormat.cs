@@ -26,6 +26,9 @@ internal static class KeyOperationFormat
 
     public const byte TagMax = 15;
 
+    /// <summary>With this tag or a higher one, the value is a head that owns pages (docs/formats/collection.md#tag).</summary>
+    public const byte FirstTagWithPages = 7;
+
     public const int KeyBytesMax = 1 << 20;
 
     public const int ValueBytesMax = 64 << 20;

@@ -1,4 +1,5 @@
 using Cluster.Storage.Keys.Hashing;
+using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Values;
 
 namespace Cluster.Storage.Keys.Usage;
@@ -12,7 +13,7 @@ internal readonly record struct DataSize(long Bytes, long Entries, long PageByte
     public const int EntryBytes = 52;
 
     /// <summary>See docs/formats/collection.md#tag.</summary>
-    private const byte PagesFlag = 8, ExpiresWithLastField = 15;
+    private const byte ExpiresWithLastField = 15;
 
     /// <summary>At least the bytes of the keys with an expiry time. A page does not show whether its key has one.</summary>
     public long VolatileBytes => ExpiringBytes + (ExpiringHeads > 0 ? PageBytes : 0);
@@ -34,7 +35,7 @@ internal readonly record struct DataSize(long Bytes, long Entries, long PageByte
     public static DataSize OfPages(long bytes, long pages) => new(bytes, pages, bytes, 0, 0, 0);
 
     /// <summary>1 if the key with that value owns pages, else 0.</summary>
-    public static int HeadsAt(ValueLocation location) => (location.Tag & PagesFlag) != 0 ? 1 : 0;
+    public static int HeadsAt(ValueLocation location) => location.Tag >= KeyOperationFormat.FirstTagWithPages ? 1 : 0;
 
     public static DataSize operator +(in DataSize a, in DataSize b) => new(a.Bytes + b.Bytes, a.Entries + b.Entries,
         a.PageBytes + b.PageBytes, a.ExpiringBytes + b.ExpiringBytes, a.Heads + b.Heads, a.ExpiringHeads + b.ExpiringHeads);

@@ -53,8 +53,8 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
     [InlineData("SELECT 1,SET a 5 SOON,SWAPDB 1 2,INCR a,SELECT 2,INCR a", "1 a -1 '1'")]
     [InlineData("SELECT 1,RPUSH l 1,SET w1 5 SOON,SORT l GET w* STORE d", "1 l -1 [1]")]
     [InlineData("SELECT 20,SET a 5,MOVE a 0,SELECT 0,INCR a,INCR b", "0 b -1 '1'")]
-    [InlineData("MSET {a}2 1 b 1 c 1,JSON.SET a $ 1,RENAME a {a}2,RENAME {a}2 b,COPY b c REPLACE,SET c 2 XX", "0 c -1 '2'")]
-    [InlineData("JSON.SET a $ 1,MSETEX 1 a 5 XX,INCR a", "0 a -1 '6'")]
+    [InlineData("MSET {a}2 1 b 1 c 1,BF.ADD a 1,RENAME a {a}2,RENAME {a}2 b,COPY b c REPLACE,SET c 2 XX", "0 c -1 '2'")]
+    [InlineData("BF.ADD a 1,MSETEX 1 a 5 XX,INCR a", "0 a -1 '6'")]
     public async Task No_command_runs_on_a_key_that_differs_because_something_was_left_out(string commands, string contents)
     {
         await ImportAsync(0, "cannot come", AppendOnlyFile(commands.Split(',')), "--partial");
@@ -105,7 +105,7 @@ public sealed class ImportSourceTests(RunningNode node) : MoveFixture(node)
 
     [Fact]
     public Task A_key_that_keeps_the_expiry_time_of_a_module_s_key_is_named() => ImportAsync(0, "'b': only the expiry time", "--partial",
-        AppendOnlyFile("SET c 1 KEEPTTL", "JSON.SET a $ 1", $"PEXPIREAT a {SampleData.Later}", "RENAME a b", "SET b 1 KEEPTTL"));
+        AppendOnlyFile("SET c 1 KEEPTTL", "BF.ADD a 1", $"PEXPIREAT a {SampleData.Later}", "RENAME a b", "SET b 1 KEEPTTL"));
 
     [Theory]
     [InlineData("valkey-9", false, false), InlineData("valkey-9", true, false), InlineData("valkey-9", false, true)]

@@ -59,6 +59,26 @@ public sealed class KeyUndoTests
     }
 
     [Fact]
+    public async Task A_JSON_document_goes_back_whole_across_a_resharding_unless_it_was_written_since()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        string large = $$"""{"n":1,"list":[{{string.Join(',', Enumerable.Range(0, 60_000))}}]}""";
+        await node.RunAsync($"JSON.SET trimmed $ {large}", $"JSON.SET deleted $ {large}", "JSON.SET small $ [1]", "JSON.SET later $ [1]");
+        string since = await node.MomentAsync();
+        await node.RunAsync("JSON.ARRTRIM trimmed $.list 0 2000", "JSON.DEL deleted", "JSON.CLEAR small", "JSON.CLEAR later");
+        string until = await node.MomentAsync();
+        await node.RunAsync("JSON.ARRAPPEND later $ 2", $"JSON.SET moved $ {large}");
+        Assert.Equal(0, (await ArchivingNode.TryAsync("reshard", "3", "--at", node.Address)).Code);
+
+        string[] undo = ["--since", since, "--until", until, "--keys", "*", "--json"];
+        string[] items = ArchivingNode.ItemsIn(await node.ExpectAsync(1, "undo", undo));
+
+        Assert.Equal(["conflict key later"], items);
+        string[] expected = [$"0 deleted -1 {large}", "0 later -1 [2]", $"0 moved -1 {large}", "0 small -1 [1]", $"0 trimmed -1 {large}"];
+        Contents.AssertEqual(expected, await Contents.OfAsync([node.Port]));
+    }
+
+    [Fact]
     public async Task A_later_write_stays_even_if_it_left_the_value_as_the_mistake_had()
     {
         using var node = await ArchivingNode.StartAsync();

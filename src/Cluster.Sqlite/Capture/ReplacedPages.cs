@@ -7,13 +7,10 @@ namespace Cluster.Sqlite.Capture;
 /// is none of this database's, the frame derives from a file that was copied over it.
 ///
 /// The file need not have the newest captured version: a checkpoint leaves out each page that also has a frame beyond its reach.
-/// So the version from before this WAL counts too, and that of any of its frames.
+/// So the version from before this WAL counts too, and that of any of its frames. It keeps about 50 bytes for each frame of the WAL.
 /// </summary>
 internal sealed class ReplacedPages(PageChecksums checksums, int pageSize)
 {
-    /// <summary>Bounds the memory. Later frames of a WAL are left to the audit.</summary>
-    private const uint FramesMax = 1 << 16;
-
     /// <summary>By page: its newest frame, and the checksum that it had in the file at the last look.</summary>
     private Dictionary<uint, (uint Frame, ulong InFile)> _pages = [];
 
@@ -28,7 +25,7 @@ internal sealed class ReplacedPages(PageChecksums checksums, int pageSize)
         if (index.Salt != _salt || index.Frames < _previous.Count) (_salt, _pages, _previous) = (index.Salt, [], []);
         var file = reader.File;
         List<(uint Page, uint Frame)> replaced = [];
-        for (uint frame = (uint)_previous.Count + 1; frame <= Math.Min(index.Frames, FramesMax); frame++)
+        for (uint frame = (uint)_previous.Count + 1; frame <= index.Frames; frame++)
         {
             uint page = file.Index.PageOf(frame);
             var (previous, inFile) = _pages.GetValueOrDefault(page);

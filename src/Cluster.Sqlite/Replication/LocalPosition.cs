@@ -23,7 +23,7 @@ internal sealed record LocalPosition(TxId TxId, TxId ReplicatedTxId, long Replic
     /// <summary>The timestamp of the upload that follows <see cref="ReplicatedTxId"/>, once it has begun.</summary>
     public long UploadingMillis { get; init; }
 
-    /// <summary>The birth time of the captured file; 0 if unknown.</summary>
+    /// <summary>What tells the captured file from a later one with its inode; 0 if unknown.</summary>
     public long BornAt { get; init; }
 
     /// <summary>The last upload before the last rebase. A replica that only seemed empty, as on an unmounted disk, ends there.</summary>

@@ -1,3 +1,5 @@
+using Cluster.Platform;
+using Cluster.Storage.Sqlite;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -135,13 +137,58 @@ public class OverwrittenDatabaseTests : ReplicatorTestBase
     }
 
     [Fact]
-    public async Task A_copy_that_is_made_between_two_runs_is_replicated_whole()
+    public async Task A_copy_that_is_made_between_two_runs_is_replicated_whole_and_the_state_before_it_stays()
     {
-        await using (var first = await StartAsync()) await WriteAsync(first, 2);
+        TxId last;
+        await using (var first = await StartAsync()) last = new(await WriteAsync(first, 2));
         Overwrite("UPDATE t SET v = zeroblob(3000)");
         await using var second = await StartAsync();
         await WriteAsync(second);
         await AssertRestoresAsync();
+        Assert.Equal("6|0", LiveDatabase.Shell(await RestoreAsync(last), "SELECT count(*), sum(v = zeroblob(3000)) FROM t"));
+    }
+
+    [Fact]
+    public async Task A_commit_on_top_of_a_hidden_copy_is_not_uploaded_at_the_end_of_a_long_WAL()
+    {
+        Database.Delete();
+        Database.Run("PRAGMA page_size=512; PRAGMA journal_mode=wal; CREATE TABLE t(id INTEGER PRIMARY KEY, v)");
+        Database.Run("CREATE TABLE late(id INTEGER PRIMARY KEY, v); INSERT INTO late VALUES(1, 'first'), (2, 'second')");
+        await using var replicator = await StartAsync();
+        await replicator.SyncAsync();
+        Database.Run("PRAGMA wal_checkpoint");
+        Overwrite("UPDATE late SET v = 'other' WHERE id = 1");
+        Database.Insert(rows: 70, bytes: 512_000);
+        Database.Run("UPDATE late SET v = 'changed' WHERE id = 2");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => replicator.SyncAsync());
+        Assert.Equal("first\nsecond", LiveDatabase.Shell(await RestoreAsync(), "SELECT v FROM late"));
+    }
+
+    [Fact]
+    public async Task A_new_database_with_the_inode_of_a_deleted_one_needs_the_flag_on_a_disk_without_birth_times()
+    {
+        const string Create = "PRAGMA journal_mode=wal; CREATE TABLE t(id INTEGER PRIMARY KEY, v)";
+        var (folder, image) = (Database.PathOf(""), Database.PathOf("disk"));
+        Database.Delete();
+        Tool.Run("mkfs.ext4", [], "-q", "-F", "-I", "128", image, "16M");
+        Tool.Run("mount", [], "-o", "loop", image, folder);
+        try
+        {
+            Database.Run(Create);
+            await using (var first = await StartAsync()) await WriteAsync(first, 2);
+            ulong inode = FileStatus.Of(Database.Path).Inode;
+            Database.Delete();
+            Database.Run(Create);
+            Assert.Equal(inode, FileStatus.Of(Database.Path).Inode);
+            await using var flagged = await SupersedeAsync();
+            await AssertRestoresAsync();
+        }
+        finally
+        {
+            Database.Close();
+            Tool.Run("umount", [], "--lazy", folder);
+        }
     }
 
     [Fact]

@@ -118,8 +118,7 @@ internal sealed class Session(DatabaseAccess database) : IDisposable
     {
         if (_baton is not null && !_isResting) Abandon();
         BeginsLater = false;
-        _state.EndTransaction();
-        _state.AcceptLoss();
+        _state.EndUse();
         if (_state.HasSet(Statement.ForeignKeys)) SetLater(KeysOn);
         if (_state.HasSet(Statement.IgnoreChecks)) SetLater(ChecksOn);
         database.Return(this);

@@ -7,6 +7,8 @@ internal sealed class SessionState
 {
     private readonly Dictionary<string, Statement> _settings = [];
     private readonly TemporaryObjects _temporary = new();
+    private TemporaryRules _rules = new();
+    private bool _isPassedOn;
     private bool _wasBegun; // by BEGIN. In a transaction that SAVEPOINT began, RELEASE may commit.
     private Counters _counters;
     private Counters _lostCounters;
@@ -64,6 +66,12 @@ internal sealed class SessionState
         }
 
         if (_hasLostTemporary && _isTemporaryInherited) GoOnWithoutTemporary();
+        if (_isPassedOn && _rules.LackingFor(statements) is { } rule)
+        {
+            throw Loss($"A failover, timeout or cancellation has ended the temporary objects of this pooled context. Create the "
+                + $"{rule.Kind} {rule.Name} with IF NOT EXISTS whenever the connection opens, or drop it with IF EXISTS.");
+        }
+
         if (_hasLostTemporary || _temporary.LacksOneFor(statements))
             throw Loss("A failover, timeout or cancellation has ended the connection's temporary objects or data_version. Reopen it.");
         var lost = _lostCounters;
@@ -78,28 +86,47 @@ internal sealed class SessionState
     /// <param name="isInTransaction">What the writer says afterwards, unless it has ended the stream.</param>
     public void Ran(IEnumerable<Statement> statements, bool? isInTransaction)
     {
+        bool mayHaveCommitted = false;
         foreach (var statement in statements)
         {
             if (statement.Sets != Counters.None) _counters |= statement.Sets | Counters.Total;
             _lostCounters &= ~statement.Sets;
             if (statement.CreatesTemporary) (HasTemporary, _isTemporaryInherited) = (true, false);
             _temporary.Ran(statement);
+            _rules.Ran(statement);
+            mayHaveCommitted = statement.Kind == StatementKind.Release && !_wasBegun;
             _wasBegun |= statement.Kind == StatementKind.Begin;
             IsInTransaction |= _wasBegun || statement.Verb == "SAVEPOINT";
             if (statement.Kind is StatementKind.Commit or StatementKind.Rollback) EndTransaction();
+            if (!IsInTransaction) _rules.EndTransaction(isCommitted: statement.Kind != StatementKind.Rollback);
 
             // SQLite ignores that one inside a transaction.
             if (statement is { Kind: StatementKind.Setting, Pragma.Name: var name } && !(IsInTransaction && name == Statement.ForeignKeys))
                 _settings[name] = statement;
         }
 
-        if (isInTransaction == false) EndTransaction();
+        if (isInTransaction != false) return;
+        EndTransaction();
+        _rules.EndTransaction(mayHaveCommitted);
     }
 
-    public void LoseStream() => (IsTransactionLost, _hasLostTemporary, _lostCounters) = (IsInTransaction, HasTemporary, _counters);
+    public void LoseStream()
+    {
+        (IsTransactionLost, _hasLostTemporary, _lostCounters) = (IsInTransaction, HasTemporary, _counters);
+        _rules.LoseStream();
+    }
 
     /// <summary>From now on, a loss of the temporary objects fails only a command that may need one of them.</summary>
-    public void PassOn() => _isTemporaryInherited = true;
+    public void PassOn() => _isTemporaryInherited = _isPassedOn = true;
+
+    /// <summary>The next connection that gets this session expects no temporary objects.</summary>
+    public void EndUse()
+    {
+        EndTransaction();
+        AcceptLoss();
+        _rules = new();
+        _isPassedOn = false;
+    }
 
     public void EndTransaction() => IsInTransaction = IsTransactionLost = _wasBegun = _wasClosedAfterLoss = false;
 
@@ -110,7 +137,7 @@ internal sealed class SessionState
         if (_wasLossReported) AcceptLoss();
     }
 
-    public void AcceptLoss()
+    private void AcceptLoss()
     {
         if (_hasLostTemporary) GoOnWithoutTemporary();
         _temporary.ForgetLost();

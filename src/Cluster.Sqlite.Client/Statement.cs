@@ -106,6 +106,17 @@ internal sealed class Statement
     /// <summary>The temporary object that it creates.</summary>
     public TemporaryObject? Creates { get; }
 
+    /// <summary>The temporary object that it drops, if there is one of that name.</summary>
+    public TemporaryObject? Drops => Verb == "DROP" ? ObjectOf(_tokens) : null;
+
+    /// <summary>The table of the temporary trigger that it creates.</summary>
+    public string? TriggerTable => Creates is not { IsTrigger: true } ? null : _tokens[(_tokens.IndexOf("ON") + 1)..] switch
+    {
+        [_, ".", var name, ..] => Bare(name),
+        [var name, ..] => Bare(name),
+        _ => null,
+    };
+
     public bool DropsIfExists => _tokens is ["DROP", _, "IF", "EXISTS", ..];
 
     /// <summary>It begins a transaction, and takes the write lock at once.</summary>
@@ -139,14 +150,15 @@ internal sealed class Statement
 
     public bool Mentions(string name) => _tokens.Exists(token => Bare(token) == name);
 
-    /// <summary>Reads CREATE … KIND [IF NOT EXISTS] [SCHEMA.]NAME.</summary>
+    /// <summary>Reads CREATE or DROP … KIND [IF [NOT] EXISTS] [SCHEMA.]NAME.</summary>
     private static TemporaryObject? ObjectOf(List<string> tokens)
     {
         int kindAt = tokens.FindIndex(token => token is "TABLE" or "VIEW" or "TRIGGER" or "INDEX");
         if (kindAt < 0) return null;
         var rest = tokens[(kindAt + 1)..];
         if (rest is ["IF", "NOT", "EXISTS", ..]) rest.RemoveRange(0, 3);
+        if (rest is ["IF", "EXISTS", ..]) rest.RemoveRange(0, 2);
         if (rest is [_, ".", ..]) rest.RemoveRange(0, 2);
-        return rest is [var name, ..] ? new(Bare(name), IsTrigger: tokens[kindAt] == "TRIGGER") : null;
+        return rest is [var name, ..] ? new(Bare(name), tokens[kindAt]) : null;
     }
 }

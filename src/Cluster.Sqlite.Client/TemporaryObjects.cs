@@ -10,6 +10,7 @@ internal sealed class TemporaryObjects
 
     public void Ran(Statement statement)
     {
+        if (statement is { DropsIfExists: true, Drops: { } dropped }) _lost.Remove(dropped);
         if (statement.Creates is not { } created) return;
         _created.Add(created);
         _lost.Remove(created);
@@ -23,18 +24,21 @@ internal sealed class TemporaryObjects
 
     public void ForgetLost() => _lost.Clear();
 
-    /// <summary>Whether a statement may need an object that is lost, and that its command has not created again before.</summary>
-    public bool LacksOneFor(Statement[] statements)
+    public bool LacksOneFor(Statement[] statements) => _lost.Count > 0 && FirstNeeded(_lost, statements) is not null;
+
+    /// <summary>A lost object that a statement may need, and that its command has not created again or dropped before.</summary>
+    public static TemporaryObject? FirstNeeded(IEnumerable<TemporaryObject> lost, Statement[] statements)
     {
-        if (_lost.Count == 0) return false;
-        HashSet<TemporaryObject> lacking = [.. _lost];
+        HashSet<TemporaryObject> lacking = [.. lost];
         foreach (var statement in statements)
         {
             if (statement.Creates is { } created) lacking.Remove(created);
-            if (lacking.Any(lost => MayNeed(statement, lost))) return true;
+            if (statement is { DropsIfExists: true, Drops: { } dropped }) lacking.Remove(dropped);
+            foreach (var own in lacking)
+                if (MayNeed(statement, own)) return own;
         }
 
-        return false;
+        return null;
     }
 
     /// <summary>Any change of rows may fire a trigger. A table or view may have hidden one of the database with the same name.</summary>
@@ -43,4 +47,8 @@ internal sealed class TemporaryObjects
 }
 
 /// <param name="Name">In upper case, and without quotes.</param>
-internal readonly record struct TemporaryObject(string Name, bool IsTrigger);
+/// <param name="Kind">TABLE, VIEW, TRIGGER or INDEX.</param>
+internal readonly record struct TemporaryObject(string Name, string Kind)
+{
+    public bool IsTrigger => Kind == "TRIGGER";
+}

@@ -169,8 +169,46 @@ public sealed class RedirectionTests(TestNode node) : IDisposable
         Assert.True(relay.HasCut);
         next.Database.ExecuteSqlRaw(independent);
         if (dependent is null) return;
-        Assert.Contains("temporary objects", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw(dependent)).Message);
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            var refusal = Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw(dependent));
+            Assert.Contains("temporary objects", refusal.Message);
+        }
+
+        next.Database.ExecuteSqlRaw(creation);
         next.Database.ExecuteSqlRaw(dependent);
+    }
+
+    [Theory]
+    [InlineData("{0}", false)]
+    [InlineData("BEGIN; {0}; COMMIT", false)]
+    [InlineData("SAVEPOINT s; {0}; RELEASE s", false)]
+    [InlineData("{0}; BEGIN; DROP TRIGGER g; ROLLBACK", false)]
+    [InlineData("BEGIN; {0}; ROLLBACK", true)]
+    [InlineData("{0}; DROP TRIGGER temp.g", true)]
+    [InlineData("{0}; DROP TABLE t; CREATE TABLE t(v)", true)]
+    public void A_pooled_context_writes_without_a_lost_trigger_only_if_a_file_would_lack_it_too(string setUp, bool isGone)
+    {
+        const string Insert = "INSERT INTO t VALUES(1)";
+        using var relay = new Relay(node.Address);
+        var pool = PoolOf(_database + relay.Setting);
+        setUp = "CREATE TABLE t(v); " + setUp.Replace("{0}", "CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END");
+        using (var first = pool.CreateDbContext())
+        {
+            first.Database.ExecuteSqlRaw("CREATE TEMP TABLE s(v)");
+            first.Database.ExecuteSqlRaw(setUp);
+            relay.DropReply("SELECT 42");
+            Assert.Throws<ClusterSqliteException>(() => first.Database.ExecuteSqlRaw("SELECT 42"));
+        }
+
+        using var next = pool.CreateDbContext();
+        if (!isGone)
+        {
+            Assert.Contains("TRIGGER G", Assert.Throws<ClusterSqliteException>(() => next.Database.ExecuteSqlRaw(Insert)).Message);
+            next.Database.ExecuteSqlRaw("DROP TRIGGER IF EXISTS g");
+        }
+
+        Assert.Equal(1, next.Database.ExecuteSqlRaw(Insert));
     }
 
     [Fact]

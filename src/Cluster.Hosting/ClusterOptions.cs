@@ -65,6 +65,9 @@ public sealed class ClusterOptions
     /// <summary>The name or number of their remoting port. The default is the discovered one, or else that of this node.</summary>
     public string? DiscoveryPort { get; set; }
 
+    /// <inheritdoc cref="StartRequest.RefusalToFoundAlone"/>
+    internal string? RefusalToFoundAlone { get; set; }
+
     internal StartRequest Request()
     {
         if (MinimumNodes < 1) throw new SettingsException($"{nameof(MinimumNodes)}: expected at least 1, got {MinimumNodes}");
@@ -87,7 +90,7 @@ public sealed class ClusterOptions
             ("akka.coordinated-shutdown.run-by-clr-shutdown-hook", "off"),
         ];
         var given = definitions.Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}");
-        return new StartRequest([.. ConfigFiles], [.. given], Data: null);
+        return new StartRequest([.. ConfigFiles], [.. given], Data: null) { RefusalToFoundAlone = RefusalToFoundAlone };
     }
 
     private static string? Text(string? text) => text is null ? null : Definition.Quote(text);

@@ -24,7 +24,7 @@ public class HostingTests(SharedNode shared)
     {
         using var folder = new TemporaryFolder();
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        string[] node = [$"DataDirectory={folder.Path}", "Port=0", "HttpPort=0", "RemotingPort=0"];
+        string[] node = [$"DataDirectory={folder.Path}", "Port=0", "HttpPort=0", "RemotingPort=0", "BootstrapExpect=1"];
         builder.Services.AddJournalNode(new ConfigurationBuilder().AddCommandLine(node).Build());
         var started = new TaskCompletionSource<Recorder.Handle>(TaskCreationOptions.RunContinuationsAsynchronously);
         builder.Services.AddAkka("test", akka => akka.WithReplicatedPersistence().WithRemoting("127.0.0.1", 0).WithClustering()

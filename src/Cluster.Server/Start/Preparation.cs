@@ -163,6 +163,8 @@ internal sealed class Preparation
     private async Task<LoadedSettings> CheckFounderAsync(LoadedSettings loaded)
     {
         var settings = loaded.Settings;
+        bool isAloneByDefault = !settings.SeedNodes.Any() && !_given.IsGiven(NodeSection.BootstrapExpect.Key);
+        if (isAloneByDefault && _request.RefusalToFoundAlone is { } refusal) throw new NodeRefusedException(refusal);
         string self = $"@{settings.Remoting.Host}:{settings.Remoting.Port}";
         bool hasPeers = settings.BootstrapExpect > 1 || settings.SeedNodes.Any(seed => !seed.EndsWith(self, StringComparison.Ordinal));
         if (hasPeers && await EarlierCluster.WhyOnlyJoinAsync(settings.Archive).ConfigureAwait(false) is { } cause)

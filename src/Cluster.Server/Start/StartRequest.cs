@@ -14,6 +14,9 @@ internal sealed record StartRequest(
     /// <summary>The node has left its cluster, and joins it again with the secrets that it has.</summary>
     public bool Rejoins { get; init; }
 
+    /// <summary>If set, it refuses a new node that has neither seed nodes nor a given bootstrap-expect.</summary>
+    public string? RefusalToFoundAlone { get; init; }
+
     /// <summary>Gives the definition of the seed nodes, for settings that are complete but for those.</summary>
     public Func<ClusterSettings, Task<string>>? FindSeeds { get; init; }
 

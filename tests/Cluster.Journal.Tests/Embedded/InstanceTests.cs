@@ -65,6 +65,25 @@ public sealed class InstanceTests : IAsyncLifetime
         Assert.Matches("duty=serving.* replicas=[1-9]", await NodeOf(host).CallAsync("CLUSTER PLACEMENT n2"));
     }
 
+    [Fact, Trait("Tier", "2")]
+    public async Task An_instance_without_seed_nodes_resumes_its_journal_but_creates_one_only_if_it_is_told_to()
+    {
+        var refusal = await Assert.ThrowsAsync<ClusterNodeException>(() => RunAsync());
+        Assert.Contains("SeedNodes", refusal.Message);
+        await RunAsync("BootstrapExpect=1");
+        await RunAsync();
+
+        async Task RunAsync(params string[] more)
+        {
+            string[] options = [$"DataDirectory={_folder.Path}", "Port=0", "HttpPort=0", $"RemotingPort={_ports}", .. more];
+            var builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddJournalNode(new ConfigurationBuilder().AddCommandLine(options).Build());
+            using var host = builder.Build();
+            await host.StartAsync().WaitAsync(Client.Patience);
+            await host.StopAsync();
+        }
+    }
+
     private static ClusterNode NodeOf(IHost host) => host.Services.GetRequiredService<ClusterNode>();
 
     private static Task<Recorder.Handle> RecoverAsync(IHost host) =>

@@ -99,7 +99,7 @@ public sealed partial class Bucket
 
     private QueryCursor Query(PageSnapshot snapshot, CompiledQuery query, CancellationToken cancellation)
     {
-        var catalog = CatalogOf(snapshot);
+        var catalog = _options.UncountedForms!.Complete(snapshot, CatalogOf(snapshot).Select(snapshot, query.Collection), cancellation);
         return new QueryCursor(snapshot, catalog, query, ExpiredDocuments.Of(catalog, _expiryTime), cancellation);
     }
 

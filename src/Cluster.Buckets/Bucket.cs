@@ -30,7 +30,7 @@ public sealed partial class Bucket : IDisposable
         _expiryTime = clock.Read;
         _expiry = new ExpiryTimer(this, options);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.DeltaCopies);
-        _options = options with { ExpiryClock = clock };
+        _options = options with { ExpiryClock = clock, UncountedForms = new() };
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
     }
 

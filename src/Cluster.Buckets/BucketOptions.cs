@@ -66,6 +66,9 @@ public sealed record BucketOptions
     /// <summary>A node has one for all copies, which it opens and closes. Null: the bucket has its own.</summary>
     internal ExpiryClock? ExpiryClock { get; init; }
 
+    /// <summary>Each open bucket sets its own.</summary>
+    internal UncountedForms? UncountedForms { get; init; }
+
     /// <summary>Gets the batches and the steps of each transaction before it commits. An exception rolls the transaction back.</summary>
     internal Action<IEnumerable<ReplicationBatch>, IReadOnlyList<byte[]>>? CommitLog { get; init; }
 

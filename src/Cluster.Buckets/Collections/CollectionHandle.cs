@@ -91,9 +91,10 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
             ArgumentNullException.ThrowIfNull(value, "document");
             if (Form.Key is not null && !seen.Add(value))
                 throw BucketException.Invalid($"one {Form.Root.Type.Name} is among the objects twice, but it can have only one id");
-            bool needsNumber = Form.Key?.IsUnset(value) == true && !TryGiveId(value);
+            bool isNewId = Form.Key?.IsUnset(value) == true;
+            bool needsNumber = isNewId && !TryGiveId(value);
             var document = Form.AsNew(Form.Write(value));
-            if (!needsNumber && Form.Key?.Get(value) is { } id) olderIds.AddRange(Form.OlderFormsOf(id));
+            if (!isNewId && Form.Key?.Get(value) is { } id) olderIds.AddRange(Form.OlderFormsOf(id));
             if (needsNumber)
             {
                 document.Remove(RawBson.IdName);

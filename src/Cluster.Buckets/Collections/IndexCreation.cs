@@ -61,9 +61,10 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
         }
         else if (member.IsOpaque)
         {
-            // The older form of a typed id has another BSON type, so it is first or last in the order.
+            // The older form of a typed id has another BSON type, so it is first or last in the order. An older text is in
+            // the oldest document.
             var present = new BucketQuery(MemberConditions.On(member.FullPath, new("$ne", BsonNull.Value))) { Limit = 1 };
-            queries = [present with { Sort = member.FullPath }, present with { Sort = $"-{member.FullPath}" }];
+            queries = [present with { Sort = member.FullPath }, present with { Sort = $"-{member.FullPath}" }, new() { Limit = 1 }];
         }
 
         foreach (var query in queries)

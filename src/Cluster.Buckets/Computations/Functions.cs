@@ -89,8 +89,8 @@ internal static class Functions
     private static object? OfText(string name, string text, object?[] rest) => (name, rest) switch
     {
         ("Length", []) => text.Length,
-        ("ToLower" or "ToLowerInvariant", []) => text.ToLowerInvariant(),
-        ("ToUpper" or "ToUpperInvariant", []) => text.ToUpperInvariant(),
+        ("ToLower" or "ToLowerInvariant", []) => LetterCases.Lower.Of(text),
+        ("ToUpper" or "ToUpperInvariant", []) => LetterCases.Upper.Of(text),
         ("ToString", []) => text,
         ("Trim", [] or [char]) => text.Trim([.. rest.Cast<char>()]),
         ("TrimStart", [] or [char]) => text.TrimStart([.. rest.Cast<char>()]),

@@ -25,6 +25,8 @@ internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)
 
     public int Compare(object? a, object? b)
     {
+        // .NET orders by code points if it ignores the case.
+        if (Options == CompareOptions.OrdinalIgnoreCase) return ByCodePoints.Compare(InUpperCase(a), InUpperCase(b));
         int order = Culture.CompareInfo.Compare((string?)a, (string?)b, Options);
         if (Name != ByCodePoints.Name || a is not string first || b is not string second) return order;
 
@@ -37,6 +39,7 @@ internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)
     /// <summary>Null if there is no such method.</summary>
     public object? Search(string name, string text, string part) => name switch
     {
+        _ when Options == CompareOptions.OrdinalIgnoreCase => Ordinal.Search(name, LetterCases.Upper.Of(text), LetterCases.Upper.Of(part)),
         "StartsWith" => Culture.CompareInfo.IsPrefix(text, part, Options),
         "EndsWith" => Culture.CompareInfo.IsSuffix(text, part, Options),
         "Contains" => Culture.CompareInfo.IndexOf(text, part, Options) >= 0,
@@ -44,4 +47,6 @@ internal sealed record TextRules(CultureInfo Culture, CompareOptions Options)
         "LastIndexOf" => Culture.CompareInfo.LastIndexOf(text, part, Options),
         _ => null,
     };
+
+    private static string? InUpperCase(object? text) => text is null ? null : LetterCases.Upper.Of((string)text);
 }

@@ -21,7 +21,7 @@ internal sealed class CollectionWriter(PageTransaction pages, DocumentWriter buc
         var before = bucket.Catalog.Select(pages, name);
         if (before is { DocumentRoot: 0, LastId: 0 })
             before = before with { LastId = Math.Max(RetiredId(), bucket.InheritedLastId(name)) };
-        var writer = bucket.For(before); // I1
+        var writer = bucket.For(bucket.WithForms(before)); // I1
         var result = write(writer);
         var after = writer.Catalog;
         if (CollectionList.Encode(before).AsSpan().SequenceEqual(CollectionList.Encode(after))) return result;

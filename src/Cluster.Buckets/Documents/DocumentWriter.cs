@@ -63,6 +63,9 @@ internal sealed class DocumentWriter
     /// <summary>The writer of a collection, in the same transaction.</summary>
     public DocumentWriter For(Catalog collection) => new(_pages, collection, _options, _cancellation);
 
+    /// <inheritdoc cref="UncountedForms.Complete"/>
+    public Catalog WithForms(Catalog collection) => _options.UncountedForms!.Complete(_pages, collection, _cancellation);
+
     public QueryCursor Query(CompiledQuery query)
     {
         ApplyPending();
@@ -156,8 +159,7 @@ internal sealed class DocumentWriter
             if (position == 0) return false;
             if (definition is null || definition.IsSameAs(existing.Definition!))
             {
-                var forms = existing.Forms ?? (_collection is null ? null : FormCounts.Of(existing, _pages, Catalog, _cancellation));
-                _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules), Forms = forms };
+                _indexes[position] = existing with { LoadRules = LoadedKeys.Merge(existing.LoadRules, loadRules) };
                 return false;
             }
 
@@ -395,9 +397,11 @@ internal sealed class DocumentWriter
 
                 _pending?[i].Apply(_trees, index); // An earlier document may have given up this key.
                 AddEntry(index, key, record);
+                if (index.RepeatsOlderKeys) CheckOlderKeys(index, key, record);
             }
 
-            if (index.LoadRules is not null && !newView.IsEmpty) CheckLoadedKeys(i, record, oldView, newView);
+            if (index is { IsUnique: true, RepeatsNulls: true, IsSparse: false } && !newView.IsEmpty)
+                CheckLoadedKeys(i, record, oldView, newView);
         }
 
         var (kind, growth) = before.IsEmpty ? (BucketChangeKind.Insert, 1) : after.IsEmpty
@@ -408,11 +412,22 @@ internal sealed class DocumentWriter
         _listener?.Changed(_collection, before, after);
     }
 
+    /// <summary>A document must not get the key that older ones share, unless it was one of them. Their entries follow its own.</summary>
+    private void CheckOlderKeys(StoredIndex index, byte[] key, long record)
+    {
+        if (_oldKeys.Exists(old => old.AsSpan().StartsWith(key))) return;
+        using var entries = new TreeCursor(_pages, index.Root);
+        if (entries.Find(key) && entries.Move(1) && entries.Key.StartsWith(key)) throw Duplicate(index, record);
+    }
+
     private void CheckLoadedKeys(int position, long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
+        if (OtherSpellings.RulesFor(_indexes[position], after) is { } spellings)
+            _indexes[position] = _indexes[position] with { LoadRules = LoadedKeys.Complete(_indexes[position], spellings) };
         var index = _indexes[position];
-        if (!_loadedKeys.TryGetValue(index.LoadRules!, out var keys))
-            keys = _loadedKeys[index.LoadRules!] = new LoadedKeys(index, RawBson.Decode(index.LoadRules!));
+        if (index.LoadRules is null || index.Definition?.IsOlder(after) == true) return;
+        if (!_loadedKeys.TryGetValue(index.LoadRules, out var keys))
+            keys = _loadedKeys[index.LoadRules] = new LoadedKeys(index, RawBson.Decode(index.LoadRules));
         _pending?[position].Apply(_trees, index);
         if (keys.IsDuplicate(_pages, record, before, after, other => index.ViewOf(Load(other)).ToArray())) throw Duplicate(index, record);
     }

@@ -21,6 +21,9 @@ internal sealed class IndexDefinition
     /// <summary>The list of fields, the programs of the computed ones, the filter of the part, and the checks of forms.</summary>
     public const string Fields = "fields", Computed = "computed", Where = "where", Checks = "checks";
 
+    /// <summary>An optional filter for the documents that have none of the members from which the keys come.</summary>
+    public const string Older = "older";
+
     private readonly BsonDocument _parts;
 
     /// <summary>For a stored definition. Input goes through <see cref="Parse"/>.</summary>
@@ -39,6 +42,11 @@ internal sealed class IndexDefinition
 
     public string FieldList => _parts[Fields].AsString;
 
+    public bool HasOlderKeys => OlderDocuments is not null;
+
+    private Filter? OlderDocuments =>
+        field ??= _parts.GetValue(Older, null) is BsonDocument filter ? new FilterParser().Parse(filter) : null;
+
     private Filter Part => field ??= new FilterParser().Parse(_parts[Where].AsBsonDocument);
 
     private Filter FormChecks => field ??= new FilterParser().Parse(_parts[Checks].AsBsonDocument);
@@ -51,14 +59,16 @@ internal sealed class IndexDefinition
         if (!name.StartsWith(NameMark, StringComparison.Ordinal))
             throw BucketException.Invalid($"the name of an index with a definition begins with '{NameMark}'");
         var parts = JsonInput.ParseDocument(text);
-        bool isComplete = parts.ElementCount == 4 && parts.GetValue(Fields, null) is BsonString
+        bool isComplete = parts.ElementCount == (parts.GetValue(Older, null) is BsonDocument ? 5 : 4)
+            && parts.GetValue(Fields, null) is BsonString
             && new[] { Computed, Where, Checks }.All(part => parts.GetValue(part, null) is BsonDocument);
-        if (!isComplete) throw BucketException.Invalid($"\"{Argument}\" needs exactly {Fields}, {Computed}, {Where} and {Checks}");
+        if (!isComplete)
+            throw BucketException.Invalid($"\"{Argument}\" needs {Fields}, {Computed}, {Where} and {Checks}, and may have {Older}");
         byte[] bson = RawBson.Encode(parts);
         RawBson.Validate(bson);
         RefuseVaryingFunctions(parts);
         var definition = new IndexDefinition(name, bson);
-        _ = (definition.Part, definition.FormChecks, definition.Computations); // Each fails here if it is malformed.
+        _ = (definition.Part, definition.FormChecks, definition.Computations, definition.OlderDocuments); // Each fails if malformed.
         return definition;
     }
 
@@ -90,6 +100,9 @@ internal sealed class IndexDefinition
             throw new BucketException(e.Error, message, e) { DocumentId = RawBson.Decode(id) };
         }
     }
+
+    /// <summary>Whether the keys of a view come only from initializers. The class that wrote it could not have chosen others.</summary>
+    public bool IsOlder(ReadOnlySpan<byte> view) => !view.IsEmpty && OlderDocuments?.Matches(RawValue.Document(view)) == true;
 
     /// <summary>Whether the index has every match of a filter. It does if the filter repeats each condition of the part.</summary>
     public bool Covers(BsonDocument? filter)

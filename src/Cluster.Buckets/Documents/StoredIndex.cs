@@ -39,7 +39,7 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     /// <summary>Set for an index of a collection on an expression, or on a part of the documents.</summary>
     public IndexDefinition? Definition { get; init; }
 
-    /// <summary>Null outside collections, for the id, and if an earlier release has written the collection last.</summary>
+    /// <summary>Null outside collections, for the id, and in the stored catalog of an earlier release.</summary>
     public FormCounts? Forms { get; init; }
 
     /// <summary>A document expires this long after the earliest date in the only field.</summary>
@@ -52,6 +52,9 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
     public byte[]? LoadRules { get; init; }
 
     public bool IsUnique => Traits.HasFlag(IndexTraits.Unique);
+
+    /// <summary>In this unique index, the key of an older document is followed by its record number, as one with a null is.</summary>
+    public bool RepeatsOlderKeys => IsUnique && Definition is { HasOlderKeys: true };
 
     public bool IsSparse => Traits.HasFlag(IndexTraits.Sparse);
 
@@ -119,9 +122,10 @@ internal sealed record StoredIndex(OrderedField[] Fields, IndexTraits Traits, in
         KeyOrder.SortDistinct(keys);
         if (keys.Count > (leavesOut ? 0 : 1)) traits |= IndexTraits.Arrays;
         var number = new NumberKey(record);
+        bool mayAllRepeat = !IsUnique || Definition?.IsOlder(document) == true;
         for (int i = 0; i < keys.Count; i++)
         {
-            bool mayRepeat = !IsUnique || withNulls?.Contains(keys[i]) == true;
+            bool mayRepeat = mayAllRepeat || withNulls?.Contains(keys[i]) == true;
             if ((keys[i] = Shorten(keys[i])).Length > KeySizeMax) traits |= IndexTraits.LongKeys;
             if (mayRepeat) keys[i] = [.. keys[i], .. (ReadOnlySpan<byte>)number];
         }

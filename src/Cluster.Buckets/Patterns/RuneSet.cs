@@ -39,7 +39,7 @@ internal sealed class RuneSet
 
     /// <summary>Unicode's simple case folding. The invariant culture leaves out the long s and the micro sign.</summary>
     private static int Fold(int rune) =>
-        rune switch { 0x17F => 's', 0xB5 => 0x3BC, _ => Rune.ToLowerInvariant(Rune.ToUpperInvariant(new Rune(rune))).Value };
+        rune switch { 0x17F => 's', 0xB5 => 0x3BC, _ => LetterCases.Lower.Of(LetterCases.Upper.Of(rune)) };
 
     private bool Test(int rune)
     {

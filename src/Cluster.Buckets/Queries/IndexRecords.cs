@@ -14,7 +14,8 @@ internal sealed class IndexRecords(IndexScan scan, TreeCursor entries, Cancellat
     public IEnumerable<long> Read(int ordinalColumns)
     {
         if (scan.Direction == 0) return InKeyOrder();
-        var records = scan.OrderedColumns < scan.Index.Fields.Length ? WithSortedTies() : scan.Direction > 0 ? InKeyOrder() : Backwards();
+        bool hasUnorderedTies = scan.OrderedColumns < scan.Index.Fields.Length || scan.Index.RepeatsOlderKeys;
+        var records = hasUnorderedTies ? WithSortedTies() : scan.Direction > 0 ? InKeyOrder() : Backwards();
         return ordinalColumns == 0 ? records : InOrdinalOrder(records, scan.OrderedColumns - ordinalColumns);
     }
 

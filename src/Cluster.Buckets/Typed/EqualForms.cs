@@ -83,6 +83,8 @@ internal sealed class EqualForms(StoredMember member, Expression source)
             yield return own;
         }
 
+        if (TypedIds.ValueIn(value) is { } inner)
+            foreach (var form in TypedIds.FormsOf(inner, member)) yield return form;
         if (own.IsNumeric) yield return JsonText.OfValue(own, JsonForm.Plain);
         if (BucketQuery.ById(own).OtherId is { } id) yield return id;
         if (own is not BsonString { Value: var text }) yield break;

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MongoDB.Bson;
@@ -22,10 +24,34 @@ internal static class TypedIds
         "GetTypeFromHandle", nameof(ToString), nameof(JsonSerializer.Deserialize),
     ];
 
+    /// <summary>The usual texts of a Guid: with hyphens and without, in either case.</summary>
+    private static readonly Func<Guid, string>[] GuidTexts =
+        [id => $"{id:D}", id => $"{id:N}", id => $"{id:D}".ToUpperInvariant(), id => $"{id:N}".ToUpperInvariant()];
+
+    private static readonly Guid SampleGuid = new("0192d4e0-7b3a-7cde-8f12-3456789abcde");
+
+    private static readonly ConcurrentDictionary<Type, FieldInfo?> Fields = [];
+    private static readonly ConditionalWeakTable<StoredMember, Func<Guid, string>[]> ReadTexts = [];
     private static readonly ConcurrentDictionary<(Type Id, Type Converter), bool> Keeping = [];
 
     public static bool IsOne(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
         && PlainMembers.FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || ValueTypes.Contains(value));
+
+    /// <summary>The one value of a typed id, or a Guid itself. Otherwise null.</summary>
+    public static object? ValueIn(object id) => id is Guid
+        ? id
+        : Fields.GetOrAdd(id.GetType(), static type => IsOne(type) ? PlainMembers.FieldsOf(type).Single() : null)?.GetValue(id);
+
+    /// <summary>What an earlier converter may have stored. A refusal is slow, so each text of a Guid is tried only once.</summary>
+    public static IEnumerable<BsonValue> FormsOf(object value, StoredMember place) => value switch
+    {
+        Guid id => ReadTexts.GetValue(place, static own => Array.FindAll(GuidTexts, text => own.TryReload(text(SampleGuid)) is not null))
+            .Select(text => (BsonValue)text(id)),
+        int number => [number, number.ToString(CultureInfo.InvariantCulture)],
+        long number => [number, number.ToString(CultureInfo.InvariantCulture)],
+        string or ObjectId => [$"{value}"],
+        _ => [],
+    };
 
     /// <summary>False if the converter of a typed id, or the constructor that it calls, may trim or otherwise change the value.</summary>
     public static bool KeepsItsValue(StoredMember place)

@@ -32,6 +32,7 @@ internal sealed class TypedIndex
             [IndexDefinition.Where] = part.Filter,
             [IndexDefinition.Checks] = new BucketQuery().And([.. _read.Select(member => member.FormCheck).Distinct()]).Filter,
         };
+        if (OlderDocuments() is { } older) parts[IndexDefinition.Older] = older;
         Definition = JsonText.Of(parts, JsonForm.Exact);
         Name = IndexDefinition.NameMark + LambdaText.Of(key) + (where is null ? "" : $" where {LambdaText.Of(where)}");
     }
@@ -82,6 +83,31 @@ internal sealed class TypedIndex
                 break;
         }
     }
+
+    /// <summary>Finds the documents without any member of the key. Null if their key has a null, which may repeat anyway.</summary>
+    private BsonDocument? OlderDocuments()
+    {
+        if (_read is []) return null;
+        bool hasNull = !_read.Exists(member => member.HasFallback || member.FullSteps.Length > 1)
+            && _computed.Values.Any(program => new Computation(program, new FilterParser()).ValueOf(new BsonDocument()) is null);
+        if (hasNull) return null;
+
+        // The expression reads the objects on the way to a member too.
+        var members = _read.Where(member =>
+            !_read.Exists(other => other.FullPath.StartsWith(member.FullPath + ".", StringComparison.Ordinal)));
+        var paths = members.Concat(Members).SelectMany(PathsOf).Distinct();
+        return MemberConditions.Join("$and", [.. paths.Select(path => MemberConditions.On(path, new("$exists", false)))]);
+    }
+
+    /// <summary>Its own path, and those of the other spellings from which it may load.</summary>
+    private static IEnumerable<string> PathsOf(StoredMember member) =>
+    [
+        member.FullPath,
+        .. from step in member.FullSteps
+           let other = FormerNames.OtherSpellingOf(step)
+           where other is not null
+           select step.FullPath[..^step.Name.Length] + other,
+    ];
 
     private void AddStored(StoredMember member)
     {

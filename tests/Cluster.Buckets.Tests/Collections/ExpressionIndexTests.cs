@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
+using Cluster.Buckets.Computations;
 
 namespace Cluster.Buckets.Tests.Collections;
 
@@ -73,6 +75,46 @@ public sealed class ExpressionIndexTests : StoreTest
         await FailsAsync(BucketError.DuplicateKey, () => Users.ReplaceAsync(new(2, "ada")));
         await Store.CreateBatch().Replace(Users, new User(1, "Ada", Deleted: true)).Replace(Users, new User(2, "ada")).CommitAsync();
         File.Verify();
+    }
+
+    [Fact]
+    public async Task Documents_that_are_older_than_the_members_of_a_unique_expression_may_share_its_key()
+    {
+        var older = Store.Collection<Older>(nameof(User));
+        await older.InsertManyAsync([new(1, "a"), new(2, "b")]);
+        await Users.EnsureIndexAsync(u => u.Age + 1, unique: true);
+        await Users.EnsureIndexAsync(u => new { u.Deleted, u.Joined.Date }, unique: true);
+        await older.InsertAsync(new(3, "c"));
+        await FailsAsync(BucketError.DuplicateKey, () => Users.InsertAsync(new(4, "d", Joined: Start)));
+        await FailsAsync(BucketError.DuplicateKey, () => Users.InsertAsync(new(4, "d", Age: 5)));
+        await Users.InsertAsync(new(4, "d", Age: 5, Joined: Start));
+        await FailsAsync(BucketError.DuplicateKey, () => Users.InsertAsync(new(5, "e", Age: 5, Deleted: true)));
+        await Users.DropIndexAsync(u => new { u.Deleted, u.Joined.Date });
+
+        await Users.ReplaceAsync((await Users.GetAsync(2))!);
+        await FailsAsync(BucketError.DuplicateKey, () => Users.ReplaceAsync(new(3, "c")));
+        await AssertReadsAsync(4, Users.OrderBy(u => u.Age + 1), 1, 2, 3, 4);
+        Assert.Equal(3, await Users.Where(u => u.Age + 1 == 1).CountAsync());
+        File.Verify();
+    }
+
+    [Fact]
+    public async Task An_index_has_the_same_cases_of_letters_in_every_process()
+    {
+        // Unicode 16 has added these pairs. The ICU of most systems lacks them, and gives the long s a capital.
+        await Users.InsertManyAsync([new(1, "\uA7DC\U00010D50"), new(2, "\u017F")]);
+        await Users.EnsureIndexAsync(u => u.Mail!.ToLowerInvariant());
+        await Users.EnsureIndexAsync(u => u.Mail!.ToUpperInvariant());
+        await AssertReadsAsync(1, Users.Where(u => u.Mail!.ToLowerInvariant() == "\u019B\U00010D70"), 1);
+        await AssertReadsAsync(1, Users.Where(u => u.Mail!.ToUpperInvariant() == "\u017F"), 2);
+        string[] texts = [.. Enumerable.Range(0, 0x20000).Where(Rune.IsValid).Select(char.ConvertFromUtf32)];
+        foreach (var (cases, count, own) in new (LetterCases, int, Func<string, string>)[]
+            { (LetterCases.Upper, 1475, text => text.ToUpperInvariant()), (LetterCases.Lower, 1459, text => text.ToLowerInvariant()) })
+        {
+            string[] letters = Array.FindAll(texts, text => cases.Of(text) != text);
+            Assert.Equal(count, letters.Length);
+            Assert.All(letters, letter => Assert.Contains(own(letter), new[] { letter, cases.Of(letter) }));
+        }
     }
 
     [Fact]

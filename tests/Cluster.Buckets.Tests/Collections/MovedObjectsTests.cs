@@ -18,6 +18,7 @@ public sealed class MovedObjectsTests : StoreTest
             o => o with { ByKey = new() { ["k2"] = o.ByKey["k"] } }, o => o with { ByKey = new(o.ByKey) { ["k2"] = o.Bill! } },
             o => o with { Bill = o.ByKey["k"], ByKey = [] }, o => o with { Bill = null, Lines = [.. o.Lines, o.Bill!] },
             o => o with { Bill = o.Lines[0], Lines = [] },
+            o => o with { ByKey = new() { ["k2"] = o.ByKey["k"] with { Sku = "edited" } } },
         ];
         foreach (var move in moves)
         {
@@ -60,8 +61,28 @@ public sealed class MovedObjectsTests : StoreTest
         Assert.Equal((new NewPart("ship", 1), new NewPart("bill", 1)), (stored.Bill, stored.Ship));
     }
 
+    [Fact]
+    public async Task Several_objects_may_change_at_once_if_each_keeps_a_value_of_its_own()
+    {
+        var (older, newer) = (Store.Collection<Order<Address>>("c"), Store.Collection<Order<TaxedAddress>>("c"));
+        await newer.InsertAsync(new(1, new("Oslo", "a", 1), new("Rome", "b", 2), [], []));
+        var order = (await older.GetAsync(1))!;
+        var (bill, ship) = (order.Bill! with { Street = "c" }, order.Ship! with { Street = "d" });
+        await FailsAsync(BucketError.InvalidInput, () => older.ReplaceAsync(order with { Bill = ship, Ship = bill }));
+        await FailsAsync(BucketError.InvalidInput, () => older.ReplaceAsync(order with { Bill = new("Bern", "e"), Ship = bill }));
+        await FailsAsync(BucketError.InvalidInput, () => older.ReplaceAsync(order with { Bill = null, Ship = bill }));
+        await older.ReplaceAsync(order with { Bill = bill, Ship = ship, ByKey = new() { ["k"] = new("Bern", "e") } });
+        var stored = (await newer.GetAsync(1))!;
+        TaxedAddress[] parts = [stored.Bill!, stored.Ship!, stored.ByKey["k"]];
+        Assert.Equal([new("Oslo", "c", 1), new("Rome", "d", 2), new("Bern", "e", 0)], parts);
+    }
+
     private async Task InsertAsync(int billVat, int shipVat) =>
         await New.InsertAsync(new(1, new("bill", billVat), new("ship", shipVat), new() { ["k"] = new("entry", 3) }, [new("line", 4)]));
+
+    private sealed record Address(string City, string Street);
+
+    private sealed record TaxedAddress(string City, string Street, int Vat);
 
     private sealed record OldPart(string Sku);
 

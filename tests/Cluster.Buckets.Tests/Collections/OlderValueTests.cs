@@ -57,19 +57,33 @@ public sealed class OlderValueTests : StoreTest
     }
 
     [Fact]
-    public async Task An_index_of_an_earlier_release_gets_its_counts_of_forms_from_the_next_start()
+    public async Task An_index_that_an_earlier_release_has_written_last_hides_no_document()
     {
         await Of<int>().EnsureIndexAsync(box => box.Value);
-        await Of<string>().InsertAsync(new(1, "7"));
-        File.Write(open =>
+        await Of<int>().InsertManyAsync([new(1, 7), new(2, 8)]);
+        var query = Of<int>().Where(box => box.Value == 7);
+        DropCounts();
+        Assert.Equal(1, (await query.ExplainAsync()).Examined);
+
+        await Of<string>().InsertAsync(new(3, "7"));
+        DropCounts();
+        await FailsAsync(BucketError.InvalidInput, () => query.CountAsync());
+        await FailsAsync(BucketError.InvalidInput, () => query.DeleteAllAsync());
+        await Of<int>().ReplaceAsync(new(3, 7));
+        Assert.NotNull(File.IndexesOf("box")[1].Forms);
+        Assert.Equal(2, (await query.ExplainAsync()).Examined);
+        File.Verify();
+
+        void DropCounts()
         {
-            var stored = open.Writer.Collections.Find(open.Pages, "box");
-            byte[] entry = CollectionList.Encode(stored)[..^stored.EncodeTail().Length];
-            return new TreeWriter(open.Pages).Put(open.Writer.Collections.Root, CollectionList.KeyOf("box"), entry, replace: true);
-        });
-        Assert.Null(File.IndexesOf("box")[1].Forms);
-        Assert.False(await Of<int>().EnsureIndexAsync(box => box.Value));
-        await FailsAsync(BucketError.InvalidInput, () => Of<int>().Where(box => box.Value == 7).CountAsync());
+            File.Write(open =>
+            {
+                var stored = open.Writer.Collections.Find(open.Pages, "box");
+                byte[] entry = CollectionList.Encode(stored)[..^stored.EncodeTail().Length];
+                return new TreeWriter(open.Pages).Put(open.Writer.Collections.Root, CollectionList.KeyOf("box"), entry, replace: true);
+            });
+            Assert.Null(File.IndexesOf("box")[1].Forms);
+        }
     }
 
     [Theory]

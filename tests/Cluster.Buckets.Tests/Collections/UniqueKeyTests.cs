@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -31,6 +32,58 @@ public sealed class UniqueKeyTests : StoreTest
         await Pascals.InsertAsync(new(2, "b", [new(8, "g")]));
         await FailsAsync(BucketError.DuplicateKey, () => Camels.ReplaceAsync(new(2, "a", [new(8, "g")])));
         File.Verify();
+    }
+
+    [Fact]
+    public async Task An_index_counts_the_other_spelling_that_a_class_writes_later()
+    {
+        await Pascals.EnsureIndexAsync(u => u.Mail, unique: true);
+        await Pascals.EnsureIndexAsync(u => u.Friends!.Select(friend => friend.Mail), unique: true);
+        await Pascals.InsertAsync(new(1, "a", [new(7, "f")]));
+        await FailsAsync(BucketError.DuplicateKey, () => Camels.InsertAsync(new(2, "a")));
+        await FailsAsync(BucketError.DuplicateKey, () => Camels.InsertAsync(new(2, "b", [new(8, "f")])));
+        await Camels.InsertAsync(new(2, "b"));
+        await FailsAsync(BucketError.DuplicateKey, () => Pascals.InsertAsync(new(3, "b")));
+
+        await Camels.DropAsync();
+        await Camels.EnsureIndexAsync(u => u.Mail, unique: true);
+        await Pascals.InsertAsync(new(1, "a"));
+        await FailsAsync(BucketError.DuplicateKey, () => Camels.InsertAsync(new(2, "a")));
+        File.Verify();
+    }
+
+    [Fact]
+    public async Task Calls_by_id_find_the_text_that_an_earlier_converter_has_stored()
+    {
+        var id = Guid.NewGuid();
+        await CheckAsync(new Parsed(id), $"{id:D}", $"{id:D}".ToUpperInvariant(), $"{id:N}".ToUpperInvariant());
+        await CheckAsync(new Prefixed(7), "7");
+
+        async Task CheckAsync<TId>(TId typed, params string[] texts)
+            where TId : notnull
+        {
+            var present = Store.Collection<Keyed<TId>>("c");
+            foreach (string text in texts)
+            {
+                await Store.Collection<Keyed<string>>("c").InsertAsync(new(text));
+                Assert.Equal(new(typed), await present.GetAsync(typed));
+                await FailsAsync(BucketError.DuplicateKey, () => present.InsertAsync(new(typed)));
+                await FailsAsync(BucketError.InvalidInput, () => present.UpsertAsync(new(typed)));
+                Assert.True(await present.DeleteAsync(typed));
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_typed_id_that_reads_a_Guid_is_found_in_either_case()
+    {
+        var id = new Native(new("0192d4e0-7b3a-7cde-8f12-3456789abcde"));
+        var orders = Store.Collection<Order<Native>>("c");
+        await Store.Collection<Order<string>>("c").InsertAsync(new(1, $"{id.Value}".ToUpperInvariant()));
+        await orders.InsertManyAsync([new(2, new(Guid.Empty)), new(3, new(Guid.AllBitsSet))]);
+        var plan = await orders.Where(o => o.Ref == id).ExplainAsync();
+        Assert.Equal((false, 1), (plan.RunsInClient, plan.Returned));
+        await FailsAsync(BucketError.InvalidInput, () => orders.EnsureIndexAsync(o => o.Ref, unique: true));
     }
 
     [Fact]
@@ -75,6 +128,33 @@ public sealed class UniqueKeyTests : StoreTest
         int Id, [property: JsonPropertyName("Mail")] string? Mail, [property: JsonPropertyName("Friends")] List<Pascal>? Friends = null);
 
     private sealed record Order<TRef>(int Id, TRef Ref);
+
+    private sealed record Keyed<TId>(TId Id);
+
+    [JsonConverter(typeof(Converter))]
+    private readonly record struct Prefixed(int Value)
+    {
+        private sealed class Converter : JsonConverter<Prefixed>
+        {
+            public override Prefixed Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+                new(int.Parse(reader.GetString()!.TrimStart('#'), CultureInfo.InvariantCulture));
+
+            public override void Write(Utf8JsonWriter writer, Prefixed id, JsonSerializerOptions options) =>
+                writer.WriteStringValue($"#{id.Value}");
+        }
+    }
+
+    [JsonConverter(typeof(Converter))]
+    private readonly record struct Native(Guid Value)
+    {
+        private sealed class Converter : JsonConverter<Native>
+        {
+            public override Native Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) => new(reader.GetGuid());
+
+            public override void Write(Utf8JsonWriter writer, Native id, JsonSerializerOptions options) =>
+                writer.WriteStringValue(id.Value);
+        }
+    }
 
     private sealed record Member(int Id, string Mail, TenantId Tenant);
 

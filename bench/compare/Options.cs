@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
+using Cluster.Bench.Compare.Parts;
 
 namespace Cluster.Bench.Compare;
 
@@ -9,7 +10,7 @@ internal sealed record Options
 {
     public const string Usage = """
         bench/run [options]
-          --only PARTS       some of one,large,types,three,clients,shards,moves,failover,release; by default not types, moves and release
+          --only PARTS       by default one,large,three,clients,shards,failover; also types,reads,carried,moves,release
           --rows PATTERN     only the work whose name matches this regular expression
           --before PROGRAM   also measure this other build of Cluster.Node
           --program PROGRAM  measure this build instead of the checkout's
@@ -29,6 +30,7 @@ internal sealed record Options
         """;
 
     private static readonly string[] DefaultParts = ["one", "large", "three", "clients", "shards", "failover"];
+    private static readonly string[] OtherParts = ["types", "reads", ReadParts.Apart, "carried", "moves", "release"];
     private static readonly string[] RemoteParts = ["three", "large"];
 
     public string[]? Only { get; init; }
@@ -87,7 +89,7 @@ internal sealed record Options
             throw new ArgumentException("moves measures one build: leave out --before, and run it again with --program");
         if (options.Has("release") && (options.Before is null || options.Rounds < 2))
             throw new ArgumentException("release needs --before and two rounds or more: bench/regressions gives both");
-        string[] known = options.At is [] ? [.. DefaultParts, "types", "moves", "release"] : RemoteParts;
+        string[] known = options.At is [] ? [.. DefaultParts, .. OtherParts] : RemoteParts;
         return options.Only?.Except(known).FirstOrDefault() is { } unknown
             ? throw new ArgumentException($"--only takes {string.Join(',', known)}, not {unknown}")
             : options;

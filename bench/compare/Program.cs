@@ -37,6 +37,8 @@ try
         place.Clear();
         new ClientsPart(session, launcher, results).Run();
         place.Clear();
+        new ReadParts(session, launcher, results).Run();
+        place.Clear();
         new ReleasePart(session, launcher, results).Run();
         place.Clear();
         MovesPart.Run(session, launcher, results);

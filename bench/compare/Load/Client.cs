@@ -5,10 +5,12 @@ namespace Cluster.Bench.Compare.Load;
 /// <summary>One connection with at most one request under way. A request is a pipeline of commands.</summary>
 internal abstract class Client(Connection connection) : IDisposable
 {
+    private string? _firstError;
+
     public Connection Connection => connection;
 
     /// <summary>The first reply that was not the expected one.</summary>
-    public string? FirstError { get; private set; }
+    public virtual string? FirstError => _firstError;
 
     /// <summary>Sends one command for each key.</summary>
     public abstract void Send(ReadOnlySpan<int> keys);
@@ -19,5 +21,5 @@ internal abstract class Client(Connection connection) : IDisposable
     public void Dispose() => connection.Dispose();
 
     protected void NoteError(ReadOnlySpan<byte> reply) =>
-        FirstError ??= Encoding.ASCII.GetString(reply[..Math.Min(reply.Length, 100)]).ReplaceLineEndings(" ").Trim();
+        _firstError ??= Encoding.ASCII.GetString(reply[..Math.Min(reply.Length, 100)]).ReplaceLineEndings(" ").Trim();
 }

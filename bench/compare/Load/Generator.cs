@@ -24,9 +24,7 @@ internal static class Generator
             for (int i = 0; i < work.Clients; i++)
             {
                 var (address, keys) = routes[i % routes.Length];
-                clients.Add((target.IsEtcd
-                    ? new EtcdClient(new Connection(address, target.Tls), work)
-                    : new RespClient(Resp.Connect(target, address), work, target.Wait), keys));
+                clients.Add((Connect(target, address, work), keys));
             }
 
             var step = during is null ? Task.CompletedTask : Task.Factory.StartNew(during, TaskCreationOptions.LongRunning);
@@ -47,6 +45,11 @@ internal static class Generator
             foreach (var (client, _) in clients) client.Dispose();
         }
     }
+
+    private static Client Connect(Target target, DnsEndPoint address, Work work) =>
+        target.IsEtcd ? new EtcdClient(new Connection(address, target.Tls), work)
+        : work.RequestsPerWrite > 0 ? new MixedClient(Resp.Connect(target, address), work)
+        : new RespClient(Resp.Connect(target, address), work, target.Wait);
 
     /// <summary>Where clients connect, and which keys they send there. No keys means all.</summary>
     private static (DnsEndPoint Address, int[] Keys)[] Routes(Target target, Work work) => target.Routing == Routing.Leaders

@@ -14,6 +14,9 @@ internal sealed record Sample(long Succeeded, long Failed, TimeSpan Elapsed, His
     /// <summary>The processor time of all processes of the server.</summary>
     public TimeSpan ServerTime { get; init; }
 
+    /// <summary>That of the process that took most. Zero for a server on other machines.</summary>
+    public TimeSpan BusiestTime { get; init; }
+
     /// <summary>The processor time of the load generator.</summary>
     public TimeSpan ClientTime { get; init; }
 

@@ -36,6 +36,9 @@ internal sealed record Work(string Name, string Command, Expected Expected)
     /// <summary>Requests fall due at this rate, whatever the server does. At 0, a client sends as soon as it has its replies.</summary>
     public int PerSecond { get; init; }
 
+    /// <summary>Above 0, one in this many requests of each client has SETs in place of its commands.</summary>
+    public int RequestsPerWrite { get; init; }
+
     /// <summary>Every key is sent once, however long that takes.</summary>
     public bool IsFill { get; init; }
 
@@ -45,6 +48,8 @@ internal sealed record Work(string Name, string Command, Expected Expected)
     public Work Pipelined() => this with { Name = $"{Name} ×16", Pipeline = 16 };
 
     public Work From(int clients) => this with { Name = $"{Name}, {clients} client{(clients == 1 ? "" : "s")}", Clients = clients };
+
+    public Work WithWrites(int oneIn) => this with { Name = $"{Name}, 1 in {oneIn} a SET", RequestsPerWrite = oneIn };
 
     public Work At(int perSecond) => this with { Name = $"{Name} at {perSecond:N0}/s", PerSecond = perSecond };
 

@@ -5,7 +5,7 @@ internal static class Names
 {
     public const string Cluster = "Cluster", Valkey = "Valkey", Garnet = "Garnet", Etcd = "etcd", ValkeyWait = "Valkey, WAIT 1";
     public const string ValkeyWaitAof = "Valkey, WAITAOF 1 1", Baseline = "baseline", Kvrocks = "Kvrocks";
-    public const string AtLeader = "Cluster, leader", AtFollower = "Cluster, follower";
+    public const string AtLeader = "Cluster, leader", AtFollower = "Cluster, follower", AtAllNodes = "Cluster, all nodes";
     public const string OneShard = "1 shard, at its leader", OneShardForwarded = "1 shard, at a follower";
     public const string ThreeShards = "3 shards", ManyShards = "32 shards";
 

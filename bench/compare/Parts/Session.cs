@@ -156,7 +156,9 @@ internal sealed class Session(Options options)
         Sample? sample = null;
         Try(contender.Name, server, () =>
         {
+            var before = server.ProcessTimes();
             sample = Generator.Run(contender.Target, work, duration, options.Threads, server.ProcessorTime, during);
+            sample = sample with { BusiestTime = server.ProcessTimes().Zip(before, (end, start) => end - start).DefaultIfEmpty().Max() };
             double client = sample.ClientTime.TotalMicroseconds / sample.Succeeded;
             Say($"{contender.Name}: {work.Name}: {sample.PerSecond:N0}/s, {sample.MicrosecondsEach:F1} µs (client {client:F1}), "
                 + $"p99 {sample.Waits.Quantile(0.99).TotalMilliseconds:F1} ms, longest {sample.Waits.Longest.TotalMilliseconds:F0} ms");

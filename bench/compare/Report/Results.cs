@@ -19,6 +19,12 @@ internal sealed class Results
 
     public Figures? Clients { get; set; }
 
+    public Figures? Reads { get; set; }
+
+    public Figures? ReadsApart { get; set; }
+
+    public Figures? Carried { get; set; }
+
     public Figures? Shards { get; set; }
 
     public Figures? Moves { get; set; }

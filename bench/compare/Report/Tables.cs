@@ -20,6 +20,9 @@ internal static class Tables
         if (results.Types is { } types) yield return ("types", ByWork(types));
         if (results.Three is { } three) yield return ("three", ByServer(three));
         if (results.Clients is { } clients) yield return ("clients", ByServer(clients));
+        if (results.Reads is { } reads) yield return ("reads", Reads(reads));
+        if (results.ReadsApart is { } apart) yield return (ReadParts.Apart, Reads(apart));
+        if (results.Carried is { } carried) yield return ("carried", Carried(carried));
         if (results.Shards is { } shards) yield return ("shards", Shards(shards));
         (string, Figures?)[] counts =
             [("one", results.One), ("three", results.Three), ("clients", results.Clients), ("shards", results.Shards)];
@@ -76,6 +79,29 @@ internal static class Tables
                 .. figures.Works.Select(work => work.PerSecond > 0 ? None : Ratio(figures.Ratio(Names.Cluster, baseline, work))),
             ]),
         ]);
+
+    private static string Reads(Figures figures) => string.Join('\n',
+    [
+        ByServer(figures),
+        .. ((string[])[Names.Valkey, Names.Etcd]).Select(peer => Line(
+            [$"{Names.AtLeader} against {peer}", .. figures.Works.Select(work => Ratio(figures.Ratio(Names.AtLeader, peer, work)))])),
+    ]);
+
+    /// <summary>The busiest node's processor time for each command. In brackets, the gain over clients at the leader alone.</summary>
+    private static string Carried(Figures figures)
+    {
+        return Table(
+            ["clients at", .. figures.Works.Select(work => work.Name)],
+            figures.Servers.Select(server => (string[])[server, .. figures.Works.Select(work => CellOf(server, work))]));
+
+        string CellOf(string server, Work work) => Figures.Median(Busiest(server, work)) is { } micros
+            ? $"{micros:F2} µs ({Ratio(Figures.Median(Busiest(Names.AtLeader, work).Zip(Busiest(server, work), (one, all) => one / all)))})"
+                + Errors(Sample.Join(figures.Of(server, work)))
+            : None;
+
+        IEnumerable<double> Busiest(string server, Work work) =>
+            figures.Of(server, work).Select(sample => sample.BusiestTime.TotalMicroseconds / sample.Succeeded);
+    }
 
     private static string Counts(Figures figures) => Table(
         ["work", "server", .. Counter.Names],

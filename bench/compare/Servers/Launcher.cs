@@ -154,6 +154,10 @@ internal sealed class Launcher(Workplace place)
         static string Url(int port) => $"http://{Host}:{port}";
     }
 
+    /// <summary>A read at another member would take a round trip more.</summary>
+    public static DnsEndPoint LeaderOfEtcd(Server etcd) =>
+        etcd.Target.Addresses.First(address => Counter.Sum(Counter.Scrape([address.Port], tls: null), "etcd_server_is_leader") == 1);
+
     /// <summary>Checks that they are free. The load would otherwise overwrite the keys of whatever listens there.</summary>
     private int[] Ports(int count)
     {

@@ -34,6 +34,9 @@ internal sealed class Server(Target target, Process[] processes)
             .Sum(field => double.Parse(Resp.Info(target, address, "cpu", field), CultureInfo.InvariantCulture))))
         : Tick * processes.Sum(process => Ticks($"{process.Id}"));
 
+    /// <summary>The processor time of each of its processes on this machine.</summary>
+    public TimeSpan[] ProcessTimes() => [.. processes.Select(process => Tick * Ticks($"{process.Id}"))];
+
     /// <summary>Waits until it has finished its merges or rewrites, which would slow down the next server on this machine.</summary>
     public void Settle(TimeSpan limit)
     {

@@ -277,7 +277,7 @@ internal sealed class ReplicaCore
     /// </summary>
     public long RequestRead(long now) => _roles.ServingLeader?.RequestRead(now) ?? 0;
 
-    /// <summary>R28: the term and incarnation that the links may report. A change must be published before any effect is executed.</summary>
+    /// <summary>R28: the term and incarnation that the links may report. Publish a change before any effect is executed.</summary>
     internal (Term Term, long Incarnation) Standing => (Term, EndorsementFor(Term));
 
     /// <summary>

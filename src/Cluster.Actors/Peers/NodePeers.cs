@@ -27,7 +27,7 @@ internal sealed class NodePeers(TimeProvider time, LinkDirectory links) : IShard
     /// <summary>Set before the first link starts.</summary>
     public Broker Broker { get; set; } = new();
 
-    /// <summary>Has the rounds of reads, and the terms that answer them. Set before the first link starts, if the node has shards.</summary>
+    /// <summary>Has the rounds of reads, and the terms that answer them. Set before the first link starts.</summary>
     internal ShardRouter? Router { get; set; }
 
     internal TimeProvider Time { get; } = time;

@@ -23,7 +23,7 @@ namespace Cluster.Actors.Peers;
 /// Invariants:
 /// P1 A message is released exactly once: when it is encoded or dropped.
 /// P2 Unacknowledged bytes ≤ the limit + an eighth for urgent messages + one frame. Heartbeats always pass, so a lost frame cannot close
-/// the window permanently. Data gets only the <see cref="LinkWindow"/>.
+/// the window permanently. So do the answers to read questions. Data gets only the <see cref="LinkWindow"/>.
 /// P3 A message that is large for the link is sent as consecutive parts. A gap drops the parts received so far.
 /// P4 Snapshot chunks wait until nothing else is queued, and only a few are unacknowledged at a time.
 /// P5 With a shared secret, only frames sealed with the keys of a mutually authenticated handshake are delivered.

@@ -31,7 +31,7 @@ internal enum Feature
     /// <summary>A space with keys whose names are lost is retired. An older node would give it to a database again.</summary>
     RetiredSpaces = 1170,
 
-    /// <summary>Links ask and answer the rounds of reads, and read indexes. An older node would drop the rest of such a frame.</summary>
+    /// <summary>Links ask and answer the rounds of reads. An older node would drop the rest of a frame with such an item.</summary>
     LinkRounds = 1174,
 
     /// <summary>A slot follows a database or a bucket, whose entries then have change lists.</summary>

@@ -230,6 +230,8 @@ internal sealed class SimulatedWorld : IDisposable
         Clients.Start();
         if (Options.HasDatabases ?? (Options.Scenario == Scenario.AllFaults && Options.Seed % 5 is 1 or 4))
             new DatabaseClients(this, Random.Fork()).Start();
+        if (Options.Scenario == Scenario.AllFaults && Settings.LevelRaisedAt != long.MaxValue && Options.Seed % 31 < 16)
+            new LoneReaders(this, Random.Fork()).Start();
         Moves?.Start();
         Faults.Begin();
         RunUntil(Options.FaultMicros);

@@ -1,3 +1,4 @@
+using Cluster.Commands.Placement;
 using Cluster.Shards.Resharding;
 using Cluster.Storage.Keys.Hashing;
 using Cluster.Storage.Keys.Lookup;

@@ -42,6 +42,7 @@ postgres() {
   signal=QUIT
   local bin=${PG:-$(ls -d /usr/lib/postgresql/*/bin | tail -1)} as=() primary=(-h 127.0.0.1 -p $((port + 10)) -U bench)
   local options=(-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c shared_buffers=512MB -c max_wal_size=4GB)
+  options+=(-c wal_level="${wal_level:-replica}")
   [ "$TLS" = off ] || options+=(-c ssl=on -c ssl_cert_file="$work/certificate.pem" -c ssl_key_file="$work/key.pem")
   if [ "$(id -u)" = 0 ]; then chown -R nobody . && as=(setpriv --reuid nobody --regid nogroup --clear-groups); fi # it refuses root
   "${as[@]}" "$bin/initdb" -D primary -U bench -A trust --no-locale -E UTF8 --no-sync >initdb.log

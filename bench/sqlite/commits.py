@@ -16,10 +16,10 @@ def connect(port):
     plain = socket.create_connection(("127.0.0.1", port))
     return TLS.wrap_socket(plain, server_hostname="127.0.0.1") if TLS else plain
 
-def ask(method, path="", body=None):
+def ask(method, path="", body=None, root=None):
     connection = HTTPConnection("127.0.0.1", ports[0])
     connection.sock = connect(ports[0])
-    connection.request(method, DATABASE + path, body)
+    connection.request(method, (root or DATABASE) + path, body)
     reply = connection.getresponse()
     if method == "PUT" and reply.status == 503:
         time.sleep(1)
@@ -34,7 +34,7 @@ def state():
     reply = ask("POST", "/v3/pipeline", pipeline("SELECT count(*) FROM t"))
     return int(reply["results"][0]["response"]["result"]["rows"][0][0]["value"]), reply["txid"]
 
-def load(targets, seconds):
+def load(targets, seconds, clients=clients):
     body = pipeline("INSERT INTO t(v) VALUES(?)", {"type": "text", "value": "0" * 100})
     request = f"POST {DATABASE}/v3/pipeline HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
     (rows_before, txid_before), selector, commits = state(), selectors.DefaultSelector(), 0
@@ -60,9 +60,15 @@ def load(targets, seconds):
     assert rows - rows_before == commits, f"{commits} replies, but {rows - rows_before} rows"
     return f"{rate:.0f} | {1000 * clients / rate:.1f} | {commits / (txid - txid_before):.1f}"
 
-ask("PUT")
-ask("POST", "/v3/pipeline", pipeline("CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)"))
-load(ports, warm_seconds)
-writer = int(ask("GET")["writerHttp"].rpartition(":")[2])
-print(f"| Cluster, at the writer | {load([writer], row_seconds)} |")
-print(f"| Cluster, at all three nodes | {load(ports, row_seconds)} |")
+def create():
+    ask("PUT")
+    ask("POST", "/v3/pipeline", pipeline("CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)"))
+
+def find_writer():
+    return int(ask("GET")["writerHttp"].rpartition(":")[2])
+
+if __name__ == "__main__":
+    create()
+    load(ports, warm_seconds)
+    print(f"| Cluster, at the writer | {load([find_writer()], row_seconds)} |")
+    print(f"| Cluster, at all three nodes | {load(ports, row_seconds)} |")

@@ -2,6 +2,7 @@ using Cluster.Twins.Documents;
 using Cluster.Twins.Documents.Pairs;
 using Cluster.Twins.EntityFramework;
 using Cluster.Twins.EntityFramework.Rules;
+using Cluster.Twins.Feeds;
 using Cluster.Twins.Journal;
 using Cluster.Twins.Redis;
 using Cluster.Twins.Sql;
@@ -30,6 +31,7 @@ internal static class Programs
         new("sql.readers", 1, ReadersProgram.RunAsync),
         new("sql.local", 2, RandomCalls.RunLocalAsync),
         new("sql.costs", 1, SqlCosts.RunAsync),
+        new("sql.feed", 2, RowFeedProgram.RunAsync) { IsInRelease = false },
         new("ef.requests", 3, RequestsProgram.RunAsync),
         new("ef.local", 2, RequestsProgram.RunLocalAsync),
         new("ef.costs", 1, EntityFrameworkCosts.RunAsync),
@@ -39,6 +41,7 @@ internal static class Programs
         new("journal.costs", 1, JournalCosts.RunAsync),
         new("documents.costs", 2, DocumentCosts.RunAsync),
         new("documents.json", 2, JsonProgram.RunAsync),
+        new("documents.feed", 1, DocumentFeedProgram.RunAsync) { IsInRelease = false },
         new("documents.shop", 1, ShopProgram.RunAsync),
         new("documents.invoices", 2, InvoicesProgram.RunAsync),
         new("documents.classes", 12, ClassesProgram.RunAsync),

@@ -32,7 +32,9 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         bool hasElements = !SlotErrors.IsWithoutElements(reply.Error);
         if (!hasElements) reply = await slots.Ask(shard, slot, SlotCommand.Origin.ForAnyKind).WaitAsync(cancellation).ConfigureAwait(false);
         if (SlotErrors.IsSealed(reply.Error)) throw ChangeFeedException.Passed(shard);
-        return reply.Error is { } error ? throw ChangeFeedException.Of(error) : (reply.Restart, hasElements, SlotSource.Parse(reply.Source));
+        return reply.Error is { } error
+            ? throw ChangeFeedException.Of(error)
+            : (reply.Restart, hasElements, SlotSource.Parse(reply.Source));
     }
 
     /// <summary>Ends after a copy, at a seal, by cancellation or with a <see cref="ChangeFeedException"/>.</summary>

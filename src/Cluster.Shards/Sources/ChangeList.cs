@@ -15,7 +15,7 @@ internal class ListedTable(string name, byte[] columns)
 }
 
 /// <summary>A place in a list, to which a rollback returns.</summary>
-/// <param name="TableAt">The offset of the last table before it.</param>
+/// <param name="TableAt">The offset of the last table before it, or 0.</param>
 internal readonly record struct ListMark(int Length, int TableAt);
 
 /// <summary>
@@ -145,5 +145,6 @@ internal sealed class ChangeList : IDisposable
         _memory.Dispose();
         _listed.Clear();
         _table = null;
+        _tableAt = 0;
     }
 }

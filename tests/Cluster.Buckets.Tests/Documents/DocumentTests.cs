@@ -250,6 +250,21 @@ public class DocumentTests : BucketTest
     }
 
     [Fact]
+    public void A_write_with_more_changes_than_are_retained_leaves_a_current_watcher_all_of_them()
+    {
+        var bucket = Open(options: Tiny);
+        bucket.Insert(Doc(-1));
+        var cursor = bucket.Status.ChangeCursor;
+        bucket.InsertMany(Docs(0, 1000, 100));
+        bucket.Insert(Doc(-2));
+        Assert.Equal(1001, bucket.ReadChanges(cursor, limit: 2000).Count);
+        for (int i = 0; i < 1000; i++) bucket.Replace(1, Doc(1, 100 + (i % 2)));
+        Fails(BucketError.ChangeGap, () => bucket.ReadChanges(cursor));
+        Assert.InRange(bucket.ReadChanges().Count, 50, 120);
+        bucket.Verify();
+    }
+
+    [Fact]
     public void Changes_with_whole_documents_bring_a_copy_up_to_date_that_was_read_after_its_cursor()
     {
         var bucket = Open(options: new BucketOptions { ChangeDocumentBytes = 16 << 20, ChangeBytes = 300_000 });

@@ -33,6 +33,18 @@ public sealed class SlotFormatTests
         Assert.Equal(SlotInvalidation.IdleTimeout, table.Find("archive")!.Invalidation);
     }
 
+    [Fact]
+    public void A_slot_with_a_source_matches_its_golden_files_and_is_rejected_if_it_is_truncated()
+    {
+        const string source = "sqlite/shop\0lines\0orders";
+        byte[] record = Golden("slot-record-v1", "source.bin"), table = Golden("slot-table-v1", "source.bin");
+        Assert.Equal(record, SlotRecordCodec.Encode([SlotOperation.Create("views", ReplicationSlotKind.Source, source: source)]));
+        Assert.Equal(table, ReplicationSlotTableCodec.Encode(ReplicationSlotTable.Empty.Apply(new Lsn(50), 1_000, record)));
+        Assert.Equal(source, ReplicationSlotTableCodec.Decode(table).Find("views")!.Source);
+        for (var length = 0; length < record.Length; length++)
+            Assert.Throws<ReplicationSlotFormatException>(() => SlotRecordCodec.Check(record.AsSpan(0, length)));
+    }
+
     /// <summary>Reading it as empty would release all log that the slots retain.</summary>
     [Fact]
     public void A_damaged_slot_table_is_rejected()

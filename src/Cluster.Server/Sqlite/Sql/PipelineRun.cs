@@ -292,7 +292,8 @@ internal sealed class PipelineRun(
         stream.Connection.KeepKeys(writer.Keys.Seen);
         await writer.Sql.CoverKeysAsync(cancellation).ConfigureAwait(false);
         stream.BeginSchemaChange();
-        await UntilUnlockedAsync(() => writer.Rows.RunImport(() => stream.Connection.TryImport(source, replaces, this))).ConfigureAwait(false);
+        await UntilUnlockedAsync(() => writer.Rows.RunImport(() => stream.Connection.TryImport(source, replaces, this)))
+            .ConfigureAwait(false);
         writer.Keys.Seen.ForgetSchema();
         writer.Sql.RetireConnections();
     }

@@ -297,6 +297,7 @@ internal sealed class SqlConnection : IDisposable
     /// <summary>Runs the node's own SQL, which the rules for clients do not concern.</summary>
     public void RunOwn(Action<sqlite3> run)
     {
+        bool wasOwn = _authorizer.IsOwnSql;
         _authorizer.IsOwnSql = true;
         try
         {
@@ -304,7 +305,7 @@ internal sealed class SqlConnection : IDisposable
         }
         finally
         {
-            _authorizer.IsOwnSql = false;
+            _authorizer.IsOwnSql = wasOwn;
         }
     }
 

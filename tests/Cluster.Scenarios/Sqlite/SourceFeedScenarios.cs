@@ -63,7 +63,7 @@ public class SourceFeedScenarios(ITestOutputHelper output)
                 await killed.Node.KillAsync();
                 await ProgressAsync();
                 await killed.Node.StartAsync();
-                await cluster.IsWholeAsync();
+                await cluster.IsLedByTheLivingAsync();
             }
 
             async Task ProgressAsync()

@@ -10,8 +10,8 @@ namespace Cluster.Shards.Sources;
 /// <summary>
 /// Turns committed records into the changes of a slot's tables (docs/design/feed.md#rows-and-documents).
 /// Invariants:
-/// S1 No position lies after an entry whose list is missing, or lacks changes of a followed table. A new copy begins there.
-/// S2 A piece has only followed tables, and no transaction without changes.
+/// I1 No position lies after an entry whose list is missing, or lacks changes of a followed table. A new copy begins there.
+/// I2 A piece has only followed tables, and no transaction without changes.
 /// </summary>
 internal sealed class SourceReader(SlotSource source)
 {
@@ -34,7 +34,7 @@ internal sealed class SourceReader(SlotSource source)
             rest = rest[record.Length..];
             int earlierBytes = _items.Length;
             var next = record.Kind == RecordKind.Keys ? Add(record) : null;
-            if (next is { Stage: FeedStage.Copying } copy) // S1
+            if (next is { Stage: FeedStage.Copying } copy) // I1
             {
                 _items.Truncate(earlierBytes);
                 return [EndPiece(), new(copy, [])];
@@ -112,7 +112,7 @@ internal sealed class SourceReader(SlotSource source)
                     isFollowed = Follows(item);
                     break;
                 case ChangeCode.Change or ChangeCode.Schema or ChangeCode.Drop:
-                    if (!isFollowed) break; // S2
+                    if (!isFollowed) break; // I2
                     if (!hasBegun) ChangeItem.Write(_items, ChangeCode.Begin, _place.Span);
                     if (table.Code == ChangeCode.Table) table.WriteTo(_items);
                     item.WriteTo(_items);

@@ -245,15 +245,16 @@ public class DocumentTests : BucketTest
         Assert.Equal(changes, bucket.ReadChanges(0));
         Fails(BucketError.InvalidCursor, () => bucket.ReadChanges(4));
         bucket.InsertMany(Docs(0, 50, 900));
+        bucket.InsertMany(Docs(50, 50, 900));
         Fails(BucketError.ChangeGap, () => bucket.ReadChanges(bucket.Status.FirstChange - 2));
-        Assert.Equal(53, bucket.ReadChanges(bucket.Status.FirstChange - 1)[^1].Sequence);
+        Assert.Equal(103, bucket.ReadChanges(bucket.Status.FirstChange - 1)[^1].Sequence);
     }
 
     [Fact]
     public void A_write_with_more_changes_than_are_retained_leaves_a_current_watcher_all_of_them()
     {
         var bucket = Open(options: Tiny);
-        bucket.Insert(Doc(-1));
+        bucket.InsertMany(Docs(2000, 50, 100));
         var cursor = bucket.Status.ChangeCursor;
         bucket.InsertMany(Docs(0, 1000, 100));
         bucket.Insert(Doc(-2));
@@ -303,7 +304,7 @@ public class DocumentTests : BucketTest
     [Fact]
     public void A_change_cursor_just_before_the_oldest_retained_change_keeps_its_checksum_through_a_vacuum_and_a_restart()
     {
-        var options = new BucketOptions { ChangeBytes = 1000 };
+        var options = new BucketOptions { ChangeBytes = 500 };
         var (bucket, other) = (Open(options: options), Open("other", options: options));
         bucket.Insert(Doc(1, 600));
         other.Insert(Doc(7, 600));

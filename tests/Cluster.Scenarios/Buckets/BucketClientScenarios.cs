@@ -111,7 +111,7 @@ public sealed class BucketClientScenarios(BucketClientScenarios.Server server) :
     public async Task A_watcher_beyond_the_configured_changes_gets_a_gap()
     {
         await using var bucket = Open();
-        await bucket.InsertManyAsync(Enumerable.Repeat("{}", 1000));
+        for (int i = 0; i < 2; i++) await bucket.InsertManyAsync(Enumerable.Repeat("{}", 1000));
         var gap = await Assert.ThrowsAsync<BucketException>(async () => await bucket.WatchAsync(0).FirstAsync());
         Assert.Equal(BucketError.ChangeGap, gap.Error);
     }

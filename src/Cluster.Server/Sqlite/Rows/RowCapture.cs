@@ -10,8 +10,8 @@ namespace Cluster.Server.Sqlite.Rows;
 /// <summary>
 /// Lists the changes of a writer's transactions for the slots of its database (docs/design/feed.md#sql). Only the stream with the turn
 /// uses it. Invariants:
-///   R1 a transaction is listed from its first write, or not at all;
-///   R2 after each statement the list has exactly the changes that a commit would keep, or says that it lacks some.
+///   I1 a transaction is listed from its first write, or not at all;
+///   I2 after each statement the list has exactly the changes that a commit would keep, or says that it lacks some.
 /// </summary>
 internal sealed class RowCapture(SourceDemand demand, FileStates states)
 {
@@ -36,7 +36,7 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
     /// <summary>What the present or the last turn lists. Any thread.</summary>
     public SlotSource? Wanted => _wanted;
 
-    /// <summary>R1.</summary>
+    /// <summary>I1.</summary>
     public void BeginTurn(SqlConnection connection)
     {
         var wanted = demand.ForWrite() is { } some && RowHook.IsSupported ? some : null;
@@ -168,7 +168,7 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
         else if (!hasKept.Value) _list.RollBack(mark);
     });
 
-    /// <summary>R2. A failure of the feed's own query must not change the statement's outcome.</summary>
+    /// <summary>I2. A failure of the feed's own query must not change the statement's outcome.</summary>
     private void Read(Action<SQLitePCL.sqlite3> read)
     {
         try

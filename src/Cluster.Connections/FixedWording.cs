@@ -20,6 +20,9 @@ internal static partial class FixedWording
 
     private static readonly byte[] ConcernsAllShardsBytes = Encoding.UTF8.GetBytes(ConcernsAllShards);
 
+    /// <summary>Ends a script's own error, which <see cref="IsRefusalOfNode"/> then never accepts.</summary>
+    public static ReadOnlySpan<byte> OfScript => " script: returned after a write"u8;
+
     public static bool IsNoBucket(string message) => message.StartsWith(NoBucket, StringComparison.Ordinal);
 
     public static bool IsUnknownName(string message) => message.Contains(UnknownName, StringComparison.Ordinal);

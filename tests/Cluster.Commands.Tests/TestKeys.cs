@@ -180,7 +180,12 @@ internal sealed class TestKeys : IStagedKeys, IShardCommands
 
     public long CountKeys() => _keys.Keys.Count(key => !PageKey.Is(Bytes(key)));
 
-    public ulong RandomCursor() => 0;
+    public bool TryPickKey(ByteBuffer name)
+    {
+        if (_keys.Keys.FirstOrDefault(key => !PageKey.Is(Bytes(key))) is not { } first) return false;
+        name.Append(Bytes(first));
+        return true;
+    }
 
     /// <summary>Returns all keys at once.</summary>
     public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false)

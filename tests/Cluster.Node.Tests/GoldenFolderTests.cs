@@ -94,7 +94,7 @@ public sealed class GoldenFolderTests : IDisposable
     }
 
     [Theory, InlineData("collection-v1"), InlineData("collection-v2"), InlineData("collection-v3"), InlineData("collection-fields-v1")]
-    [InlineData("stream-options-v1"), InlineData("json-v1"), Trait("Tier", "2")]
+    [InlineData("stream-options-v1"), InlineData("json-v1"), InlineData("many-databases-v1"), Trait("Tier", "2")]
     public async Task Collections_scripts_and_functions_read_as_they_were_written(string fixture)
     {
         using var node = NodeProcess.StartNode(Extract(fixture, "node"));

@@ -16,6 +16,9 @@ internal sealed record ArchiveReport(
     public static readonly ArchiveReport None = new(null, false, [], []);
 
     /// <inheritdoc cref="RestoreWatch.Verdict"/>
+    internal Restorability? Check { get; init; }
+
+    /// <summary>The same, but null on a node that leads nothing. The leaders raise the alarms.</summary>
     internal Restorability? Restorable { get; init; }
 
     /// <summary>The last check has found a problem that may still pass by itself.</summary>
@@ -60,6 +63,8 @@ internal sealed class ArchiveContext(NodeArchiver archiver, ArchiveSettings sett
 
     /// <inheritdoc cref="AdvanceArchive"/>
     internal void Advance() => Scheduler?.Tell(new AdvanceArchive(), ActorRefs.NoSender);
+
+    internal ArchiveSaves Saves => LazyInitializer.EnsureInitialized(ref field, () => new ArchiveSaves(this));
 
     /// <summary>Why the monitor got no ping, or null. That is no failure of archiving.</summary>
     internal string? HeartbeatFailure { get; set; }

@@ -11,3 +11,6 @@ internal sealed record ArchiveTimeWanted(long Through) : IControlMessage, IDeadL
 
 /// <summary>To this node's archiver: upload what is committed, and have all nodes archive their shards up to the present. Local.</summary>
 internal sealed record AdvanceArchive : IDeadLetterSuppression;
+
+/// <summary>To this node's archiver: check now what the store can restore. Local.</summary>
+internal sealed record CheckArchive : IDeadLetterSuppression;

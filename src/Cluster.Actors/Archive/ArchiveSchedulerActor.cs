@@ -33,6 +33,9 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     /// <summary>A check waits this long after a change, so that it sees the uploads which follow it.</summary>
     private const long CheckDelayMicros = 2_000_000;
 
+    /// <summary>For a node that leads nothing. It checks too, because its clients may ask about the backup.</summary>
+    private const long FirstCheckMicros = 30_000_000;
+
     /// <summary>Coalesces the slot replies of many shards into one pass.</summary>
     private const long SoonMicros = 20_000;
 
@@ -117,7 +120,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             new("whole segments", Second, _archiver.UploadSegmentsAsync, MayUpload),
             new("merging", archive.Settings.MergeInterval, Quietly(_archiver.MergeTailsAsync), MayUpload),
             _check = new("checking archived objects", took => took + _watch.Pause, Quietly(_archiver.CheckArchivedAsync),
-                () => MayUpload() && _led.Sources.Count > 0, _clock.Now + (long)archive.Settings.CheckInterval.TotalMicroseconds),
+                MayUpload, _clock.Now + Math.Min(FirstCheckMicros, (long)archive.Settings.CheckInterval.TotalMicroseconds)),
             _contents = new("verifying archived contents", Second, VerifyAsync,
                 () => MayUpload() && _watch.Verdict is not null && Unverified().Count > 0),
             _info = new("writing the cluster info", archive.Settings.CheckInterval, Quietly(_archiver.UploadClusterInfoAsync),
@@ -148,6 +151,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
             case SlotAnswer answer: OnSlotAnswer(answer); break;
             case ArchiveTimeWanted wanted: WantTime(wanted.Through); break;
             case AdvanceArchive: OnAdvance(); break;
+            case CheckArchive: OnCheckWanted(); break;
             default: Unhandled(message); break;
         }
     }
@@ -244,6 +248,12 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         WantTimeOfAllNodes(_archiver.Now);
         if (_newest.Failure is null) _newest.Hurry(_clock.Now);
+    }
+
+    private void OnCheckWanted()
+    {
+        _check.Hurry(_clock.Now);
+        Wake(_clock.Now);
     }
 
     private void WantTimeOfAllNodes(long through)
@@ -359,6 +369,7 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
         var voters = topology is null || !_archiver.HoldsLease ? []
             : topology.Content.Nodes.Where(node => topology.Hears(node.Id) && !topology.Content.IsReader(node.Id));
         _watch.Take(_archiver.LastCheck!, voters.Select(static node => (node.Id, node.Name)), _clock.Now);
+        _archive.Report = _archive.Report with { Check = _watch.Verdict };
         if (_watch.IsTroubled) _info.Hurry(_clock.Now);
         if (_watch.Verdict!.Problem is { } problem && before is null)
             _log.Error("the archive cannot restore the cluster: {Cause}", problem);
@@ -416,7 +427,6 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         if (described.Shards is { } shards)
         {
-            if (_led.Sources.Count == 0) _watch.Clear();
             var failures = _rounds.Where(round => round.IsFailing(_archiver.MayUpload)).Select(round => $"{round.Name}: {round.Failure}");
             Publish(new ArchiveReport(_archiver.Address, _archiver.IsExcluded, shards, [.. failures, .. _snapshots.Failures]));
             foreach (var shard in _node.HoldsArchivedLog() ? [] : shards)
@@ -453,13 +463,15 @@ internal sealed class ArchiveSchedulerActor : UntypedActor, IWithTimers
     {
         _unwellAt = report.IsWell ? null : _unwellAt ?? _clock.Now;
         var steady = _archiver.Requests with { GetBytes = _archiver.Requests.GetBytes - _archiver.VerifiedBytes };
+        var verdict = _led.Sources.Count > 0 ? _watch.Verdict : null;
         _archive.Report = report with
         {
-            Restorable = _watch.Verdict,
-            IsInDoubt = _watch is { IsTroubled: true, Verdict.Problem: null },
+            Check = _watch.Verdict,
+            Restorable = verdict,
+            IsInDoubt = verdict is not null && _watch is { IsTroubled: true, Verdict.Problem: null },
             IsAiling = _clock.Now - _unwellAt >= AilingMicros,
             MonthlyRequests = _archiver.Address is null ? null : _forecast.Next(steady, _clock.Now),
-            MonthlyCheckBytes = _watch.Verdict is not { } check ? null
+            MonthlyCheckBytes = verdict is not { } check ? null
                 : RequestForecast.CheckBytes(_archive.Settings, check, report.Shards.Select(static shard => shard.Shard), _node.LeadsMeta),
         };
     }

@@ -38,9 +38,6 @@ internal sealed class RestoreWatch(ArchiveSettings settings)
         Pause = IsTroubled && soon < settings.CheckInterval ? soon : settings.CheckInterval;
     }
 
-    /// <summary>For a node that leads nothing, and so checks nothing.</summary>
-    public void Clear() => (Verdict, _troubledSince) = (null, null);
-
     private static string? Absence(Restorability check, IEnumerable<(Guid Id, string Name)> running)
     {
         long since = check.CheckedAt - (long)Silence.TotalMicroseconds;

@@ -50,7 +50,7 @@ internal sealed class ChangeFeed(NodeContext node, SlotClient slots)
         {
             using var records = await ReadPieceAsync(shard, new ReadRecords(after, PieceBytes, wait), cancellation).ConfigureAwait(false);
             if (records.Verdict != ReadVerdict.Done) throw FailureOf(records);
-            (after, records.Keys) = (records.Last, slots.Map[shard].Keys);
+            (after, records.Keys, records.Databases) = (records.Last, slots.Map[shard].Keys, slots.Databases);
             if (after >= records.End && records.Length == 0) throw ChangeFeedException.Passed(shard);
             if (records.Length == 0 && wait > TimeSpan.Zero) await CheckCurrentAsync(shard, slot, cancellation).ConfigureAwait(false);
             if (records.Commit < requested && wait > TimeSpan.Zero) throw AheadOfLog(records);

@@ -139,7 +139,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         bool TrySend()
         {
             if (!copy!.TryReach(least)) return false;
-            copy.Send(slots.Map[shard].Keys, isRepeated, Send, cancellation);
+            copy.Send(slots.Map[shard].Keys, slots.Databases, isRepeated, Send, cancellation);
             return true;
         }
 

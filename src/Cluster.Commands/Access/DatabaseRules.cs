@@ -1,5 +1,4 @@
 using System.Globalization;
-using Cluster.Commands.Keys;
 using Cluster.Commands.SortedSets;
 
 namespace Cluster.Commands.Access;
@@ -28,20 +27,21 @@ internal readonly record struct DatabaseRules(int[]? Listed)
 
     /// <summary>Unlike in Valkey 9.1, MOVE and COPY need the selected database too, and not only the one that they name.</summary>
     /// <param name="selected">The database in which the command runs.</param>
-    public Denial? Check(CommandInfo command, AclCategory categories, CommandArguments arguments, int selected)
+    /// <param name="count">How many databases there are.</param>
+    public Denial? Check(CommandInfo command, AclCategory categories, CommandArguments arguments, int selected, int count)
     {
         if (Listed is null) return null;
         for (int i = 1; i < arguments.Count && command.Name is "select" or "swapdb" or "move" or "copy"; i++)
         {
             bool namesOne = command.Name switch { "move" => i == 2, "copy" => i > 3 && arguments.Is(i - 1, "DB"u8), _ => true };
             // The command itself refuses what is no database.
-            if (!namesOne || !StrictInteger.TryParse(arguments[i], out long named) || named is < 0 or >= Databases.Count) continue;
+            if (!namesOne || !StrictInteger.TryParse(arguments[i], out long named) || named < 0 || named >= count) continue;
             if (!Allow((int)named)) return new Denial(DenialReason.Database, command, i);
         }
 
         bool isAllowed = command.Name switch
         {
-            "flushall" => Enumerable.Range(0, Databases.Count).All(Allow),
+            "flushall" => Enumerable.Range(0, count).All(Allow),
             "swapdb" => true,
             "cluster|countkeysinslot" or "cluster|getkeysinslot" => Allow(selected),
             "watch" or "eval" or "evalsha" or "eval_ro" or "evalsha_ro" or "fcall" or "fcall_ro" => Allow(selected),

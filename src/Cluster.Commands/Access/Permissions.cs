@@ -29,7 +29,9 @@ internal sealed class Permissions(string user, Selector[] selectors)
 
     /// <summary>Returns null if the command is allowed. Otherwise it returns the denial of the selector that came farthest.</summary>
     /// <param name="keys">Working space, whose content is replaced.</param>
-    public Denial? Check(CommandInfo command, CommandArguments arguments, List<int> keys, int database = 0)
+    /// <param name="databases">How many there are.</param>
+    public Denial? Check(
+        CommandInfo command, CommandArguments arguments, List<int> keys, int database = 0, int databases = Keys.Databases.CountMax)
     {
         if ((command.Traits & CommandTraits.NoAuth) != 0) return null;
         var named = SubcommandTable.Resolve(command, arguments);
@@ -40,8 +42,9 @@ internal sealed class Permissions(string user, Selector[] selectors)
         foreach (var selector in selectors)
         {
             if (!selector.AllowsCommand(command.Name, categories, arguments)) continue;
-            var found = selector.Databases.Check(named, categories, arguments, database) ?? CheckKeys(selector, named, arguments, keys)
-                ?? CheckChannels(selector, named, arguments) ?? CheckSort(selector, named, arguments);
+            var found = selector.Databases.Check(named, categories, arguments, database, databases)
+                ?? CheckKeys(selector, named, arguments, keys) ?? CheckChannels(selector, named, arguments)
+                ?? CheckSort(selector, named, arguments);
             if (found is not { } denial) return null;
             if ((denial.Reason, denial.Argument).CompareTo((farthest.Reason, farthest.Argument)) > 0) farthest = denial;
         }

@@ -94,7 +94,8 @@ internal sealed class PageSet(Keyspace keys, Collection collection)
     {
         // Numbers that were freed by this command are still in the list.
         while (_limit < 2L * (_allocated + _freed + 1)) _limit = Math.Max(2, 2 * _limit);
-        if (_limit > PageRange.CountsFlag) throw new CommandLimitException("ERR the collection is too large");
+        if (_limit > PageRange.CountsFlag)
+            throw new CommandLimitException($"ERR the collection is too large: it has at most {PageRange.CountsFlag} pages");
         uint number;
         do number = (uint)keys.Random.Next((int)_limit);
         while (Find(number) is not null || (!_owner.IsNone && keys.Staged.Find(new PageKey(_owner, number).Span).Exists));

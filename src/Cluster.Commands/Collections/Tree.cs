@@ -255,7 +255,7 @@ internal sealed partial class Tree
 
     private ReadOnlySpan<byte> Encode(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value) => Count < uint.MaxValue
         ? Entry.Encode(_keys, _pages, key, value)
-        : throw new CommandLimitException("ERR the collection is too large");
+        : throw new CommandLimitException("ERR the collection is too large: it has at most 4294967295 elements");
 
     private void Write(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value, bool replaces)
     {

@@ -78,7 +78,7 @@ internal ref struct DumpInput(Keyspace? keys, ReadOnlySpan<byte> bytes)
     public void Expand(long count)
     {
         if (_source is null && (_expanded += count) > ExpandedBytesMax)
-            throw new CommandLimitException("ERR the payload holds too large a value");
+            throw new CommandLimitException($"ERR the payload holds too large a value: it may expand to {ExpandedBytesMax >> 20} MiB");
         keys?.Spend(count / 64);
     }
 

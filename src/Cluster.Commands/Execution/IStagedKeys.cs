@@ -74,6 +74,9 @@ internal interface IStagedKeys
     /// <summary>The database in which names are looked up. It must not change while a collection is open.</summary>
     int Database { get; set; }
 
+    /// <summary>The databases that clients may use.</summary>
+    int DatabaseCount => Keys.Databases.Usual;
+
     /// <summary>A name that stands for the key of that database, whichever one is selected. It follows the key through a swap.</summary>
     ReadOnlySpan<byte> NameIn(int database, scoped ReadOnlySpan<byte> key, ByteBuffer buffer);
 
@@ -88,7 +91,8 @@ internal interface IStagedKeys
     /// </summary>
     ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false);
 
-    ulong RandomCursor();
+    /// <summary>Appends the name of a random key that has not expired. Returns false if there is none.</summary>
+    bool TryPickKey(ByteBuffer name);
 
     /// <summary>Like <see cref="ScanKeys"/>, for committed system keys that take at most that many bytes with their values.</summary>
     internal ulong ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => throw new NotSupportedException("it needs a shard");

@@ -367,7 +367,8 @@ internal sealed class Keyspace
     {
         Spend(1 + bytes / 256);
         Staged.UseMemory(bytes);
-        if ((_entryBytes += bytes) > EntryBytesMax) throw new CommandLimitException("ERR the command needs too much memory");
+        if ((_entryBytes += bytes) > EntryBytesMax)
+            throw new CommandLimitException($"ERR the command needs too much memory: it may build {EntryBytesMax >> 20} MiB of elements");
     }
 
     private void Retime(ReadOnlySpan<byte> renamed, byte tag, ReadOnlySpan<byte> head)

@@ -9,13 +9,14 @@ internal sealed class ReplyBuffer(Keyspace keys) : ByteBuffer
     /// <summary>The limit for any other. It fits in one message between nodes.</summary>
     internal const int ReadBytesMax = 128 << 20;
 
-    public static CommandLimitException TooLarge() => new(
-        "ERR the reply is larger than 128 MiB, or than 65 MiB after a write: read the collection in ranges, or with HSCAN, SSCAN or ZSCAN");
+    /// <param name="limit">What the reply exceeds.</param>
+    public static CommandLimitException TooLarge(string limit) =>
+        new($"ERR the reply is larger than {limit}: read the collection in ranges, or with HSCAN, SSCAN or ZSCAN");
 
     /// <summary>Before the work, for a reply that will have at least that many bytes.</summary>
     internal static void Admit(long bytes)
     {
-        if (bytes > ReadBytesMax) throw TooLarge();
+        if (bytes > ReadBytesMax) throw TooLarge("128 MiB");
     }
 
     protected override void Growing(long bytes)

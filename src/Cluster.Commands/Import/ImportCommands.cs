@@ -146,6 +146,7 @@ internal static class ImportCommands
                 var step = ImportStep.Read(rest[0]);
                 if (step.Arguments < (step.Has(StepOptions.Publishes) ? 3 : 2) || step.Arguments >= rest.Count)
                     throw new CommandLimitException("ERR a step is malformed");
+                if (step.Database >= keys.Staged.DatabaseCount) throw new CommandLimitException("ERR DB index is out of range");
                 var arguments = rest.From(1).Take(step.Arguments);
                 rest = rest.From(1 + step.Arguments);
                 (keys.Staged.Database, keys.HoldsExpiry, keys.RefusesData) = (step.Database, step.Has(StepOptions.HoldsExpiry), isFull);

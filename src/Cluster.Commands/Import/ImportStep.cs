@@ -27,7 +27,7 @@ internal readonly record struct ImportStep(StepOptions Options, int Database, in
     public const int Bytes = 6;
 
     /// <summary>A malformed one has no arguments.</summary>
-    public static ImportStep Read(ReadOnlySpan<byte> from) => from is [< 16, < Databases.Count, _, _, _, _]
+    public static ImportStep Read(ReadOnlySpan<byte> from) => from is [< 16, < Databases.CountMax, _, _, _, _]
         ? new((StepOptions)from[0], from[1], BinaryPrimitives.ReadInt32LittleEndian(from[2..]))
         : default;
 

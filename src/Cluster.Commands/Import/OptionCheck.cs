@@ -57,7 +57,7 @@ internal sealed class OptionCheck
         public Span<byte> Rewrite(ReadOnlySpan<byte> key, int length, long expiresAt) => throw Stop();
         public long CountKeys() => throw Stop();
         public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false) => throw Stop();
-        public ulong RandomCursor() => throw Stop();
+        public bool TryPickKey(ByteBuffer name) => throw Stop();
 
         public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte tag = 0, long expiresAt = 0) { }
         public void Delete(ReadOnlySpan<byte> key) { }

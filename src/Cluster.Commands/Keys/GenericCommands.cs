@@ -120,17 +120,17 @@ internal static class GenericCommands
         database = (int)number;
         if (!isInteger) return false;
         if (number != database) return call.Fail("ERR value is out of range, value must between -2147483648 and 2147483647"u8);
-        return IsDatabase(database) || call.Fail(NoSuchDatabase);
+        return IsDatabase(call.Keys.Staged, database) || call.Fail(NoSuchDatabase);
     }
 
-    private static bool IsDatabase(long number) => number is >= 0 and < Databases.Count;
+    private static bool IsDatabase(IStagedKeys keys, long number) => number >= 0 && number < keys.DatabaseCount;
 
     private static void SwapDatabases(ref CommandCall call)
     {
         var keys = call.Keys.Staged;
         if (!StrictInteger.TryParse(call[1], out long first) || first != (int)first) call.Fail("ERR invalid first DB index"u8);
         else if (!StrictInteger.TryParse(call[2], out long second) || second != (int)second) call.Fail("ERR invalid second DB index"u8);
-        else if (!IsDatabase(first) || !IsDatabase(second)) call.Fail(NoSuchDatabase);
+        else if (!IsDatabase(keys, first) || !IsDatabase(keys, second)) call.Fail(NoSuchDatabase);
         else if (first != second && !(IsWhole(first) && IsWhole(second)))
         {
             throw CommandLimitException.AnotherShard(

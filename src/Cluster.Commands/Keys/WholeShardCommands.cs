@@ -113,21 +113,12 @@ internal static class WholeShardCommands
 
     private static void Pick(ref CommandCall call)
     {
-        var (keys, names) = (call.Keys.Staged, call.Keys.RentBuffer());
-        ulong cursor = keys.RandomCursor();
-        // It starts over once, for the keys before the random place.
-        for (int ends = 0; ends < 2 && names.Length == 0; ends += cursor == 0 ? 1 : 0) cursor = keys.ScanKeys(cursor, 8, null, names);
-        ReadOnlySpan<byte> picked = default;
-        for (int at = 0, seen = 1; at < names.Length; seen++)
-        {
-            var name = NameAt(names, ref at);
-            if (keys.Random.Next(seen) == 0) picked = name;
-        }
-
+        var name = call.Keys.RentBuffer();
+        bool isFound = call.Keys.Staged.TryPickKey(name);
         // A script would take nil for an empty database.
-        if (names.Length == 0 && call.Keys.RunningScript != ScriptKind.None) RequireOnlyShard(ref call);
-        if (names.Length == 0) call.Reply.Nil();
-        else call.Reply.Bulk(picked);
+        if (!isFound && call.Keys.RunningScript != ScriptKind.None) RequireOnlyShard(ref call);
+        if (isFound) call.Reply.Bulk(name.Span);
+        else call.Reply.Nil();
     }
 
     /// <summary>Deletes key by key, because a record that flushes a shard cannot hold the other writes.</summary>
@@ -136,7 +127,7 @@ internal static class WholeShardCommands
         if (!(IsValidFlush(call.Arguments) || call.FailSyntax())) return;
         RequireOnlyShard(ref call);
         var (keys, names, selected) = (call.Keys.Staged, call.Keys.RentBuffer(), call.Keys.Staged.Database);
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < keys.DatabaseCount; database++)
         {
             if (database != selected && !call.Is(0, "FLUSHALL"u8)) continue;
             keys.Database = database;

@@ -33,8 +33,8 @@ internal sealed class RecordNote(Keyspace keys)
     private readonly NoteWriter _items = new(BytesMax);
     private readonly ByteBuffer _name = new();
 
-    /// <summary>The bytes that hold a key's space. Its database is known only after the record's last swap.</summary>
-    private readonly List<int> _spacesAt = [];
+    /// <summary>The bytes for a key's database, with its space. The database is known only after the record's last swap.</summary>
+    private readonly List<(int At, int Space)> _spacesAt = [];
 
     public bool IsOn { get; set; }
 
@@ -102,7 +102,7 @@ internal sealed class RecordNote(Keyspace keys)
         to[0] = HasEdits ? VersionWithEdits : Version;
         if (HasEdits) NewestOwner.Write(to[1..]);
         _items.Bytes.CopyTo(items);
-        foreach (int at in _spacesAt) items[at] = (byte)(databaseOf(table, items[at]) ?? DatabaseTable.None);
+        foreach (var (at, space) in _spacesAt) items[at] = (byte)(databaseOf(table, space) ?? DatabaseTable.None);
     }
 
     public void Clear()
@@ -129,7 +129,7 @@ internal sealed class RecordNote(Keyspace keys)
     private void AddKey(scoped ReadOnlySpan<byte> storedKey)
     {
         var name = SpaceKeys.NameOf(storedKey);
-        _items.AddKey(SpaceKeys.SpaceOf(storedKey), name);
-        if (!HasOverflowed) _spacesAt.Add(_items.Bytes.Length - name.Length - 1);
+        _items.AddKey(DatabaseTable.None, name);
+        if (!HasOverflowed) _spacesAt.Add((_items.Bytes.Length - name.Length - 1, SpaceKeys.SpaceOf(storedKey)));
     }
 }

@@ -4,7 +4,7 @@ using Cluster.Commands.Keys;
 namespace Cluster.Commands.Placement;
 
 /// <summary>The keys of one shard. They never change: a move puts other shards in its place (docs/design/moves.md).</summary>
-/// <param name="Whole">A bit for each database of which it has all keys.</param>
+/// <param name="Whole">A <see cref="Databases.BitOf">bit</see> for each database of which it has all keys.</param>
 /// <param name="Spread">
 /// A bit for each database of which it has the hash slots from <paramref name="First"/> to <paramref name="Last"/>.
 /// </param>
@@ -20,23 +20,23 @@ internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First,
         : last - first + 1 == HashSlot.Count ? new((ushort)(whole | spread), 0, 0, 0)
         : new((ushort)whole, (ushort)spread, first, last);
 
-    internal static KeyRange OfDatabase(int database) => new((ushort)(1 << database), 0, 0, 0);
+    internal static KeyRange OfDatabase(int database) => new((ushort)Databases.BitOf(database), 0, 0, 0);
 
     /// <summary>The hash slot of that key.</summary>
     internal static KeyRange OfKey(int database, ReadOnlySpan<byte> name)
     {
         int slot = HashSlot.Of(name);
-        return Of(0, 1 << database, slot, slot);
+        return Of(0, Databases.BitOf(database), slot, slot);
     }
 
     /// <summary>That of a shard of a new cluster.</summary>
     public static KeyRange Initial(int shard, int shards) =>
         Of(shard == 0 ? AllDatabases & ~1 : 0, 1, HashSlot.FirstOf(shard, shards), HashSlot.FirstOf(shard + 1, shards) - 1);
 
-    public bool HasWhole(int database) => (Whole >> database & 1) != 0;
+    public bool HasWhole(int database) => (Whole & Databases.BitOf(database)) != 0;
 
     /// <summary>Whether it has the database, or a part of it.</summary>
-    public bool Has(int database) => ((Whole | Spread) >> database & 1) != 0;
+    public bool Has(int database) => ((Whole | Spread) & Databases.BitOf(database)) != 0;
 
     public bool Owns(int database, ReadOnlySpan<byte> name) => HasWhole(database) || (Has(database) && Owns(database, HashSlot.Of(name)));
 
@@ -60,14 +60,14 @@ internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First,
 
     internal bool Contains(KeyRange other)
     {
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
             if (!Contains(other, database)) return false;
         return true;
     }
 
     public bool Overlaps(KeyRange other)
     {
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
             if (Overlaps(other, database)) return true;
         return false;
     }
@@ -80,7 +80,7 @@ internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First,
     private static string TextOf(int databases)
     {
         List<string> runs = [];
-        for (int first = 0, last; first < Databases.Count; first = last + 1)
+        for (int first = 0, last; first < Databases.Usual; first = last + 1)
         {
             for (last = first; (databases >> last & 3) == 3;) last++;
             if ((databases >> first & 1) != 0)

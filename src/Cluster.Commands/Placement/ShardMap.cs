@@ -34,7 +34,7 @@ internal sealed class ShardMap
     /// <summary>What a scan's cursor and a page's owner have room for.</summary>
     public const int NumbersMax = 4095;
 
-    private readonly int[] _wholeIn = new int[Databases.Count];
+    private readonly int[] _wholeIn = new int[Databases.CountMax];
     private readonly short[] _bySlot = [];
 
     public ShardMap(ImmutableArray<MappedShard> shards)
@@ -51,7 +51,7 @@ internal sealed class ShardMap
         foreach (int shard in Serving)
         {
             var keys = shards[shard].Keys;
-            for (int database = 0; database < Databases.Count; database++)
+            for (int database = 0; database < Databases.CountMax; database++)
                 if (keys.HasWhole(database)) _wholeIn[database] = shard;
             if (keys.Spread == 0) continue;
             if (_bySlot.Length == 0) _bySlot = new short[HashSlot.Count];

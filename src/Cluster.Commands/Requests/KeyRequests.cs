@@ -7,7 +7,7 @@ namespace Cluster.Commands.Requests;
 /// <summary>Carries out string and expiry commands.</summary>
 internal static class KeyRequests
 {
-    public static ReadOnlySpan<byte> TooLong => "ERR string exceeds maximum allowed size (proto-max-bulk-len)"u8;
+    public static ReadOnlySpan<byte> TooLong => "ERR string exceeds maximum allowed size (64 MiB, or 536870912 bits)"u8;
 
     /// <summary>The handler of a command that has a parser.</summary>
     internal static void Handle(ref CommandCall call, RequestParser parser, KeyPositions positions)

@@ -31,7 +31,7 @@ internal static class FunctionDump
             while (!input.IsAtEnd)
             {
                 if (input.Byte() != LibraryType) throw new ScriptException("ERR given type is not a function");
-                if (sources.Count == StoredLibraries.LibrariesMax) throw StoredLibraries.TooLarge();
+                if (sources.Count == StoredLibraries.LibrariesMax) throw StoredLibraries.TooMany();
                 sources.Add(input.String(buffer).ToArray());
             }
         }

@@ -1,10 +1,12 @@
+using System.Text;
 using Cluster.Commands.Scripting.Libraries;
+using ClusterConnections;
 
 namespace Cluster.Commands.Scripting;
 
 /// <summary>Turns the value that a script returns into its reply.</summary>
 /// <param name="protocol">The version that the script has chosen with redis.setresp. It decides what a boolean means.</param>
-internal readonly struct LuaToResp(LuaStack lua, int protocol)
+internal readonly struct LuaToResp(LuaStack lua, int protocol, bool mayHaveWritten)
 {
     private const int DepthMax = 1000;
 
@@ -39,9 +41,16 @@ internal readonly struct LuaToResp(LuaStack lua, int protocol)
         lua.Top = value - 1;
     }
 
+    /// <summary>A node's refusal proves to clients that nothing was written. So a script that has written cannot return one.</summary>
+    public void WriteError(ref RespOutput to, scoped ReadOnlySpan<byte> error)
+    {
+        if (mayHaveWritten && FixedWording.IsRefusalOfNode(Encoding.UTF8.GetString(error))) to.Error([.. error, .. FixedWording.OfScript]);
+        else to.Error(error);
+    }
+
     private void WriteTable(ref RespOutput to, int table, int depth)
     {
-        if (Has(table, "err"u8, LuaType.String)) to.Error(Line());
+        if (Has(table, "err"u8, LuaType.String)) WriteError(ref to, Line());
         else if (Has(table, "ok"u8, LuaType.String)) to.Simple(Line());
         else if (Has(table, "double"u8, LuaType.Number)) to.Double(lua.Number(-1));
         else if (Has(table, "big_number"u8, LuaType.String)) WriteBigNumber(ref to);

@@ -36,7 +36,7 @@ internal static class NodeCommands
     [
         "acl", "auth", "client", "cluster", "clusterscan", "command", "config", "discard", "exec", "hello", "latency", "monitor", "multi",
         "psubscribe", "punsubscribe", "quit", "readonly", "readwrite", "reset", "slowlog", "ssubscribe", "subscribe",
-        "sunsubscribe", "unsubscribe", "unwatch", "watch",
+        "sunsubscribe", "unsubscribe", "unwatch", "watch", "bgrewriteaof", "bgsave", "save",
     ];
 
     public static bool IsRefused(ReadOnlySpan<byte> name)

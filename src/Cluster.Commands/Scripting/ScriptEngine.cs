@@ -157,15 +157,18 @@ internal sealed class ScriptEngine : IDisposable
 
     private void Run(ref CommandCall call, int arguments, scoped ReadOnlySpan<byte> name, bool isReadOnly)
     {
-        _redis.IsReadOnly = isReadOnly;
-        if (Lua.TryCall(arguments, 1, handler: 1))
+        (_redis.IsReadOnly, _redis.MayHaveWritten) = (isReadOnly, false);
+        bool hasReturned = Lua.TryCall(arguments, 1, handler: 1);
+        var reply = new LuaToResp(Lua, _redis.Protocol, _redis.MayHaveWritten);
+        if (hasReturned)
         {
-            new LuaToResp(Lua, _redis.Protocol).Write(ref call.Reply);
+            reply.Write(ref call.Reply);
             return;
         }
 
         var (text, place) = ErrorOnTop();
-        call.Fail(Encoding.Latin1.GetBytes(place is null ? text : $"{text} script: {Encoding.Latin1.GetString(name)}, on {place}."));
+        if (place is not null) text += $" script: {Encoding.Latin1.GetString(name)}, on {place}.";
+        reply.WriteError(ref call.Reply, Encoding.Latin1.GetBytes(text));
     }
 
     private void PushArguments(CommandArguments arguments, int first, int count)

@@ -42,7 +42,7 @@ internal sealed class StoredLibraries
 
     public bool HasChanged { get; private set; }
 
-    public static ScriptException TooLarge() => new("ERR the function libraries are too many or too large");
+    public static ScriptException TooMany() => TooLarge($"{LibrariesMax} libraries");
 
     /// <summary>Loads the library that has the function into the engine. Null if there is no such function.</summary>
     public static CompiledCode? LibraryOf(ReadOnlySpan<byte> function, Keyspace keys, ScriptEngine engine)
@@ -72,8 +72,9 @@ internal sealed class StoredLibraries
             [.. All.Except(deleted), .. added.Select(next => new LibraryInfo(next.Name, next.Code.Source.Length, next.Code.Functions))];
         CheckNames(libraries);
         var catalog = Encode(libraries);
-        if (libraries.Length > LibrariesMax || libraries.Sum(library => (long)library.SourceBytes) > SourceBytesMax
-            || catalog.Length > CatalogBytesMax) throw TooLarge();
+        if (libraries.Length > LibrariesMax) throw TooMany();
+        if (libraries.Sum(library => (long)library.SourceBytes) > SourceBytesMax) throw TooLarge($"{SourceBytesMax >> 20} MiB of source");
+        if (catalog.Length > CatalogBytesMax) throw TooLarge($"{CatalogBytesMax >> 20} MiB of names and descriptions");
 
         HasChanged = deleted.Count + added.Count > 0;
         foreach (var library in deleted)
@@ -132,4 +133,6 @@ internal sealed class StoredLibraries
             catalog.Append(Encoding.Latin1.GetBytes(text ?? ""));
         }
     }
+
+    private static ScriptException TooLarge(string limit) => new($"ERR the function libraries are too many or too large: at most {limit}");
 }

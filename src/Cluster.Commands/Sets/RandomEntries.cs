@@ -22,7 +22,7 @@ internal static class RandomEntries
         }
 
         long wanted = count < 0 && table.Count > 0 ? -count : Math.Clamp(count, 0, table.Count);
-        if (wanted > ReplyBuffer.ReadBytesMax / EntryBytesMin) throw ReplyBuffer.TooLarge();
+        if (wanted > ReplyBuffer.ReadBytesMax / EntryBytesMin) throw ReplyBuffer.TooLarge("128 MiB");
         call.Reply.ArrayHeader(HasValues(call) && call.Reply.Protocol == 2 ? 2 * wanted : wanted);
         if (count < 0 || wanted <= 1) WriteAny(ref call, collection, wanted);
         else if (table.IsInline || wanted > table.Count / 8) WriteInOnePass(ref call, collection, wanted);

@@ -22,7 +22,8 @@ internal static class StringCommands
         if (a.Type != KeyType.String || b.Type != KeyType.String) call.Fail("ERR The specified keys must contain string values"u8);
         else if (!options.TryParse(ref call)) return;
         else if ((a.Length + 1L) * (b.Length + 1) > CommonSubsequence.CellsMax)
-            call.Fail("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"u8);
+            call.Fail("ERR Insufficient memory, transient memory for LCS exceeds its limit: "
+                + $"the product of the two lengths, each plus 1, is at most {CommonSubsequence.CellsMax}");
         else WriteLcs(ref call, options);
     }
 

@@ -61,6 +61,10 @@ internal sealed class ExportTarget : IDisposable
 
     private readonly ByteBuffer _queued = new();
     private int _commands, _database;
+
+    /// <summary>The highest database that it is known to have.</summary>
+    private int _lastDatabase;
+
     private bool _isOwner = true;
     private bool _hasQueuedJson;
 
@@ -126,13 +130,28 @@ internal sealed class ExportTarget : IDisposable
         }
     }
 
+    /// <summary>Within a transaction, a failed SELECT would send the next commands to another database.</summary>
+    public bool Has(int database)
+    {
+        if (database <= _lastDatabase) return true;
+        if (_channel.Ask("SELECT", database).IsError) return false;
+        Call("SELECT", 0);
+        _lastDatabase = database;
+        return true;
+    }
+
     /// <summary>Adds a command to the next transaction.</summary>
     public void Queue(int database, params ReadOnlySpan<object> words) => Queue(database, words, []);
 
     /// <inheritdoc cref="Queue(int, ReadOnlySpan{object})"/>
     public void Queue(int database, ReadOnlySpan<object> first, IReadOnlyList<ReadOnlyMemory<byte>> rest)
     {
-        if (database != _database) Queue(_database = database, "SELECT", database);
+        if (database != _database)
+        {
+            if (!Has(database)) throw new ImportException($"{_name} lacks database {database}: restart it with more `databases`");
+            Queue(_database = database, "SELECT", database);
+        }
+
         _hasQueuedJson |= first[0] is "json.set";
         var request = new RespOutput(_queued, protocol: 2);
         request.ArrayHeader(first.Length + rest.Count);

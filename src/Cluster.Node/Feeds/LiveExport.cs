@@ -238,6 +238,7 @@ internal sealed class LiveExport(FeedClient feed, ExportTarget target, ImportLog
     /// <summary>A flush begins its batch. So the steps of a partial one commit with the old cursor, and a kill only repeats them.</summary>
     private void Flush(int database, long first, long last, bool withLibraries)
     {
+        if (!target.Has(database)) return;
         if (withLibraries && database == 0 && first == 0) target.Queue(database, "FUNCTION", "FLUSH");
         if (last - first + 1 == HashSlot.Count)
         {

@@ -46,7 +46,7 @@ internal sealed class Comparison : IDisposable
         {
             if (!ExpiresSoon(key)) Report(key, "is only in the cluster");
         });
-        foreach (int database in Enumerable.Range(0, Databases.Count))
+        foreach (int database in Enumerable.Range(0, _options.Map.Count))
         {
             if (!_options.Map.IsIdentity && !_options.Map.IsChosen(database) && !_databases.Contains(database)) continue;
             foreach (var names in _reader.Scan(database))

@@ -5,6 +5,8 @@ namespace Cluster.Node.Import;
 /// <summary>The option --db: the number that each database gets on the other side.</summary>
 internal sealed class DatabaseMap
 {
+    private const string Raising = "CONFIG SET databases gives it more";
+
     private readonly SortedList<long, int> _targets = [];
 
     public DatabaseMap(string[] pairs)
@@ -12,9 +14,9 @@ internal sealed class DatabaseMap
         foreach (string pair in pairs.SelectMany(list => list.Split(',')))
         {
             if (pair.Split(':') is not [var left, var right] || !uint.TryParse(left, out uint from) || !byte.TryParse(right, out byte to)
-                || to >= Databases.Count)
+                || to >= Databases.CountMax)
             {
-                throw new NodeRefusedException($"--db: expected FROM:TO with TO below {Databases.Count}, such as 0:1, got '{pair}'");
+                throw new NodeRefusedException($"--db: expected FROM:TO with TO below {Databases.CountMax}, such as 0:1, got '{pair}'");
             }
 
             if (IsNamed(to) || !_targets.TryAdd(from, to)) throw new NodeRefusedException($"--db: '{pair}' names a database again");
@@ -22,6 +24,15 @@ internal sealed class DatabaseMap
     }
 
     public Selection Selection { get; init; } = new([], []);
+
+    /// <summary>How many databases the other side has.</summary>
+    /// <exception cref="NodeRefusedException">A database is mapped beyond them.</exception>
+    public int Count
+    {
+        get;
+        set => field = _targets.Values.All(to => to < value) ? value
+            : throw new NodeRefusedException($"--db: the cluster has {value} databases. {Raising}");
+    } = Databases.Usual;
 
     public bool IsIdentity => _targets.Count == 0 && Selection.Databases.Count == 0;
 
@@ -32,7 +43,8 @@ internal sealed class DatabaseMap
         DefaultValueFactory = _ => [],
     };
 
-    public static string Homeless(long database) => $"database {database} needs a free number below 16 (--db {database}:N)";
+    public string Homeless(long database) => $"database {database} needs a free number below {Count} (--db {database}:N)"
+        + (database >= Count && database < Databases.CountMax ? $". {Raising}" : "");
 
     public bool IsNamed(int target) => _targets.ContainsValue(target);
 
@@ -41,7 +53,7 @@ internal sealed class DatabaseMap
 
     /// <summary>Null if it is not selected, or its number is too high or was given to another.</summary>
     public int? Of(long database) => !Selection.Has(database) ? null : _targets.TryGetValue(database, out int to) ? to
-        : database is >= 0 and < Databases.Count && !IsNamed((int)database) ? (int)database : null;
+        : database >= 0 && database < Count && !IsNamed((int)database) ? (int)database : null;
 
     public override string ToString() => string.Join(',', _targets.Select(pair => $"{pair.Key}:{pair.Value}")) + Selection;
 }

@@ -47,7 +47,7 @@ internal static class ExportVerb
                 return true;
             }
 
-            var (path, map) = (parsed.GetValue(file)!, new DatabaseMap(parsed.GetValue(databases)!));
+            var (path, map) = (parsed.GetValue(file)!, new DatabaseMap(parsed.GetValue(databases)!) { Count = Databases.CountMax });
             if (path is "" or "-" || !FileStatus.Of(path).IsOrdinaryOrMissing || Path.GetFullPath(path).Split('/') is ["", "dev", _])
                 throw new NodeRefusedException($"expected the name of an ordinary file, got '{path}'");
             if (new FileInfo(path).LinkTarget is not null) path = SqliteRestore.FullPath(path);
@@ -105,7 +105,7 @@ internal static class ExportVerb
             var libraries = reader.Libraries();
             if (version != DumpFormat.Redis5) libraries.ForEach(source => file.WriteLibrary(source));
             else if (libraries.Count > 0) cluster.Log.Say($"left out {libraries.Count} function libraries, which that server cannot hold");
-            for (int database = 0; database < Databases.Count; database++)
+            for (int database = 0; database < cluster.DatabaseCount; database++)
             {
                 // A scan may repeat a key, and Redis does not load a file that does.
                 HashSet<(ulong, ulong)> seen = [];
@@ -133,7 +133,7 @@ internal static class ExportVerb
                 throw new ImportException(
                     $"{ImportException.Quote(key.Name)} has idempotent producers or released entries, which only Redis 8.8 stores: "
                     + "choose --for redis-8.8, or another --for to leave that out");
-            int database = map.Of(key.Database) ?? throw new ImportException(DatabaseMap.Homeless(key.Database));
+            int database = map.Of(key.Database) ?? throw new ImportException(map.Homeless(key.Database));
             var type = key.HasStreamOptions && version == DumpFormat.Redis88 ? DumpType.StreamWithReleases
                 : DumpTypes.For(key.Type, key.HasFieldTimes, version ?? DumpFormat.Redis70);
             return file.BeginKey(database, key.Name, key.ExpiresAt, type);

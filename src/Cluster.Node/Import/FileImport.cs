@@ -30,7 +30,7 @@ internal static class FileImport
         using var claim = new ImportClaim(cluster, options, record => mirrors && record.Source == path);
         if (mirrors)
         {
-            var used = Enumerable.Range(0, Databases.Count).Where(i => found.Keys[i] > 0 || (files.CommandDatabases & (1 << i)) != 0);
+            var used = Enumerable.Range(0, Databases.CountMax).Where(i => found.Keys[i] > 0 || files.CommandDatabases.Contains(i));
             claim.BeginCopy(path, layout: "", found.Libraries > 0 ? used.Append(ImportClaim.Functions) : used);
         }
 

@@ -168,7 +168,7 @@ internal sealed class LiveImport(SourceServers source, TargetCluster cluster, Im
     {
         var used = masters.SelectMany(master => master.Databases).Distinct().Where(options.Map.Selection.Has).ToList();
         if (!options.IsPartial && used.FindAll(database => options.Map.Of(database) is null) is [var homeless, ..])
-            throw new NodeRefusedException(DatabaseMap.Homeless(homeless));
+            throw new NodeRefusedException(options.Map.Homeless(homeless));
         int[] databases = [.. used.Select(options.Map.Of).OfType<int>()];
         claim.CheckCopy(databases);
         ReplicaConnection.AskForCopies(_connections);

@@ -32,8 +32,8 @@ internal static class SharedOptions
         var option = new Option<int?>("--db") { Description = description, HelpName = "N" };
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [{ Value: var text }] && !(int.TryParse(text, out int number) && number is >= 0 and < Databases.Count))
-                result.AddError($"--db: expected a database from 0 to {Databases.Count - 1}, got {text}");
+            if (result.Tokens is [{ Value: var text }] && !(int.TryParse(text, out int number) && number is >= 0 and < Databases.CountMax))
+                result.AddError($"--db: expected a database from 0 to {Databases.CountMax - 1}, got {text}");
         });
         return option;
     }

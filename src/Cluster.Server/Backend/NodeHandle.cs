@@ -17,6 +17,9 @@ internal sealed class NodeHandle(
     /// <summary>Null while the shards are not known or not open.</summary>
     public RespBackend? Backend => backend();
 
+    /// <summary>How many databases there are. It is only a guess before the node serves.</summary>
+    public int Databases => Backend?.Router.Databases ?? Commands.Keys.Databases.Usual;
+
     /// <summary>Why the node does not serve yet: an error text that starts with LOADING.</summary>
     public string Loading => loading();
 

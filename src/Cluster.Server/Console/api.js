@@ -5,7 +5,7 @@ import { hex } from './bytes.js';
  * A body that is text is JSON already. A question has a body but changes nothing, so it may be repeated.
  * @typedef {{ method?: string, body?: object | string, signal?: AbortSignal, isQuestion?: boolean }} Options
  */
-/** @typedef {{ user: string | null, rights: string[], namedRights?: string[], token?: string }} Session */
+/** @typedef {{ user: string | null, rights: string[], namedRights?: string[], token?: string, databases?: number }} Session */
 
 export class ApiError extends Error {
   /** @param {string} message @param {number} status */

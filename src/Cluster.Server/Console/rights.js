@@ -1,7 +1,7 @@
 // What the console offers a user. The node answers from that user's rules, and checks every request again.
 import { ApiError, ask, session } from './api.js';
 
-const everyDatabase = [...Array(16).keys()].map(String);
+const allDatabases = () => [...Array(session.databases ?? 16).keys()].map(String);
 
 /** The commands without keys that some buttons need. */
 const needs = {
@@ -13,13 +13,19 @@ const needs = {
 let learned = [];
 
 /** Those that the user may select, and those whose keys it may list. */
-export let [selectable, databases] = [everyDatabase, everyDatabase];
+export let [selectable, databases] = [allDatabases(), allDatabases()];
 
 /** A right on HTTP, `scan`, or one of `needs`. @param {string} right */
 export const may = right => [...session.rights, ...session.namedRights ?? [], ...learned].includes(right);
 
+/** The node takes this many in a request. It is even, so that a SELECT stays with the command after it. */
+const commandsMax = 100;
+
 /** @param {string} db @param {string[]} commands @returns {Promise<boolean[]>} */
-const allowed = async (db, commands) => (await ask('commands/rights', { db }, { body: { commands }, isQuestion: true })).allowed;
+async function allowed(db, commands) {
+  const part = await ask('commands/rights', { db }, { body: { commands: commands.slice(0, commandsMax) }, isQuestion: true });
+  return commands.length > commandsMax ? [...part.allowed, ...await allowed(db, commands.slice(commandsMax))] : part.allowed;
+}
 
 /**
  * The names of the actions whose commands the user may all run.
@@ -35,9 +41,10 @@ export async function allowedActions(db, actions) {
 /** Call after the sign-in. */
 export async function learnRights() {
   if (!may('keys')) return;
-  const [names, commands] = [Object.keys(needs), Object.values(needs)];
+  const [names, commands, everyDatabase] = [Object.keys(needs), Object.values(needs), allDatabases()];
   try {
-    const answers = await allowed('0', [...commands, ...everyDatabase.flatMap(db => [db === '0' ? 'SCAN 0' : `SELECT ${db}`, 'SCAN 0'])]);
+    const pairs = everyDatabase.flatMap(db => [db === '0' ? 'SCAN 0' : `SELECT ${db}`, 'SCAN 0']);
+    const answers = (await Promise.all([allowed('0', commands), allowed('0', pairs)])).flat();
     selectable = everyDatabase.filter((_, index) => index === 0 || answers[names.length + 2 * index]);
     databases = selectable.filter(db => answers[names.length + 2 * Number(db) + 1]);
     learned = [...names.filter((_, index) => answers[index]), ...databases.length > 0 ? ['scan'] : []];

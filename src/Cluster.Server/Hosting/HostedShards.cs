@@ -89,6 +89,8 @@ internal sealed class HostedShards : NodeShards
             : null;
         Directory = new ShardDirectory(shards);
         Router = new ShardRouter(shards, _shardSettings, time) { Clock = clocks.Hybrid };
+        Router.Databases = settings.Get(RespSection.Databases);
+        Router.AllowsMoreDatabases = () => Allows(Feature.DatabaseCount);
         Router.Broker.SetDefaultNotifications(settings.Notifications);
         _ticker = new ShardTicker(new ThreadTimers(time), _shardSettings.TickInterval, storage.Environment.Space);
         Directory.Shares.LimitChanged += WakeAll;

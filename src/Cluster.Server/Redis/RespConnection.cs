@@ -443,7 +443,8 @@ internal sealed class RespConnection
         if (bytes < InputTurns.CommandBytesMin || _received.Length <= RespLimits.UnknownCommandBytesMax) return true;
         long most = _services.Guard.Budget.Plan.CommandBytesMax;
         if (bytes <= most) return _services.Guard.Turns.TryTake(ref _turn, bytes, _roomAvailable);
-        Evict($"the node's memory allows commands of up to {most >> 20} MiB (cluster.memory-limit)");
+        Evict($"the node's memory allows commands of up to {most >> 20} MiB (cluster.memory-limit), and this one needs more: "
+            + $"{_parser.BytesNeeded} bytes so far, and {RespLimits.KeyOverheadBytes} for each of {_parser.Arguments.Length} arguments");
         return false;
     }
 

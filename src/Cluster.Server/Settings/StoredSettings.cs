@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using Akka.Configuration;
+using Cluster.Commands.Keys;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Settings;
 
@@ -68,6 +70,8 @@ internal sealed record StoredSettings(long Revision, IReadOnlyDictionary<string,
     public LoadedSettings ApplyTo(LoadedSettings own)
     {
         var known = Values.Where(setting => SettingScopes.Stored.Contains(setting.Key)).ToDictionary();
+        // A file could lower it, or differ between the nodes, and so hide keys.
+        known.TryAdd(RespSection.Databases.Key, $"{Databases.Usual}");
         HashSet<string> overridden = AreKept ? [.. known.Keys, "cluster.shards"] : [.. known.Keys];
         return SettingsLoader.Load([LayerOf(known), .. own.Layers.Select(layer => layer.Without(overridden)), Unstored]);
     }

@@ -13,7 +13,8 @@ internal static class CommandNames
     private const string OfNode =
         "acl auth client cluster clusterscan command config dbsize discard echo exec flushall flushdb hello info keys lastsave latency "
         + "memory module monitor multi ping psubscribe publish pubsub punsubscribe quit randomkey readonly readwrite reset role scan "
-        + "select sentinel slowlog spublish ssubscribe subscribe sunsubscribe time unsubscribe unwatch wait waitaof watch";
+        + "select sentinel slowlog spublish ssubscribe subscribe sunsubscribe time unsubscribe unwatch wait waitaof watch "
+        + "bgrewriteaof bgsave save";
 
     /// <summary>In lower case. A subcommand is named like `client|list`.</summary>
     public static readonly FrozenSet<string> All = OfNode.Split(' ')

@@ -242,7 +242,7 @@ internal readonly struct BatchCodec(CommandBatch batch)
             if (value < CommandKinds.FixedBytes(kind, (CommandFlags)from[1]))
                 throw new CommandFormatException($"a command of kind {(byte)kind} lacks its arguments");
             batch.Database = Arguments.HasDatabases ? from[DatabaseOffset] : 0;
-            if (batch.Database >= Databases.Count) throw new CommandFormatException($"a command names the database {batch.Database}");
+            if (batch.Database >= Databases.CountMax) throw new CommandFormatException($"a command names the database {batch.Database}");
             ref var command = ref Arguments.NewCommand(kind, (CommandFlags)from[1]);
             command.KeyOffset = (int)offset;
             command.KeyLength = key;

@@ -22,7 +22,7 @@ internal static class ShardErrors
         "MISCONF the disk of the shard's leader is full or cannot be written, or a majority has no room; writes resume automatically"u8;
     public static ReadOnlySpan<byte> ArchiveBehind =>
         "MISCONF too much of the shard's log waits for the archive (CLUSTER ARCHIVE STATUS); writes resume once it has caught up"u8;
-    public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large"u8;
+    public static ReadOnlySpan<byte> TooLarge => "ERR key or value too large: a key has at most 1 MiB, and a value 64 MiB"u8;
     public static ReadOnlySpan<byte> ReadersBusy => "TRYAGAIN too many reads wait for the disk"u8;
     public static ReadOnlySpan<byte> LongCommand => "TRYAGAIN the shard is busy with a long command or script"u8;
     public static ReadOnlySpan<byte> BeingMoved => "TRYAGAIN the shard waits for the end of a move"u8;

@@ -60,7 +60,7 @@ internal ref struct TransactionReader
     {
         if (_watches == 0) return false;
         _watches--;
-        Database = BinaryPrimitives.TryReadInt32LittleEndian(_rest, out int first) && first is < 0 and > -Databases.Count ? -first : 0;
+        Database = BinaryPrimitives.TryReadInt32LittleEndian(_rest, out int first) && first is < 0 and > -Databases.CountMax ? -first : 0;
         if (Database != 0) _rest = _rest[sizeof(int)..];
         if (_rest.Length < WatchBytes) throw new CommandFormatException("a watch is truncated");
         int key = BinaryPrimitives.ReadInt32LittleEndian(_rest);

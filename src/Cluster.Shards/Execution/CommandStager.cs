@@ -26,8 +26,6 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
 
     private const string FullTransaction = "EXECABORT Transaction discarded because of: " + MemoryRules.Full;
 
-    private const string LargeReplies = "ERR the transaction is too large: its replies do not fit, so read less in one transaction";
-
     private readonly ReplyBuffer _reply = new(staged.Keyspace);
     private long _replyBytesMax;
     private bool _isFull;
@@ -132,7 +130,8 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
                 dependency = dependency.And(RunOne(commands, i));
                 staged.UseMemory(2L * (commands.Replies.Length - before));
                 if (!limiter.HasRoom(batch, index, commands.Replies.Length)) return false;
-                if (commands.Replies.Length > replyBytesMax) throw new CommandLimitException(LargeReplies);
+                if (commands.Replies.Length > replyBytesMax)
+                    throw new CommandLimitException($"ERR the transaction is too large: its replies exceed {replyBytesMax >> 20} MiB");
             }
 
             commands.Codec.WriteReplies(batch.Replies.SetArray(index, commands.Codec.RepliesBytes));
@@ -193,7 +192,8 @@ internal sealed class CommandStager(StagedKeys staged, ReplyLimiter limiter, Act
         var reply = _reply.Span;
         bool hasWritten = !staged.Writes.Operations.IsEmpty || staged.Events.HasMessage;
         // A retry needs the reply of a write in one page (C20).
-        if (reply.Length > _replyBytesMax || (hasWritten && reply.Length > ReplyBuffer.BytesMax)) throw ReplyBuffer.TooLarge();
+        if (hasWritten && reply.Length > ReplyBuffer.BytesMax) throw ReplyBuffer.TooLarge("65 MiB, the limit after a write");
+        if (reply.Length > _replyBytesMax) throw ReplyBuffer.TooLarge($"the {_replyBytesMax >> 20} MiB that are left for its pipeline");
         if (!limiter.HasRoom(batch, index, reply.Length)) return ReplyDependency.None;
         if (reply[0] == '-') batch.Replies.SetDataError(index, reply[1..^2]);
         else if (!TrySetWaitReply(batch, index)) batch.Replies.SetResp(index, reply, hasWritten);

@@ -55,7 +55,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     }
 
     public bool Allows(CommandInfo command, CommandArguments arguments) =>
-        _caller?.Check(command, arguments, _keys, staged.Database) is null;
+        _caller?.Check(command, arguments, _keys, staged.Database, staged.DatabaseCount) is null;
 
     public void Run(DataCommand command, CommandArguments arguments, int protocol, ReplyBuffer reply)
     {
@@ -115,7 +115,7 @@ internal sealed class NestedCommands(StagedKeys staged) : IShardCommands
     /// <summary>If it returns null, it leaves the command's keys in the list.</summary>
     private string? RefusalOf(DataCommand command, CommandArguments arguments)
     {
-        if (_caller?.Check(command, arguments, _keys, staged.Database) is { } denial)
+        if (_caller?.Check(command, arguments, _keys, staged.Database, staged.DatabaseCount) is { } denial)
         {
             string reason = denial.Describe(_caller.User, arguments, namesObject: false);
             if (denial.Reason == DenialReason.SortPattern) return "ERR " + reason;

@@ -15,6 +15,10 @@ internal sealed class StatusPublisher(
     private readonly ShardCell _cell = context.Cell;
     private readonly ShardStore _store = context.Store;
     private bool _nodeLeaves;
+
+    /// <summary>Most shards only ever have database 0, and this runs for each commit.</summary>
+    private int _countedDatabases = 1;
+
     private bool _areKeysPublished;
 
     public override long DueAt => context.Core.Parked ? long.MaxValue : registry.PublishedAt + ReplicaRegistry.PublishMicros;
@@ -85,7 +89,8 @@ internal sealed class StatusPublisher(
     {
         _areKeysPublished = true;
         long keys = 0, expiring = 0;
-        for (int database = 0; database < DatabaseTable.Count; database++)
+        if (_store.Spaces.Length > 1 || _store.Databases.DatabaseOf(0) != 0) _countedDatabases = DatabaseTable.CountMax;
+        for (int database = 0; database < _countedDatabases; database++)
         {
             var space = _store.Spaces[0].Space(_store.Databases.SpaceOf(database));
             var counts = _cell.KeysOf(database) = (space?.Count ?? 0, space?.ExpiringCount ?? 0);

@@ -69,7 +69,7 @@ internal sealed class ShardCopy(ReplicaContext source, LocalShardOptions options
 
     /// <param name="isRepeated">The consumer may have a part of an earlier copy.</param>
     /// <param name="send">Blocks while the consumer is behind.</param>
-    public void Send(KeyRange range, bool isRepeated, Action<FeedPiece> send, CancellationToken cancellation)
+    public void Send(KeyRange range, int databases, bool isRepeated, Action<FeedPiece> send, CancellationToken cancellation)
     {
         if (!source.Store.Memory.HasRoom(source.Store.KeyBytes))
             throw new ChangeFeedException(
@@ -82,7 +82,7 @@ internal sealed class ShardCopy(ReplicaContext source, LocalShardOptions options
         {
             using var store = Install(cancellation);
             Invariant.Check(store.CommitLsn == last, "an installed snapshot is committed through its end");
-            if (isRepeated) ElementReader.AddFlush(_items, range, database: null, "ALL"u8);
+            if (isRepeated) ElementReader.AddFlush(_items, range, ..databases, "ALL"u8);
             // A consumer that stores its cursor after the changes has now stored that it may have some.
             SendPiece(new(FeedStage.Copying));
             _items.BeforeItem = SendIfFull;
@@ -156,7 +156,7 @@ internal sealed class ShardCopy(ReplicaContext source, LocalShardOptions options
     private void AddAll(StagedKeys keys, KeyRange range)
     {
         var names = new ByteBuffer();
-        for (int database = 0; database < DatabaseTable.Count; database++)
+        for (int database = 0; database < DatabaseTable.CountMax; database++)
             AddEach(database, cursor => keys.ScanKeys(cursor, KeysPerScan, type: null, names), AddKey);
         AddEach(database: 0, cursor => ((IStagedKeys)keys).ScanSystemKeys(cursor, int.MaxValue, names), AddSystemKey);
 

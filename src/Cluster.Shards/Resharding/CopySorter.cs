@@ -150,7 +150,8 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
         }
         else if (operation.Database != DatabaseTable.None)
         {
-            var value = Write(ChildOf(operation), operation, _keys.Of(operation.Database, SpaceKeys.NameOf(key)));
+            var stored = _keys.Of(DatabaseTable.FirstSpaceOf(operation.Database), SpaceKeys.NameOf(key));
+            var value = Write(ChildOf(operation), operation, stored);
             if (IsHead(operation)) Renumbered(parent, value[OwnerOffset..]).Write(value[OwnerOffset..]);
         }
     }
@@ -176,7 +177,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
         }
 
         var value = Write(home.Child, operation, key.Span);
-        if (operation.HasExpiry) SpaceKeys.WriteHeader(home.Database, value); // A timer names its key.
+        if (operation.HasExpiry) SpaceKeys.WriteHeader(DatabaseTable.FirstSpaceOf(home.Database), value); // A timer names its key.
         if (!PageKey.IsMarker(stored) || value.IsEmpty) return;
         // The child sweeps the pages that it has got.
         owner.Write(value);

@@ -189,7 +189,8 @@ internal sealed class MoveKeeper(ReplicaContext context, ShardExecution executio
         }
 
         long keys = 0;
-        for (int database = 0; database < Databases.Count; database++) keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
+        for (int database = 0; database < Databases.CountMax; database++)
+            keys += _store.CountWithPending(_store.Databases.SpaceOf(database));
         byte[]? told = _gate.Phase is MovePhase.Moving or MovePhase.Paused or MovePhase.Sealed ? Bequest() : null;
         if (request.Step == MoveStep.AddMissing)
             BinaryPrimitives.WriteInt32LittleEndian(told = new byte[sizeof(int)], request.Body.Length - body.Length);

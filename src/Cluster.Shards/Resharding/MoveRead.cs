@@ -94,7 +94,7 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
         {
             CopyCursor.SystemKeys => _store.Directory.SystemKeys,
             CopyCursor.Pages => _store.Directory.Pages,
-            _ => _store.Directory.Space(_store.Databases.CommittedSpaceOf(part)),
+            _ => _store.Directory.Space(_store.Databases.CommittedSpaceOf(request.Cursor.Database!.Value)),
         };
         long end = directory?.ScanPositions(from, 1 + request.BytesMax / KeyBytes, step: 1, pending: null, keys) ?? ScannedKey.EndPosition;
         keys.Sort(static (left, right) => left.Position.CompareTo(right.Position));
@@ -107,7 +107,16 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
             bytes += keys[i].Location.Length;
         }
 
-        Cursor = end == ScannedKey.EndPosition ? new(part + 1) : new(part, (uint)end, _store.ScanEpoch);
+        Cursor = end == ScannedKey.EndPosition ? new(DirectoryAfter(request.Cursor)) : new(part, (uint)end, _store.ScanEpoch);
+    }
+
+    /// <summary>The log brings the keys of a database that is empty now. So a cluster without high ones names none.</summary>
+    private int DirectoryAfter(CopyCursor cursor)
+    {
+        if (cursor.Database is not { } database || database + 1 < Databases.Usual) return cursor.Directory + 1;
+        while (++database < Databases.CountMax)
+            if (_store.CountIn(_store.Databases.CommittedSpaceOf(database)) > 0) return -database;
+        return CopyCursor.SystemKeys;
     }
 
     private void Pin(ValueLocation location)
@@ -119,12 +128,12 @@ internal sealed class MoveRead : IBlockingWork, IShardEvent, IDisposable
     /// <summary>A stored operation has the database of its time, which a swap may have changed since.</summary>
     private void ReadKeys()
     {
-        int length = _body.PlaceI32(), part = Request?.Cursor.Directory ?? CopyCursor.SystemKeys;
+        int length = _body.PlaceI32(), database = Request?.Cursor.Database ?? 0;
         foreach (var location in _found)
         {
             var stored = _body.GetSpan(location.Length)[..location.Length];
             if (!_pins[location.File].TryRead(location, 0, stored)) throw new InvalidDataException($"the value at {location} is gone");
-            stored[KeyOperationFormat.DatabaseOffset] = (byte)(part < Databases.Count ? part : 0);
+            stored[KeyOperationFormat.DatabaseOffset] = (byte)database;
             _body.Advance(stored.Length);
         }
 

@@ -26,11 +26,17 @@ internal enum MoveStep : byte
     ReadPositions = 6,
 }
 
-/// <summary>What a scan returns next. The directories are the databases, then these two.</summary>
+/// <summary>
+/// What a scan returns next. The directories are the usual databases, then each higher one with keys as its negated number, and then the
+/// system keys and the pages.
+/// </summary>
 /// <param name="Epoch">Names the store that gave the position. Another one starts the directory again.</param>
 internal readonly record struct CopyCursor(int Directory, uint Position = 0, ulong Epoch = 0)
 {
-    public const int SystemKeys = Databases.Count, Pages = SystemKeys + 1, End = Pages + 1;
+    public const int SystemKeys = Databases.Usual, Pages = SystemKeys + 1, End = Pages + 1;
+
+    /// <summary>Null for the directories of hidden keys.</summary>
+    public int? Database => Directory < SystemKeys ? Math.Abs(Directory) : null;
 
     public static CopyCursor Read(ref WireReader from) => new(from.I32(), (uint)from.I32(), from.U64());
 

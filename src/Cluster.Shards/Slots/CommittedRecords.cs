@@ -43,6 +43,9 @@ internal sealed class CommittedRecords(int shard, ReadVerdict verdict, Lsn after
     /// <summary>Those of the shard. A flush of the whole shard concerns no other databases.</summary>
     internal KeyRange Keys { get; set; } = KeyRange.All;
 
+    /// <summary>How many the cluster has.</summary>
+    internal int Databases { get; set; } = DatabaseTable.Usual;
+
     /// <summary>Gets a permit back with the buffer.</summary>
     internal SemaphoreSlim? Turn { get; set; }
 

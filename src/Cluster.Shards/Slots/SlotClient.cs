@@ -24,6 +24,9 @@ internal sealed class SlotClient(ShardRouter router)
     /// <summary>How many numbers shards have had. After a move, not all of those serve.</summary>
     public int Shards => router.Shards;
 
+    /// <inheritdoc cref="ShardRouter.Databases"/>
+    public int Databases => router.Databases;
+
     internal ShardMap Map => router.Map;
 
     /// <summary>The shards that serve, and the retired ones, whose feeds may not have been read to their end.</summary>

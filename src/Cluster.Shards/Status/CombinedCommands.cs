@@ -16,7 +16,7 @@ internal sealed record CombinedCommand(string Name, int Whole, int Spread, int F
     {
         var keys = Keys();
         var shards = map.Serving.Select(shard => map[shard].Keys).Where(shard => shard.Overlaps(keys)).ToArray();
-        int[] databases = [.. Enumerable.Range(0, Databases.Count).Where(keys.Has)];
+        int[] databases = [.. Enumerable.Range(0, Databases.Usual).Where(keys.Has)];
         return shards.Length == 1
             || (HasOneSlot && shards.All(shard => databases.All(database => shard.SlotsOf(database) == shard.SlotsOf(databases[0]))));
     }

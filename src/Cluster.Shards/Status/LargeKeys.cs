@@ -33,7 +33,7 @@ internal sealed class LargeKeys(ShardStore store, int count)
         bool isComplete = true;
         try
         {
-            for (int database = 0; database < Databases.Count; database++) isComplete &= search.TryScan(database, stop);
+            for (int database = 0; database < Databases.CountMax; database++) isComplete &= search.TryScan(database, stop);
         }
         catch (Exception e) when (e is StorageException or IOException or ObjectDisposedException)
         {

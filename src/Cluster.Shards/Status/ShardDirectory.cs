@@ -72,7 +72,7 @@ internal sealed class ShardCell(int shard)
     private volatile bool _hasLedKeys;
     private long _keys;
     private long _expiringKeys;
-    private readonly (long Keys, long Expiring)[] _databases = new (long, long)[Databases.Count];
+    private readonly (long Keys, long Expiring)[] _databases = new (long, long)[Databases.CountMax];
     private volatile bool _diskFull;
 
     /// <summary>Boxes the value, so that it is replaced atomically.</summary>

@@ -20,7 +20,7 @@ internal sealed record Reader(Guid Node, int Databases, bool IsPromoted = false)
         int databases = 0;
         foreach (string text in numbers)
         {
-            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int number) || (uint)number >= Commands.Keys.Databases.Count)
+            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int number) || (uint)number >= Commands.Keys.Databases.Usual)
                 return null;
             databases |= 1 << number;
         }
@@ -30,7 +30,7 @@ internal sealed record Reader(Guid Node, int Databases, bool IsPromoted = false)
 
     /// <summary>For people. Null if it follows all.</summary>
     public static string? TextOf(int databases) => databases == AllDatabases ? null
-        : string.Join(',', Enumerable.Range(0, Commands.Keys.Databases.Count).Where(number => (databases >> number & 1) != 0));
+        : string.Join(',', Enumerable.Range(0, Commands.Keys.Databases.Usual).Where(number => (databases >> number & 1) != 0));
 
     public bool Follows(ShardMap map, int shard) =>
         shard == ShardId.Meta || (map.Runs(shard) && ((map[shard].Keys.Whole | map[shard].Keys.Spread) & Databases) != 0);

@@ -51,4 +51,7 @@ internal enum Feature
 
     /// <summary>A stream orders its deliveries, has released entries, or remembers idempotent IDs.</summary>
     StreamOptions = 1196,
+
+    /// <summary>The number of databases changes, or exceeds 16.</summary>
+    DatabaseCount = 1197,
 }

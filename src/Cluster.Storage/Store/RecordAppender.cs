@@ -95,7 +95,7 @@ internal sealed class RecordAppender(ShardStore store, ShardStoreOptions options
             return AppendResult.Refused(refusal);
 
         var payload = Begin(RecordKind.Keys, term, timestamp, session, (int)length, out var opening);
-        Span<byte> spaces = stackalloc byte[DatabaseTable.Count];
+        Span<ushort> spaces = stackalloc ushort[DatabaseTable.CountMax];
         store.Databases.SpacesAfter(source, tail.IsEmpty ? operations : operations[..^1], spaces);
         foreach (ref readonly var operation in operations)
         {

@@ -105,6 +105,8 @@ internal sealed class ShardStore : IDisposable
 
     internal SettledKeys Settled { get; }
 
+    internal PendingOverlay Pending => _state.Overlay;
+
     /// <inheritdoc cref="PendingOverlay.ReadSets"/>
     internal List<ReadSet> ReadSets => _state.Overlay.ReadSets;
 

@@ -16,7 +16,7 @@ public sealed class BitCommandTests
     [InlineData("bitpos missing 0", ":0")]
     [InlineData("getbit k 4294967295", ":0")]
     [InlineData("getbit k 4294967296", "-ERR bit offset is not an integer or out of range")]
-    [InlineData("setbit k 536870912 1", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)")]
+    [InlineData("setbit k 536870912 1", "-ERR string exceeds maximum allowed size (64 MiB, or 536870912 bits)")]
     [InlineData("setbit k 0 1", ":1")]
     [InlineData("bitfield k get i4 10 get u16 #1 set u8 0 255 overflow fail incrby u8 0 1", "*4 :-4 :0 :255 $-1")]
     [InlineData("bitfield_ro k set u8 0 1", "-ERR BITFIELD_RO only supports the GET subcommand")]

@@ -38,7 +38,7 @@ internal static class Contents
             using var client = RespClient.Connect("127.0.0.1", port, Poll.Patience);
             var libraries = (await client.CallAsync("FUNCTION", "LIST", "WITHCODE")).Items ?? [];
             lines.AddRange(libraries.Select(library => $"library {library.Items![^1]}"));
-            for (int database = 0; database < 16 && (await client.CallAsync("SELECT", $"{database}")).IsOk; database++)
+            for (int database = 0; database < 128 && (await client.CallAsync("SELECT", $"{database}")).IsOk; database++)
             {
                 foreach (string key in (await client.AnswerAsync("KEYS", "*")).Items!.Select(name => name.Text))
                 {

@@ -111,7 +111,7 @@ public class ClientLimitTests
         string[] exists = ["EXISTS", .. Enumerable.Repeat("", 600_000)];
         Assert.Equal("+OK", await client.CallAsync("MULTI"));
         Assert.Equal("+QUEUED", await client.CallAsync(exists));
-        Assert.Equal("-ERR the transaction is too large", await client.CallAsync(exists));
+        Assert.Equal("-ERR the transaction is too large: it has at most 1048576 arguments", await client.CallAsync(exists));
         Assert.StartsWith("-EXECABORT", await client.CallAsync("EXEC"));
     }
 

@@ -56,7 +56,7 @@ public class ConnectionTests
         await using var client = new RespClient(new FakeShards());
         await client.SendAsync(RespClient.Encode("SET", "k", "v") + "*1\r\n$100000000\r\n" + RespClient.Encode("PING"));
         Assert.Equal("+OK", await client.ReplyAsync());
-        Assert.Equal("-ERR Protocol error: invalid bulk length", await client.ReplyAsync());
+        Assert.Equal("-ERR Protocol error: invalid bulk length, the limit is 67108864", await client.ReplyAsync());
         await client.Ended;
         Assert.Equal(1, client.Services.Metrics.ProtocolErrors);
     }

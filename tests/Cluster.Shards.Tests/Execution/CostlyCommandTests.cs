@@ -98,7 +98,7 @@ public sealed class CostlyCommandTests : PartTestKit
         var gets = Enumerable.Repeat<string[]>(["get", "#"], 5000).SelectMany(pair => pair);
         Scheduler.Execute(Calls(1, ["sort", "list", "by", "nosort", .. gets, "store", "copies"]));
         FinishLongCommand();
-        Assert.Equal([":1", "ERR the command needs too much memory"], Replies);
+        Assert.Equal([":1", "ERR the command needs too much memory"], Replies.Select(reply => reply.Split(": it may build")[0]));
     }
 
     private CommandBatch Calls(int count, params string[] command)

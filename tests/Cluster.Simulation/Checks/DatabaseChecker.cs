@@ -13,7 +13,7 @@ namespace Cluster.Simulation.Checks;
 /// </summary>
 internal sealed class DatabaseChecker(SimulatedWorld world)
 {
-    private static readonly State Empty = new([.. new DatabaseContent[DatabaseTable.Count]], [], []);
+    private static readonly State Empty = new([.. new DatabaseContent[DatabaseTable.Usual]], [], []);
 
     private readonly List<(ConnectionSession Session, DatabaseCommand[] Commands)> _sent = [];
     private readonly Dictionary<DatabaseCommand, ShardGroup> _rejected = [];
@@ -43,7 +43,7 @@ internal sealed class DatabaseChecker(SimulatedWorld world)
         if (record is { IsEviction: true, Numbered: [var evicted] } && state.Model[evicted.Database] is var (text, list))
             state = state with { Model = state.Model.SetItem(evicted.Database, evicted.Name == 't' ? new(0, list) : new(text, 0)) };
         _states[record] = state;
-        for (int database = 1; database < DatabaseTable.Count; database++)
+        for (int database = 1; database < DatabaseTable.Usual; database++)
         {
             var (space, expected) = (record.Spaces[database], state.Model[database]);
             if (record.Spaces.IndexOf(space) != database)

@@ -344,7 +344,7 @@ internal sealed class ReplicaChecker(SimulatedWorld world, ShardGroup shard, Sim
 
     private void CheckAllKeys()
     {
-        for (int database = 0; database < DatabaseTable.Count; database++)
+        for (int database = 0; database < DatabaseTable.Usual; database++)
         {
             if (Store.Databases.SpaceOf(database) != Log.Last.Spaces[database]
                 || Store.Databases.CommittedSpaceOf(database) != Log[Store.CommitLsn].Spaces[database])

@@ -39,7 +39,7 @@ internal sealed class RestoreChecker(SimulatedWorld world)
         var chosen = history.After(made);
         foreach (int child in chosen.Where(shard => map[shard].BornIn > 0 && !Has(shard, MovePhase.Ready)))
             world.Fail($"a restore takes shard {child} before its copy is whole");
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
         {
             int next = 0;
             foreach (var (first, last) in chosen.Select(shard => map[shard].Keys.SlotsOf(database)).Where(static s => s.Last >= 0).Order())

@@ -32,6 +32,9 @@ internal sealed class RedisLibrary
 
     public bool IsReadOnly { get; set; }
 
+    /// <summary>The running script has called a command that may have an effect.</summary>
+    public bool MayHaveWritten { get; set; }
+
     /// <summary>The version of RESP in which the script gets replies.</summary>
     public int Protocol { get; private set; }
 
@@ -123,6 +126,7 @@ internal sealed class RedisLibrary
             return PushError(lua, "This Redis command is not allowed from script");
         if (IsReadOnly && command.IsWrite) return PushError(lua, "Write commands are not allowed from read-only scripts.");
 
+        MayHaveWritten |= !command.HasAny(CommandTraits.ReadOnly);
         _reply.Clear();
         _keys.Commands.Run(command, arguments, Protocol, _reply);
         new RespToLua(lua, _reply.Span).Push();

@@ -144,8 +144,8 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
         if (command.Name == "sort" && map.Of(Selected) is { } database && SortOptions.MayCrossShards(arguments, database, shards))
             return $"a pattern of SORT can name keys of several shards, which needs a whole database (--db {Selected}:1)";
         for (var (at, end) = DatabasesIn(command, arguments); at < end; at++)
-            if (NumberOf(arguments[at]) is var named && map.Of(named) is null) return DatabaseMap.Homeless(named);
-        return command.Keys != KeyPositions.NoKey && map.Of(Selected) is null ? DatabaseMap.Homeless(Selected) : null;
+            if (NumberOf(arguments[at]) is var named && map.Of(named) is null) return map.Homeless(named);
+        return command.Keys != KeyPositions.NoKey && map.Of(Selected) is null ? map.Homeless(Selected) : null;
     }
 
     /// <summary>Returns false if the command is too large. It keeps only its beginning then.</summary>

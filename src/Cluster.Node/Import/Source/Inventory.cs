@@ -9,7 +9,7 @@ internal sealed class Inventory(bool isStrict = false)
     private readonly Dictionary<string, (long Count, string First)> _obstacles = [];
 
     /// <summary>By their database in the cluster.</summary>
-    public long[] Keys { get; } = new long[Databases.Count];
+    public long[] Keys { get; } = new long[Databases.CountMax];
 
     public long Libraries { get; set; }
 

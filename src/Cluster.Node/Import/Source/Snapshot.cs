@@ -28,7 +28,7 @@ internal static class Snapshot
                     reader.TryReadValue(item.Type, KeySink.Nowhere);
                     break;
                 case RdbItemKind.Key:
-                    ReadKey(reader, item, sink, found, options.Map.Of(item.Database));
+                    ReadKey(reader, item, sink, found, options.Map);
                     break;
                 case RdbItemKind.Library:
                     found.Libraries++;
@@ -59,11 +59,12 @@ internal static class Snapshot
         found.LeftOut.Add(key.Database, key.Name);
     }
 
-    private static void ReadKey(RdbReader reader, in RdbItem item, KeySink sink, Inventory found, int? database)
+    private static void ReadKey(RdbReader reader, in RdbItem item, KeySink sink, Inventory found, DatabaseMap map)
     {
+        int? database = map.Of(item.Database);
         if (database is null || item.Name.Length > KeyOperationFormat.KeyBytesMax)
         {
-            found.Refuse(database is null ? DatabaseMap.Homeless(item.Database) : NameTooLong, item.Name);
+            found.Refuse(database is null ? map.Homeless(item.Database) : NameTooLong, item.Name);
             reader.TryReadValue(item.Type, KeySink.Nowhere);
             return;
         }

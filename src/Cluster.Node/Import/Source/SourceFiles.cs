@@ -45,7 +45,7 @@ internal sealed class SourceFiles : IDisposable
     public string? Damage { get; private set; }
 
     /// <summary>The databases of the cluster in which commands run, as bits.</summary>
-    public int CommandDatabases { get; private set; }
+    public HashSet<int> CommandDatabases { get; } = [];
 
     public void Read(string activity, KeySink keys, CommandReplay? replay, Inventory found, ImportOptions options)
     {
@@ -148,7 +148,7 @@ internal sealed class SourceFiles : IDisposable
         {
             options.Stop.ThrowIfCancellationRequested();
             var command = commands.Next();
-            if (command is not null && options.Map.Of(commands.Selected) is { } database) CommandDatabases |= 1 << database;
+            if (command is not null && options.Map.Of(commands.Selected) is { } database) CommandDatabases.Add(database);
             replay?.Run(command, commands.Arguments, new SourcePosition { Offset = _passed + source.Offset, Selected = commands.Selected });
             if (isFirstPass && !commands.IsInTransaction) _ends[file] = source.Offset;
         }

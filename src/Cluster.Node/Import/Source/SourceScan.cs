@@ -189,7 +189,7 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
         input.Read(size - _payload.Length + 2, to: null);
 
         var payload = _payload.GetBuffer().AsSpan(0, (int)_payload.Length);
-        if (options.Map.Of(database) is not { } target) found.Refuse(DatabaseMap.Homeless(database), name);
+        if (options.Map.Of(database) is not { } target) found.Refuse(options.Map.Homeless(database), name);
         else if (name.Length > KeyOperationFormat.KeyBytesMax) found.Refuse(Snapshot.NameTooLong, name);
         else if (size > PayloadBytesMax) found.Refuse("without PSYNC, a key may have at most 1 GiB", name);
         else if (!DumpFormat.HasValidFooter(keys: null, payload)) found.Refuse("its DUMP has a wrong checksum", name);

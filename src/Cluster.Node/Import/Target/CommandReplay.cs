@@ -326,13 +326,17 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
         if (!Lacks(home)) return;
         lane.Drain();
         var foreign = _keys.FindAll(key => ShardOf((byte[])words[key]) != home);
+        var copier = new KeyLoader(lane, Holds) { MakesTemporaryKeys = true };
+        List<byte[]> copies = [];
         foreach (int key in foreign)
         {
             byte[] copy = lane.TemporaryNameIn(home, key);
-            lane.Reader.TryCopy(_database, (byte[])words[key], _loader, _database, copy);
+            if (lane.Reader.TryCopy(_database, (byte[])words[key], copier, _database, copy)) copies.Add(copy);
             words[key] = copy;
         }
 
+        // This fails if a copy has expired meanwhile.
+        foreach (byte[] copy in copies) home.Add(Holds, _database, "RENAME", copy, copy);
         home.Add(Holds, _database, words);
         RunIn(home, ["DEL", .. foreign.Select(key => words[key])]);
         lane.Drain(); // I2

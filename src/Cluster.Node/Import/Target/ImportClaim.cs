@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Cluster.Commands.Placement;
 
@@ -5,7 +6,7 @@ namespace Cluster.Node.Import.Target;
 
 /// <summary>An import of commands that has begun and not finished. The first shard stores it as JSON (docs/formats/import.md).</summary>
 /// <param name="Source">A path or HOST:PORT; null if there is no such import.</param>
-/// <param name="Owned">A bit for each database that mirrors the source, and bit 16 for the functions.</param>
+/// <param name="Owned">A bit for each usual database that mirrors the source, and bit 16 for the functions.</param>
 internal readonly record struct ImportRecord(string? Source, string? Map, string? Layout, Guid Copy, int Owned, bool IsFinishing)
 {
     /// <summary>The first finding of <see cref="CombinedKeys"/>, for the importer that finishes the move.</summary>
@@ -15,6 +16,25 @@ internal readonly record struct ImportRecord(string? Source, string? Map, string
     /// <summary>See <see cref="SourceEvictions.AtStart"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? EvictedAtStart { get; init; }
+
+    /// <summary>The higher databases that mirror the source.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int[]? OwnedAbove { get; init; }
+
+    /// <summary>The databases, and perhaps <see cref="ImportClaim.Functions"/>.</summary>
+    public ImmutableSortedSet<int> AllOwned()
+    {
+        int bits = Owned;
+        var usual = Enumerable.Range(0, Databases.Usual + 1).Where(bit => (bits >> bit & 1) != 0);
+        return [.. usual.Select(static bit => bit == Databases.Usual ? ImportClaim.Functions : bit), .. OwnedAbove ?? []];
+    }
+
+    public ImportRecord Owning(ImmutableSortedSet<int> all)
+    {
+        int[] above = [.. all.Where(static one => one is >= Databases.Usual and not ImportClaim.Functions)];
+        int bits = all.Except(above).Sum(static one => 1 << Math.Min(one, Databases.Usual));
+        return this with { Owned = bits, OwnedAbove = above is [] ? null : above };
+    }
 }
 
 /// <summary>
@@ -23,7 +43,7 @@ internal readonly record struct ImportRecord(string? Source, string? Map, string
 /// </summary>
 internal sealed class ImportClaim : IDisposable
 {
-    public const int Functions = Databases.Count;
+    public const int Functions = Databases.CountMax;
 
     public const int FirstLane = ImportCommands.FirstLane;
 
@@ -32,7 +52,7 @@ internal sealed class ImportClaim : IDisposable
     private readonly ImportOptions _options;
     private readonly Lock _lock = new();
     private BatchWriter<ImportRecord>? _record;
-    private volatile int _owned;
+    private volatile ImmutableSortedSet<int> _owned = [];
 
     /// <param name="mayContinue">Asked about an unfinished import, before that is fenced.</param>
     /// <param name="waits">It only reads until <see cref="Take"/>.</param>
@@ -60,9 +80,9 @@ internal sealed class ImportClaim : IDisposable
 
     public ImportRecord Record => _record?.Note ?? _found;
 
-    public IEnumerable<int> OwnedDatabases => Enumerable.Range(0, Databases.Count).Where(Owns);
+    public IEnumerable<int> OwnedDatabases => _owned.Remove(Functions);
 
-    public bool Owns(int database) => (_owned & (1 << database)) != 0;
+    public bool Owns(int database) => _owned.Contains(database);
 
     /// <summary>Fences every other importer, and reads the record again.</summary>
     public void Take()
@@ -85,7 +105,7 @@ internal sealed class ImportClaim : IDisposable
     /// <summary>Fails if the import may not empty those databases, or if another has taken over. It changes nothing.</summary>
     public void CheckCopy(IEnumerable<int> databases)
     {
-        foreach (int database in databases) BitOfFree(database);
+        foreach (int database in databases) CheckFree(database);
         if (IsTaken) Store(Record);
     }
 
@@ -94,13 +114,14 @@ internal sealed class ImportClaim : IDisposable
     /// <param name="keepsOwned">The caller replaces or deletes every key that an earlier copy has left.</param>
     public void BeginCopy(string source, string layout, IEnumerable<int> databases, long? evictedAtStart = null, bool keepsOwned = false)
     {
-        int owned = _owned, kept = keepsOwned ? owned : 0;
-        foreach (int database in databases) owned |= BitOfFree(database);
-        Store(new ImportRecord(source, $"{_options.Map}", layout, Seal(), owned, IsFinishing: false)
+        var (before, owned) = (_owned, _owned.Union(databases));
+        foreach (int database in owned) CheckFree(database);
+        var record = new ImportRecord(source, $"{_options.Map}", layout, Seal(), Owned: 0, IsFinishing: false)
         {
             Objection = Record.Objection, EvictedAtStart = evictedAtStart,
-        });
-        Clear(Enumerable.Range(0, Functions + 1).Where(database => (owned & ~kept & (1 << database)) != 0));
+        };
+        Store(record.Owning(owned));
+        Clear(keepsOwned ? owned.Except(before) : owned);
     }
 
     /// <summary>Pins every shard, and stores the name of a new copy there. It stays until the shard evicts a key.</summary>
@@ -136,9 +157,9 @@ internal sealed class ImportClaim : IDisposable
         lock (_lock)
         {
             if (Owns(database)) return;
-            int bit = BitOfFree(database);
+            CheckFree(database);
             if (_options.Flushes) Clear([database]);
-            Store(Record with { Owned = _owned | bit });
+            Store(Record.Owning(_owned.Add(database)));
         }
     }
 
@@ -169,7 +190,7 @@ internal sealed class ImportClaim : IDisposable
 
     private void Adopt()
     {
-        _owned = Record.Owned;
+        _owned = Record.AllOwned();
         if (Record.Source is null || _mayContinue(Record)) return;
         string with = Record.Map switch { "" => "", [' ', ..] => " with", _ => " with --db " };
         throw new NodeRefusedException($"the import of {Record.Source}{with}{Record.Map} is "
@@ -187,11 +208,11 @@ internal sealed class ImportClaim : IDisposable
         }
     }
 
-    private int BitOfFree(int database)
+    private void CheckFree(int database)
     {
         using var reader = new ClusterReader(Cluster);
         if (Owns(database) || _options.Flushes || (database == Functions ? reader.Libraries().Count == 0 : !reader.Scan(database).Any()))
-            return 1 << database;
+            return;
         // Reads are not fenced, so the data may be a successor's. The token is checked after the read, before --flush is advised.
         if (IsTaken) Store(Record);
         throw new NodeRefusedException(database == Functions
@@ -215,6 +236,6 @@ internal sealed class ImportClaim : IDisposable
         _record!.Note = record;
         _record.Cut();
         _record.Wait();
-        _owned = record.Owned;
+        _owned = record.AllOwned();
     }
 }

@@ -5,9 +5,13 @@ namespace Cluster.Node.Import.Target;
 
 /// <summary>
 /// Turns keys into steps. A large collection is built under a temporary name and then renamed, so it appears whole or not at all.
+/// Invariant: between two cuts, every key with a temporary name has an expiry time. So an import that is killed leaves none for good.
 /// </summary>
 internal sealed class KeyLoader : KeySink
 {
+    /// <summary>Each part renews it. The next step on a key that has expired fails.</summary>
+    private const long TemporaryMillis = 3_600_000;
+
     private readonly Lane _lane;
     private readonly StepOptions _options, _holds;
     private readonly ValueEncoder _value;
@@ -21,6 +25,9 @@ internal sealed class KeyLoader : KeySink
 
     /// <summary>Those that the cluster had already are included.</summary>
     public long Keys { get; private set; }
+
+    /// <summary>The keys that it is given have temporary names themselves.</summary>
+    public bool MakesTemporaryKeys { get; init; }
 
     public long Expired { get; private set; }
 
@@ -41,7 +48,7 @@ internal sealed class KeyLoader : KeySink
         }
 
         step.Flush();
-        _shard.Cut();
+        Cut(key.Name, MakesTemporaryKeys);
         Keys++;
     }
 
@@ -60,14 +67,16 @@ internal sealed class KeyLoader : KeySink
         if (_temporary is null)
         {
             Restore(_options, key.Name, key.ExpiresAt, _value.EndPayload(), "REPLACE"u8);
+            Cut(key.Name, MakesTemporaryKeys);
             return;
         }
 
         AddPart(_value.EndPayload());
-        // This fails if the key was evicted since its last part.
+        // This fails if the key has expired or was evicted since its last part.
         _shard.Add(_holds, _database, "RENAME", _temporary, _temporary);
         if (key.HasFieldTimes) _shard.Add(_holds, _database, "HDEL", _temporary, _lane.Claim.Token);
-        if (key.ExpiresAt != 0) _shard.Add(_holds, _database, "PEXPIREAT", _temporary, key.ExpiresAt);
+        if (!MakesTemporaryKeys && key.ExpiresAt == 0) _shard.Add(_holds, _database, "PERSIST", _temporary);
+        else if (!MakesTemporaryKeys) _shard.Add(_holds, _database, "PEXPIREAT", _temporary, key.ExpiresAt);
         _shard.Add(_options | StepOptions.Publishes, _database, "RENAME", _temporary, key.Name.ToArray());
         Abandon();
     }
@@ -111,6 +120,13 @@ internal sealed class KeyLoader : KeySink
         }
 
         Restore(_holds, _temporary, expiresAt: 0, payload, exists ? "APPEND"u8 : "REPLACE"u8);
+        Cut(_temporary, isTemporary: true);
+    }
+
+    private void Cut(scoped ReadOnlySpan<byte> name, bool isTemporary)
+    {
+        if (isTemporary) _shard.Add(StepOptions.None, _database, "PEXPIRE", name.ToArray(), TemporaryMillis);
+        _shard.Cut();
     }
 
     private void Restore(StepOptions options, ReadOnlySpan<byte> name, long expiresAt, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> mode)
@@ -124,6 +140,5 @@ internal sealed class KeyLoader : KeySink
         step.Bulk(mode);
         step.Bulk("ABSTTL"u8);
         step.Flush();
-        _shard.Cut();
     }
 }

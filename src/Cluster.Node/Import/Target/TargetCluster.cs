@@ -1,3 +1,5 @@
+using ClusterConnections;
+
 namespace Cluster.Node.Import.Target;
 
 /// <summary>The cluster of an import or export: the nodes through which it can be reached. Any thread.</summary>
@@ -34,6 +36,9 @@ internal sealed class TargetCluster
     /// <summary>By the cluster's clock, in ms since 1970.</summary>
     public long StartMillis { get; }
 
+    /// <summary>How many databases it has. SELECT tells that to a user who may not read the settings.</summary>
+    public int DatabaseCount => field > 0 ? field : field = CountDatabases();
+
     /// <summary>Begins with the node that has answered last.</summary>
     /// <exception cref="NodeRefusedException">None accepts the connection.</exception>
     public RespChannel OpenAny()
@@ -58,6 +63,24 @@ internal sealed class TargetCluster
     public void PreferAnother() => Volatile.Write(ref _preferred, (_preferred + 1) % _nodes.Count);
 
     public RespChannel OpenRedirected(string address) => Open(_scheme + address, _nodes.FindLast(n => n.Address == _scheme + address).Id);
+
+    private int CountDatabases()
+    {
+        using var link = new TargetLink(this);
+        var refusal = link.Try("SELECT", Databases.CountMax);
+
+        // A user who may select no database would be refused each, whether it exists or not.
+        if (refusal.Code != RedisCode.Err) return Databases.Usual;
+        var (present, absent) = (0, Databases.CountMax);
+        while (absent - present > 1)
+        {
+            int middle = (present + absent) / 2;
+            if (link.Try("SELECT", middle).Code == RedisCode.Err) absent = middle;
+            else present = middle;
+        }
+
+        return absent;
+    }
 
     private RespChannel Open(string address, string? id)
     {

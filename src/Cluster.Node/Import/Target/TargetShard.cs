@@ -15,7 +15,7 @@ internal sealed record TargetShard(long Number, KeyRange Keys)
     {
         using var link = new TargetLink(cluster);
         List<TargetShard> shards = [];
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
         {
             for (int slot = 0; slot < HashSlot.Count;)
             {

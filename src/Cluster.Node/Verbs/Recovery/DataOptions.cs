@@ -9,7 +9,7 @@ internal abstract record NamedData
     /// <param name="Database">Null for all.</param>
     public sealed record Keys(string Pattern, int? Database) : NamedData
     {
-        public IReadOnlyList<int> InDatabases => Database is { } only ? [only] : [.. Enumerable.Range(0, Databases.Count)];
+        public IReadOnlyList<int> InDatabases => Database is { } only ? [only] : [.. Enumerable.Range(0, Databases.CountMax)];
     }
 
     /// <param name="Collection">Null for all.</param>

@@ -16,7 +16,7 @@ namespace Cluster.Node.Verbs.RedisKeys;
 internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
 {
     private readonly Dictionary<byte[], KeyTrace>[] _traces =
-        [.. Enumerable.Range(0, Databases.Count).Select(_ => new Dictionary<byte[], KeyTrace>(NameComparer.Instance))];
+        [.. Enumerable.Range(0, Databases.CountMax).Select(_ => new Dictionary<byte[], KeyTrace>(NameComparer.Instance))];
 
     private readonly HashSet<int> _flushed = [];
 
@@ -31,7 +31,7 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
         for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])
         {
             // The keys of a flushed database are deleted in the background, and are then in no database.
-            if (SpaceKeys.IsHidden(operation.Key) || operation.Database >= Databases.Count) continue;
+            if (SpaceKeys.IsHidden(operation.Key) || operation.Database >= Databases.CountMax) continue;
             if (!touched.MayHave(SpaceKeys.NameOf(operation.Key))) continue;
             var trace = TraceOf(operation.Database, SpaceKeys.NameOf(operation.Key).ToArray(), record.Timestamp);
             if (operation.Kind != KeyOperationKind.Put)

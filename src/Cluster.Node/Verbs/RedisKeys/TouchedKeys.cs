@@ -23,7 +23,7 @@ internal sealed class TouchedKeys(byte[] pattern, IReadOnlyList<int> databases)
     /// <summary>The databases that a record empties or swaps.</summary>
     public static IEnumerable<int> FlushedBy(in RecordView record)
     {
-        if (record.Kind == RecordKind.FlushKeys) return Enumerable.Range(0, Databases.Count);
+        if (record.Kind == RecordKind.FlushKeys) return Enumerable.Range(0, Databases.CountMax);
         if (record.Kind != RecordKind.Keys) return [];
         List<int>? flushed = null;
         for (var rest = record.Payload; KeyOperationView.TryParse(rest, out var operation); rest = rest[operation.Length..])

@@ -4,6 +4,7 @@ using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.Administration;
+using Cluster.Server.Backend;
 using Cluster.Server.Control.Health;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
@@ -29,7 +30,7 @@ internal sealed record CommandEffectsDocument(CommandEffect[] Effects);
 internal sealed record CommandRightsDocument(bool[] Allowed);
 
 /// <summary>Answers questions about commands without running them.</summary>
-internal sealed class CommandPreview(LocalPort port, ConfigPreview config, DrainEndpoint drains)
+internal sealed class CommandPreview(NodeHandle self, LocalPort port, ConfigPreview config, DrainEndpoint drains)
 {
     public static async Task<CommandRightsDocument> RightsAsync(ConsoleRequest request) => new([..
         (await ReadAsync(request).ConfigureAwait(false)).Select(one => one.Named is not null && MayRun(request, one.Database, one.Words))]);
@@ -60,7 +61,7 @@ internal sealed class CommandPreview(LocalPort port, ConfigPreview config, Drain
             var named = Resolve(words);
             commands.Add((words, named, database));
             if (named?.Name == "select" && int.TryParse(words[1], CultureInfo.InvariantCulture, out int selected)
-                && selected is >= 0 and < Databases.Count && request.Caller.MayRun(database, words))
+                && selected is >= 0 and < Databases.CountMax && request.Caller.MayRun(database, words))
                 database = selected;
         }
 
@@ -93,7 +94,7 @@ internal sealed class CommandPreview(LocalPort port, ConfigPreview config, Drain
                     var change = await config.OfAsync(ArgumentsOf(words)).ConfigureAwait(false);
                     return effect with { Settings = change.Settings, Warnings = change.Warnings, Refusal = change.Refusal };
                 case "flushdb" or "flushall":
-                    int[] flushed = name == "flushdb" ? [database] : [.. Enumerable.Range(0, Databases.Count)];
+                    int[] flushed = name == "flushdb" ? [database] : [.. Enumerable.Range(0, self.Databases)];
                     return effect with { Keys = await CountKeysAsync(request, flushed).ConfigureAwait(false) };
                 case "cluster|drain" when !Has(words, "CANCEL"):
                     var cost = drains.Judge(Encoding.UTF8.GetString(words[2]));

@@ -73,7 +73,7 @@ internal sealed class ConsoleApi(
             new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
             .. JournalEndpoint.Routes(port),
             new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
-            new(Post, "/api/commands/effects", Replying(new CommandPreview(port, Config, drains).EffectsAsync), Right.Keys),
+            new(Post, "/api/commands/effects", Replying(new CommandPreview(self, port, Config, drains).EffectsAsync), Right.Keys),
             new(Post, "/api/commands/rights", Replying(CommandPreview.RightsAsync), Right.Keys),
             new(Get, MistakeEndpoint.FindPath, VerbRun.Replying(request => Mistakes.FindAsync(request)), Right.Keys),
             new(Get, MistakeEndpoint.UndoPath, Undo(isDryRun: true), Right.Keys),

@@ -24,9 +24,9 @@ internal sealed class ConsoleRequest(HttpContext context)
 
     public CancellationToken Aborted => context.RequestAborted;
 
-    public int Database => Number("db") is < Databases.Count and var number
+    public int Database => Number("db") is < Databases.CountMax and var number
         ? (int)number
-        : throw Invalid($"db: expected a database from 0 to {Databases.Count - 1}");
+        : throw Invalid($"db: expected a database from 0 to {Databases.CountMax - 1}");
 
     /// <summary>A key that the caller may read.</summary>
     public byte[] Key => ByteText.Parse(Text("key")) switch

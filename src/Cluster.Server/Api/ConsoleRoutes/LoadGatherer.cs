@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Backend;
 using Cluster.Server.Http;
@@ -40,11 +39,11 @@ internal sealed class LoadGatherer(NodeHandle self, ClientRegistry connected, Sl
             [.. answers.Where(other => other.Answer is null).Select(other => other.Node.Name)]);
     }
 
-    private static LoadDocument.NodeRow Filter(LoadDocument.NodeRow row, Caller caller)
+    private LoadDocument.NodeRow Filter(LoadDocument.NodeRow row, Caller caller)
     {
         // The slow log keeps shortened arguments, which cannot be matched with key patterns.
         bool seesArguments = caller.User.Restrictions?.Selectors
-            .Any(selector => selector.ReadsAllKeys && Enumerable.Range(0, Databases.Count).All(selector.Databases.Allow)) != false;
+            .Any(selector => selector.ReadsAllKeys && Enumerable.Range(0, self.Databases).All(selector.Databases.Allow)) != false;
         return row with
         {
             HotKeys = [.. row.HotKeys.Where(hot => caller.MaySee(hot.Database, ByteText.Parse(hot.Key)))],

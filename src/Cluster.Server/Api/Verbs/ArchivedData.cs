@@ -41,7 +41,7 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
         var caller = request.Caller;
         int[] databases = request.Context.Query("db") switch
         {
-            null => [.. Enumerable.Range(0, Databases.Count)],
+            null => [.. Enumerable.Range(0, Databases.CountMax)],
             _ => [request.Database],
         };
         if (!databases.All(database => caller.MayReadAllMatches(database, pattern)))

@@ -2,7 +2,9 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Cluster.Commands.Keys;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 using Cluster.Server.Users;
 using Cluster.Shards.Topology;
 
@@ -11,6 +13,9 @@ namespace Cluster.Server.Control.StoredConfig;
 /// <summary>The users and settings that the cluster keeps (docs/formats/shared-config.md). Texts hold one character per byte.</summary>
 internal sealed class SharedDocument
 {
+    /// <summary>In <see cref="Settings"/>.</summary>
+    public const string DatabasesName = "databases";
+
     /// <summary>Every topology record holds all of it.</summary>
     public const int BytesMax = 512 << 10;
 
@@ -102,6 +107,8 @@ internal sealed class SharedDocument
             return ("ERR the cluster's settings have changed meanwhile: look at them, and repeat the command", null);
         if (change.Keys is { } keys && !document.IsFollowedBy(keys, content))
             return ("ERR the cluster's keys or members have changed meanwhile: repeat the command", null);
+        if (change.Settings.TryGetValue(DatabasesName, out string? count) && int.Parse(count) < document.CountDatabases())
+            return ($"ERR the cluster has {document.CountDatabases()} databases. Fewer could hide keys, so the number only grows", null);
         document.Config = change.Config ?? document.Config;
         document.Keys = change.Keys?.State ?? document.Keys;
         foreach (var (name, line) in change.NewUsers ?? []) document.Users.TryAdd(name, line);
@@ -117,6 +124,11 @@ internal sealed class SharedDocument
     }
 
     private SharedConfig Write() => new(JsonSerializer.Serialize(this, Json));
+
+    private int CountDatabases() =>
+        (Settings.GetValueOrDefault(DatabasesName) ?? Config?.Values.GetValueOrDefault(RespSection.Databases.Key)) is { } count
+            ? int.Parse(count)
+            : Databases.Usual;
 
     private bool IsFollowedBy(KeysChange change, TopologyContent content) =>
         change.State.Revision == (Keys?.Revision ?? 0) + 1 && content.Nodes.All(node => change.Members.Contains(node.Id));

@@ -47,7 +47,7 @@ internal static class AclCommand
                 output.Ok(); // Every change is stored already.
                 break;
             case "DRYRUN":
-                DryRun(ref output, access, router.Database, arguments);
+                DryRun(ref output, access, router, arguments);
                 break;
             case "CAT" when arguments.Count <= 3:
                 Categories(ref output, arguments);
@@ -138,14 +138,14 @@ internal static class AclCommand
         output.Pair("databases", selector.Databases.Listed is [] ? "" : selector.Databases.ToString());
     }
 
-    private static void DryRun(ref RespOutput output, AccessControl access, int database, CommandArguments arguments)
+    private static void DryRun(ref RespOutput output, AccessControl access, CommandRouter router, CommandArguments arguments)
     {
         var tried = arguments.From(3);
         if (access.Find(arguments[2])?.Rules is not { } rules) output.Error($"ERR User '{arguments.Text(2)}' not found");
         else if (CommandTable.Find(tried[0]) is not { } spec || spec.Resolve(tried) is not { } named)
             output.Error($"ERR Command '{tried.Text(0)}' not found");
         else if (!named.Accepts(tried.Count)) output.Error($"ERR wrong number of arguments for '{named.Name}' command");
-        else if (rules.Permissions.Check(spec, tried, [], database) is { } denial)
+        else if (rules.Permissions.Check(spec, tried, [], router.Database, router.Services.Node.Databases) is { } denial)
             output.Bulk(denial.Describe(rules.Name, tried, namesObject: true));
         else output.Ok();
     }

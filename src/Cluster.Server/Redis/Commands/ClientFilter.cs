@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
 
 namespace Cluster.Server.Redis.Commands;
@@ -53,6 +52,7 @@ internal sealed class ClientFilter(CommandRouter router, bool kills)
         bool isNumber = StrictInteger.TryParse(argument, out long number);
         bool isNegated = name.StartsWith("NOT-", StringComparison.Ordinal) && name is not ("NOT-SKIPME" or "NOT-MAXAGE" or "NOT-IDLE");
         string kind = isNegated ? name[4..] : name, subject = kind == "DB" ? name : name.ToLowerInvariant();
+        int databases = router.Services.Node.Databases;
         return kind switch
         {
             "SKIPME" => (_skipsCaller = word == "YES").Value || word == "NO" ? null : SyntaxError,
@@ -60,7 +60,7 @@ internal sealed class ClientFilter(CommandRouter router, bool kills)
             "MAXAGE" or "IDLE" when number < 1 => $"ERR {subject} should be greater than 0",
             "MAXAGE" => Add(session => ClientList.AgeOf(session) >= number),
             "IDLE" => Add(session => session.Connection?.Usage().IdleSeconds >= number),
-            "DB" when number is < 0 or >= Databases.Count => $"ERR {name} number should be between 0 and {Databases.Count - 1}",
+            "DB" when number < 0 || number >= databases => $"ERR {name} number should be between 0 and {databases - 1}",
             "DB" => Add(session => session.Database == number),
             "TYPE" when word is not ("NORMAL" or "PUBSUB" or "MASTER" or "PRIMARY" or "REPLICA" or "SLAVE") =>
                 $"ERR Unknown client type '{shown}'",

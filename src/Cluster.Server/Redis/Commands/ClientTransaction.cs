@@ -1,5 +1,4 @@
 using System.Buffers;
-using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
 using Cluster.Platform.Memory;
 using Cluster.Server.Redis.Protocol;
@@ -22,6 +21,8 @@ internal sealed class ClientTransaction
 {
     /// <summary>Bytes of the commands between MULTI and EXEC, with the watched keys. EXEC copies them twice more.</summary>
     public static long BytesMax => Math.Min(RespLimits.CommandBytesMax, MemoryBudget.OfProcess.Plan.CommandBytesMax / 2);
+
+    private const string TooLarge = "ERR the transaction is too large: it has at most ";
 
     private const int CommandsMax = 64 * 1024;
     private const int WatchesMax = 1024;
@@ -64,8 +65,15 @@ internal sealed class ClientTransaction
 
     public long HeldBytes => _watchedBytes + _bytes.Capacity + _ranges.Capacity * RangeBytes + _commands.Capacity * QueuedBytes;
 
-    public bool MayWatch(CommandArguments watch) =>
-        Watches.Count + watch.Count - 1 <= WatchesMax && _watchedBytes + BytesOf(watch) <= BytesMax;
+    /// <summary>The error for more than <see cref="BytesMax"/>.</summary>
+    public static string TooManyBytes =>
+        $"{TooLarge}{BytesMax >> 20} MiB{(BytesMax < RespLimits.CommandBytesMax ? " with this node's memory (cluster.memory-limit)" : "")}";
+
+    /// <summary>Null if it may watch those keys too.</summary>
+    public string? RefusalOfWatch(CommandArguments watch) =>
+        Watches.Count + watch.Count - 1 > WatchesMax ? $"ERR too many watched keys: a connection watches at most {WatchesMax}"
+        : _watchedBytes + BytesOf(watch) > BytesMax ? TooManyBytes
+        : null;
 
     public void Watch(WatchedKey watched)
     {
@@ -80,13 +88,15 @@ internal sealed class ClientTransaction
         HasFailedWatch = false;
     }
 
-    /// <summary>Returns false if the transaction would become too large.</summary>
-    public bool TryQueue(CommandSpec spec, CommandArguments arguments)
+    /// <summary>Returns the error if the transaction would become too large, or null.</summary>
+    /// <param name="databases">How many there are.</param>
+    public string? Queue(CommandSpec spec, CommandArguments arguments, int databases)
     {
         int length = BytesOf(arguments);
-        if (_commands.Count >= CommandsMax || _ranges.Count + arguments.Count > ArgumentsMax) return false;
-        if (_watchedBytes + _bytes.WrittenCount + length > BytesMax) return false;
-        if (ConnectionCommands.DatabaseOf(arguments) is long selected and < Databases.Count) Database = (int)selected;
+        if (_commands.Count >= CommandsMax) return $"{TooLarge}{CommandsMax} commands";
+        if (_ranges.Count + arguments.Count > ArgumentsMax) return $"{TooLarge}{ArgumentsMax} arguments";
+        if (_watchedBytes + _bytes.WrittenCount + length > BytesMax) return TooManyBytes;
+        if (ConnectionCommands.DatabaseOf(arguments) is { } selected && selected < databases) Database = (int)selected;
         if (spec.NeedsDatabase) LastOnKeys = _commands.Count;
         _commands.Add(new Queued(spec, Database, _bytes.WrittenCount, length, _ranges.Count, arguments.Count));
         int offset = 0;
@@ -97,7 +107,7 @@ internal sealed class ClientTransaction
             offset += arguments[i].Length;
         }
 
-        return true;
+        return null;
     }
 
     public int DatabaseOf(int index) => _commands[index].Database;

@@ -46,7 +46,8 @@ internal readonly struct CommandAdmission(CommandRouter router)
     /// <summary>Returns false if the command is denied. A queued command is checked again at EXEC, as the rules may have changed.</summary>
     public bool Permits(User user, CommandSpec spec, CommandArguments arguments, int database)
     {
-        if (user.Restrictions?.Check(spec, arguments, router.KeyIndexes, database) is not { } denial) return true;
+        if (user.Restrictions?.Check(spec, arguments, router.KeyIndexes, database, Services.Node.Databases) is not { } denial)
+            return true;
         Deny(denial, arguments);
         return false;
     }
@@ -54,7 +55,8 @@ internal readonly struct CommandAdmission(CommandRouter router)
     public void FailWithoutDatabase(CommandSpec spec)
     {
         if (spec.Name == "watch") (router.Transaction ??= new ClientTransaction()).HasFailedWatch = true;
-        router.Fail("ERR this connection has selected a database that does not exist or is not allowed: SELECT one from 0 to 15"u8);
+        router.Fail("ERR this connection has selected a database that does not exist or is not allowed: "
+            + $"SELECT one from 0 to {Services.Node.Databases - 1}");
     }
 
     private void Deny(Denial denial, CommandArguments arguments)

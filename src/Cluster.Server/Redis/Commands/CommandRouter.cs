@@ -1,5 +1,4 @@
 using Cluster.Commands.Collections;
-using Cluster.Commands.Keys;
 using Cluster.Commands.Placement;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Table;
@@ -170,7 +169,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
                 if (!Admission.Permits(session.User, spec, arguments, Database)) continue;
                 var named = spec.Resolve(arguments)!;
                 if (named.IsAudited) services.Audit.Command(session, named, arguments);
-                if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= Databases.Count;
+                if (ConnectionCommands.DatabaseOf(arguments) is { } database) lacksDatabase = database >= services.Node.Databases;
                 if (lacksDatabase && named.NeedsDatabase) Admission.FailWithoutDatabase(spec);
                 else if (Backend is not null && PostponedCommands.Includes(spec, named, ref postpones))
                     PostponedCommands.Add(this, i);
@@ -427,7 +426,7 @@ internal sealed class CommandRouter(RespServices services, ClientSession session
         if (((spec.Traits | named.Traits) & CommandTraits.NoMulti) != 0 || !Admission.IsOneShardEnough(spec))
             Fail("ERR Command not allowed inside a transaction"u8);
         else if (KeysOf(spec, arguments) is [var key, ..] && RedirectedQueued(transaction, arguments[key])) return false;
-        else if (!transaction.TryQueue(spec, arguments)) Fail("ERR the transaction is too large"u8);
+        else if (transaction.Queue(spec, arguments, services.Node.Databases) is { } refusal) Fail(refusal);
         else
         {
             session.Counts[named].Calls++;

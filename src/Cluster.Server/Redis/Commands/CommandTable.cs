@@ -22,6 +22,7 @@ internal static class CommandTable
 {
     private const CommandTraits Early = Fast | Loading;
     private const CommandTraits Control = Fast | EndsQueueing;
+    private const CommandTraits Saves = Admin | NoMulti | NoScript;
     private const string Subcommand = "subcommand [argument ...]";
 
     public static readonly CommandSpec[] All =
@@ -33,7 +34,7 @@ internal static class CommandTable
             new("echo", 2, Early, NoKey, "message", "Returns the given string.", ConnectionCommands.Echo),
             new("hello", -1, Early | NoAuth | NoMulti, NoKey, "[protover] [AUTH username password] [SETNAME clientname]",
                 "Chooses the version of the protocol and describes the server.", ConnectionCommands.Hello),
-            new("select", 2, Early | ChangesNode, NoKey, "index", "Selects one of the 16 databases.", ConnectionCommands.Select),
+            new("select", 2, Early | ChangesNode, NoKey, "index", "Selects a database.", ConnectionCommands.Select),
             new("auth", -2, Early | NoAuth | NoMulti, NoKey, "[username] password", "Authenticates this connection with a password.",
                 ConnectionCommands.Authenticate),
             new("quit", -1, Early | NoAuth | EndsQueueing | WhileSubscribed, NoKey, "", "Closes the connection after the pending replies.",
@@ -66,7 +67,10 @@ internal static class CommandTable
             new("role", 1, Early, NoKey, "", "Says master on every voter, and slave on a reader.", Local(RoleReplies.Role)),
             new("sentinel", -2, Early | NoMulti, NoKey, Subcommand, "On the Sentinel port, names a node for Sentinel clients.",
                 Local(SentinelCommands.Answer)),
-            new("lastsave", 1, Early, NoKey, "", "Returns the current time, because every write is saved.", Local(ServerCommands.LastSave)),
+            new("lastsave", 1, Early, NoKey, "", "Returns the archive's restorable time, or 0.", Local(SaveCommands.LastSave)),
+            new("bgsave", -1, Saves, NoKey, "[SCHEDULE]", "Waits until the archive can restore all earlier writes.", SaveCommands.Save),
+            new("save", 1, Saves, NoKey, "", "Like BGSAVE.", SaveCommands.Save),
+            new("bgrewriteaof", 1, Saves, NoKey, "", "Like BGSAVE.", SaveCommands.Save),
             new("config", -2, Admin | Loading | ShowsNode, NoKey, Subcommand, "Shows and changes the settings of this node.",
                 ConfigCommand.Config),
             new("info", -1, Loading | Dangerous | Lengthy | ShowsNode, NoKey, "[section ...]", "Returns this node's status and statistics.",

@@ -166,12 +166,14 @@ internal static class ConnectionCommands
             return;
         }
 
-        if (DatabaseOf(arguments) is not null) router.Session.LacksDatabase = database >= Databases.Count;
-        if (database is >= 0 and < Databases.Count)
+        int count = router.Services.Node.Databases;
+        if (DatabaseOf(arguments) is not null) router.Session.LacksDatabase = database >= count;
+        if (database >= 0 && database < count)
         {
             router.Session.Database = (int)database;
             router.Ok();
         }
+        else if (router.Backend is null && database is >= 0 and < Databases.CountMax) router.Fail(router.Services.Loading);
         else router.Fail("ERR DB index is out of range"u8);
     }
 

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Cluster.Commands.Execution;
-using Cluster.Commands.Keys;
 using Cluster.Commands.Protocol;
 using Cluster.Platform.Memory;
 using Cluster.Server.Redis.Diagnostics;
@@ -208,7 +207,7 @@ internal static class InfoCommand
     private static void Keyspace(CommandRouter router, Action<string, object> line)
     {
         if (router.Backend is not { Directory: var directory, Router.Map: var map }) return;
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < router.Services.Node.Databases; database++)
         {
             long keys = 0, expiring = 0;
             foreach (int shard in map.Serving)
@@ -259,11 +258,7 @@ internal static class InfoCommand
                 Line("number_of_cached_scripts", services.Scripts.Count);
                 break;
             case "persistence":
-                Line("loading", services.Backend is null ? 1 : 0);
-                Line("rdb_bgsave_in_progress", 0);
-                Line("aof_enabled", 1);
-                Line("aof_rewrite_in_progress", 0);
-                Line("aof_rewrite_scheduled", 0);
+                SaveCommands.Info(services, Line);
                 break;
             case "stats":
                 foreach (var (name, value) in services.Metrics.Statistics()) Line(name, value);

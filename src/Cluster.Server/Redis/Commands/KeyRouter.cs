@@ -113,8 +113,8 @@ internal sealed class KeyRouter(CommandRouter router)
         for (int i = 0; i < arguments.Count; i++) bytes += arguments[i].Length + RespLimits.KeyOverheadBytes;
         if (router.IsCollecting || bytes * shards.Length > 4L * RespLimits.CommandBytesMax)
         {
-            router.FailWhole(
-                router.IsCollecting ? "ERR Command not allowed inside a transaction" : "ERR the command is too large to go to every shard");
+            router.FailWhole(router.IsCollecting ? "ERR Command not allowed inside a transaction"
+                : "ERR the command is too large to go to every shard: its copies have at most 480 MiB together");
             return false;
         }
 

@@ -33,8 +33,4 @@ internal static class ServerCommands
         if (arguments.Is(1, "LIST"u8)) WriteModules(ref output);
         else Subcommands.HelpOrRefuse(ref output, "module", arguments);
     }
-
-    /// <summary>An acknowledged write is already in the log, so the data is saved up to now.</summary>
-    public static void LastSave(ref RespOutput output, CommandRouter router, CommandArguments arguments) =>
-        output.Integer(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());
 }

@@ -55,10 +55,10 @@ internal static class TransactionCommands
             return;
         }
 
-        if (!transaction.MayWatch(arguments))
+        if (transaction.RefusalOfWatch(arguments) is { } refusal)
         {
             transaction.HasFailedWatch = true;
-            router.Fail("ERR too many watched keys"u8);
+            router.Fail(refusal);
             return;
         }
 
@@ -123,7 +123,7 @@ internal static class TransactionCommands
         if (commands.Plan.LocalLength > ClientTransaction.BytesMax)
         {
             commands.ReturnNested();
-            router.Fail("ERR the transaction is too large"u8);
+            router.Fail(ClientTransaction.TooManyBytes);
             return;
         }
 

@@ -1,4 +1,3 @@
-using Cluster.Commands.Keys;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Redis.Protocol;
@@ -25,7 +24,7 @@ internal static class ConfigSettings
         Fixed("proto-max-bulk-len", $"{RespLimits.BulkBytesMax}", "the size limit of a value is fixed"),
         Fixed("client-query-buffer-limit", $"{RespLimits.CommandBytesMax}", "the size limit of a command is fixed"),
         Immutable("cluster-enabled", services => services.Identity == Identity.Cluster ? "yes" : "no"),
-        Immutable("databases", _ => $"{Databases.Count}"),
+        DatabaseSettings.Count,
         Fixed("bind", services => services.Options.Listener().Host, AtStart),
         Fixed("port", services => $"{services.Options.Listener().Port}", AtStart),
         Immutable("daemonize", _ => "no"),

@@ -1,5 +1,7 @@
 using System.Globalization;
+using Cluster.Server.Control.StoredConfig;
 using Cluster.Server.Settings;
+using Cluster.Server.Settings.Table;
 
 namespace Cluster.Server.Redis.Config;
 
@@ -14,6 +16,7 @@ internal static class SettingValues
         [MaxMemory] = "maxmemory",
         ["cluster.maxmemory-policy"] = "maxmemory-policy",
         [ClientSettings.NotificationsKey] = "notify-keyspace-events",
+        [RespSection.Databases.Key] = SharedDocument.DatabasesName,
     };
 
     /// <summary>What this node acts on.</summary>
@@ -51,7 +54,9 @@ internal static class SettingValues
         values["cluster.identity"] = services.Identity == Identity.Standalone ? "standalone" : "cluster";
         values[MaxMemory] = Quantities.TextOf(services.Config.DataLimit.Bytes);
         values["cluster.maxmemory-policy"] = services.Config.DataLimit.Policy.Name;
-        if (services.Backend is { } backend) values[ClientSettings.NotificationsKey] = backend.Router.Broker.Notifications.ToString();
+        if (services.Backend is not { Router: var router }) return values;
+        values[ClientSettings.NotificationsKey] = router.Broker.Notifications.ToString();
+        values[RespSection.Databases.Key] = $"{router.Databases}";
         return values;
     }
 }

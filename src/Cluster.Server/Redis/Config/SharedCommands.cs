@@ -33,7 +33,9 @@ internal static class SharedCommands
             else if (!setting.IsFixed) change.Settings[setting.Name] = value;
         }
 
-        if (EvictionSettings.RefusalOf(router.Services, change.Settings) is { } refusal) router.Fail(ConfigCommand.Unchanged(refusal));
+        string? refusal = EvictionSettings.RefusalOf(router.Services, change.Settings)
+            ?? DatabaseSettings.RefusalOf(router.Services, change.Settings);
+        if (refusal is not null) router.Fail(ConfigCommand.Unchanged(refusal));
         else Commit(router, change);
     }
 

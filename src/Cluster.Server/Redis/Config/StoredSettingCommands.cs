@@ -118,7 +118,8 @@ internal static class StoredSettingCommands
         string? refusal = isKeyProven ? null : ArchiveKeyChange.RefusalWithoutProof(SettingValues.OfCluster(services, settings), values);
         if (typed.ContainsKey(Protection.ArchiveKey) && next.Settings.Archive is { } archive)
             refusal ??= ArchiveTrial.WhyAmbiguous(archive.Address);
-        refusal ??= EvictionSettings.RefusalOf(services, SettingValues.ForRedis(values));
+        var forRedis = SettingValues.ForRedis(values);
+        refusal ??= EvictionSettings.RefusalOf(services, forRedis) ?? DatabaseSettings.RefusalOf(services, forRedis);
         if (services.Config.Trials is { } trials) refusal ??= await trials.RefusalAsync(values).ConfigureAwait(false);
         return (refusal is null ? null : ConfigCommand.Unchanged(refusal), values);
     }

@@ -84,7 +84,7 @@ internal sealed class RespParser
         if (status != ParseStatus.Command) return status;
         if (length < 0) return Fail("Protocol error: invalid bulk length");
         long end = (long)_position + length + 2;
-        if (end > RespLimits.CommandBytesMax) return Fail("Protocol error: command too long");
+        if (end > RespLimits.CommandBytesMax) return Fail("Protocol error: command too long, it has at most 120 MiB");
         if (end > data.Length)
         {
             _position = header;
@@ -135,7 +135,7 @@ internal sealed class RespParser
         {
             if (b is < (byte)'0' or > (byte)'9') return Fail($"Protocol error: {complaint}");
             parsed = parsed * 10 + (b - '0');
-            if (parsed > max) return Fail($"Protocol error: {complaint}");
+            if (parsed > max) return Fail($"Protocol error: {complaint}{(negative ? "" : $", the limit is {max}")}");
         }
 
         if (negative && parsed == 0) return Fail($"Protocol error: {complaint}");

@@ -2,6 +2,7 @@ using Cluster.Actors.Peers.Security;
 using Cluster.Server.Control.UserLines;
 using Cluster.Server.Users;
 using Cluster.Shards.PubSub;
+using Cluster.Storage.Keys.Spaces;
 using static Cluster.Server.Settings.Table.SettingScope;
 using static Cluster.Server.Settings.Table.SettingTypes;
 
@@ -86,6 +87,10 @@ internal static class RespSection
     public static readonly Setting<NotificationFlags> NotifyKeyspaceEvents = RespGroup.Add(
         "notify-keyspace-events", Empty, Stored, Custom(ClientSettings.ReadNotifications), """
     Which keyspace notifications the shards send, in Redis's letters, like "KEA". CONFIG SET changes it too. Empty = none.
+    """);
+
+    public static readonly Setting<int> Databases = RespGroup.Add("databases", "16", Stored, Integer(1, DatabaseTable.CountMax), """
+    The number of databases, 1 to 128. It is read when the cluster forms. CONFIG SET can raise it, but never lowers it.
     """);
 
     public static readonly Setting<bool> ReadOnly = RespGroup.Add("readonly", "off", OfNode, Switch, """

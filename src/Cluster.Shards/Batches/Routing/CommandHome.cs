@@ -100,7 +100,7 @@ internal static class CommandHome
     }
 
     private static int? NumberOf(ReadOnlySpan<byte> database) =>
-        StrictInteger.TryParse(database, out long number) && number is >= 0 and < Databases.Count ? (int)number : null;
+        StrictInteger.TryParse(database, out long number) && number is >= 0 and < Databases.CountMax ? (int)number : null;
 
     /// <summary>The opening and its keys. There may be only one, because <see cref="Rerouting"/> splits a count by shard.</summary>
     private static bool AreCount(CommandBatch commands)
@@ -146,7 +146,7 @@ internal static class CommandHome
     {
         if (SpaceKeys.IsHidden(key))
             return SystemKeys.Contains(key) && SystemKeyHome.SlotOf(key) is { } slot ? map?.ShardOf(0, slot) ?? slot : None;
-        databases |= 1 << database;
+        databases |= Databases.BitOf(database);
         found?.Add(new SampleKey(database, key.ToArray()));
         return map?.ShardOf(database, key) ?? HashSlot.Of(key);
     }

@@ -143,7 +143,7 @@ internal sealed class DirectCalls : IStagedKeys, IShardCommands
 
     ulong IStagedKeys.ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired) => throw NeedsShard();
 
-    ulong IStagedKeys.RandomCursor() => throw NeedsShard();
+    bool IStagedKeys.TryPickKey(ByteBuffer name) => throw NeedsShard();
 
     PageOwner IStagedKeys.NewOwner() => throw NeedsShard();
 

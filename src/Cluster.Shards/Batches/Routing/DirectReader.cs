@@ -69,7 +69,7 @@ internal sealed class DirectReader(
         if (!Takes(batch)) return false;
         Span<KeyHash> hashes = stackalloc KeyHash[batch.Count];
         Span<KeyLookup> found = stackalloc KeyLookup[batch.Count];
-        Span<byte> spaces = stackalloc byte[batch.Count];
+        Span<int> spaces = stackalloc int[batch.Count];
         try
         {
             var (commit, now) = (store.CommitLsn, hybrid.Now);
@@ -100,13 +100,13 @@ internal sealed class DirectReader(
         return !batch.Attempt.FollowsDeferred && !router.ReplyMemory.IsShort;
     }
 
-    private bool TryFind(CommandBatch batch, Lsn commit, Span<byte> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
+    private bool TryFind(CommandBatch batch, Lsn commit, Span<int> spaces, Span<KeyHash> hashes, Span<KeyLookup> found)
     {
         var keys = t_keys ??= new SpaceKeys();
         for (int i = 0; i < hashes.Length; i++)
         {
             int database = batch[i].Database;
-            spaces[i] = i > 0 && database == batch[i - 1].Database ? spaces[i - 1] : (byte)store.Databases.CommittedSpaceOf(database);
+            spaces[i] = i > 0 && database == batch[i - 1].Database ? spaces[i - 1] : store.Databases.CommittedSpaceOf(database);
             hashes[i] = store.HashOf(keys.Of(spaces[i], batch.Arguments.FirstName(i)));
             if (hashes[i].IsHidden) return false;
         }
@@ -133,7 +133,7 @@ internal sealed class DirectReader(
 
     /// <summary>Returns false if a value is not in memory, or if a merge has just moved it.</summary>
     private bool TryCopy(
-        CommandBatch batch, Lsn commit, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
+        CommandBatch batch, Lsn commit, ReadOnlySpan<int> spaces, ReadOnlySpan<KeyHash> hashes, ReadOnlySpan<KeyLookup> found)
     {
         var keys = t_keys!;
         for (int i = 0; i < hashes.Length; i++)
@@ -176,7 +176,7 @@ internal sealed class DirectReader(
                 == ValueReadOutcome.Copied;
     }
 
-    private bool TryCall(CommandBatch batch, Lsn commit, long now, ReadOnlySpan<byte> spaces, ReadOnlySpan<KeyHash> hashes)
+    private bool TryCall(CommandBatch batch, Lsn commit, long now, ReadOnlySpan<int> spaces, ReadOnlySpan<KeyHash> hashes)
     {
         var calls = t_calls ??= new DirectCalls();
         calls.Begin(batch, commit, now);

@@ -153,7 +153,7 @@ internal sealed class Rerouting(ShardRouter router, CommandBatch batch, int[]? f
         var (command, parents) = (batch[index], (flushed ?? [_from]).Select(parent => _map[parent].Keys).ToArray());
         bool isOneDatabase = command.Kind == CommandKind.Count || IsRandomKey(index)
             || (command.Kind == CommandKind.FlushAll && command.Flags != CommandFlags.None);
-        int[] databases = isOneDatabase ? [command.Database] : [.. Enumerable.Range(0, Databases.Count)];
+        int[] databases = isOneDatabase ? [command.Database] : [.. Enumerable.Range(0, Databases.Usual)];
         int[] shards = [.. _map.Serving.Where(shard => databases.Any(database => InheritedSlots(shard, database) > 0))];
         // Another parent may have applied its part of the flush, and later writes of the same connection.
         if (command.Kind == CommandKind.FlushAll && !shards.All(shard =>

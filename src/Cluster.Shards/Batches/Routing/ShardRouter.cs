@@ -36,8 +36,21 @@ internal sealed class ShardRouter
     /// <summary>How many voters the topology wants for a shard, or 0. Thread-safe.</summary>
     internal Func<int, int> VotersOf { get; set; } = static _ => 0;
 
+    /// <summary>Whether every node can store more than the usual databases. Thread-safe.</summary>
+    internal Func<bool> AllowsMoreDatabases { get; set; } = static () => true;
+
+    /// <summary>How many databases clients may use. Once the node serves, it only grows.</summary>
+    internal int Databases
+    {
+        get => Math.Min(Volatile.Read(ref field), AllowsMoreDatabases() ? DatabaseTable.CountMax : DatabaseTable.Usual);
+        set => Volatile.Write(ref field, value);
+    } = DatabaseTable.Usual;
+
     /// <summary>The one that stamps this node's records and frames.</summary>
     internal HybridClock? Clock { get; init; }
+
+    /// <summary>In µs. No write so far is dated later, also not by another node's clock.</summary>
+    internal long LatestTimeOfDay => Clock!.ToTimeOfDay(Clock.Now) + Clock.SkewMax;
 
     /// <summary>How many numbers data shards have had. After a move, not all of those serve or run.</summary>
     public int Shards => _queues.Length;

@@ -193,7 +193,7 @@ internal sealed class MoveGate
     private static int SpreadIn(ShardMap map)
     {
         int spread = 0;
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
             if (map.OnlyShardOf(database) is null) spread |= 1 << database;
         return spread;
     }

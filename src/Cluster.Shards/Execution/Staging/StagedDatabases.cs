@@ -17,7 +17,7 @@ internal sealed class StagedDatabases(DatabaseTable table, StagedWrites writes)
     /// <summary>Null for an abandoned space.</summary>
     public int? DatabaseOf(int space)
     {
-        for (int database = 0; database < DatabaseTable.Count; database++)
+        for (int database = 0; database < DatabaseTable.CountMax; database++)
             if (SpaceOf(database) == space) return database;
         return null;
     }

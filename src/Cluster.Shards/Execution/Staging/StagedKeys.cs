@@ -103,6 +103,8 @@ internal sealed class StagedKeys : IStagedKeys
 
     public int Shards => Router?.Map.Serving.Length ?? 1;
 
+    public int DatabaseCount => Router?.Databases ?? DatabaseTable.CountMax;
+
     public KeyRange Range => Router is null || Shard == ShardId.Meta ? KeyRange.All : Router.Map[Shard].Keys;
 
     public int Database
@@ -428,12 +430,14 @@ internal sealed class StagedKeys : IStagedKeys
 
     public long CountKeys() => Scan.CountKeys();
 
-    public ulong RandomCursor() => Scan.RandomCursor();
+    public bool TryPickKey(ByteBuffer name) => Scan.TryPickKey(name);
 
     public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired = false) =>
         Scan.ScanKeys(cursor, count, type, names, deletesExpired);
 
     ulong IStagedKeys.ScanSystemKeys(ulong cursor, int bytesMax, ByteBuffer names) => Scan.ScanSystemKeys(cursor, bytesMax, names);
+
+    private static CommandLimitException ReadsTooMuch() => new("ERR the transaction is too large: it reads at most 1 GiB of values");
 
     private KeyLookup Lookup(ReadOnlySpan<byte> key, in KeyHash hash)
     {
@@ -466,7 +470,7 @@ internal sealed class StagedKeys : IStagedKeys
     private bool TryCopy(
         ReadOnlySpan<byte> key, ValueLocation location, int offset, Span<byte> to, KeyHash? hash = null, bool mayBeOld = false)
     {
-        if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw StagedWrites.TooLarge();
+        if ((_readBytes += to.Length) > ReadBytesMax && _view != KeyView.Frozen) throw ReadsTooMuch();
         Quotes.NoteRead(key, offset, to.Length);
         if (StagedWrites.Holds(location))
         {

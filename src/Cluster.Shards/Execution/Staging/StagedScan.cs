@@ -2,6 +2,7 @@ using Cluster.Commands.Execution;
 using Cluster.Commands.Protocol;
 using Cluster.Shards.Batches;
 using Cluster.Shards.Execution.Reading;
+using Cluster.Storage.Keys.Lookup;
 using Cluster.Storage.Keys.Names;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Values;
@@ -36,7 +37,29 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
         return count;
     }
 
-    public ulong RandomCursor() => CursorAt((uint)keys.Random.NextInt64());
+    /// <inheritdoc cref="IStagedKeys.TryPickKey"/>
+    public bool TryPickKey(ByteBuffer name)
+    {
+        keys.SeeAllPending();
+        long staged = keys.Writes.Operations.Length;
+        if (keys.Random.NextInt64(staged + store.CountIn(keys.Space)) < staged && TryPickStaged(name)) return true;
+        while (true)
+        {
+            var stored = new RandomKeys(
+                store.Directory.Space(keys.Space), keys.View == KeyView.Newest ? store.Pending : null, keys.Space, keys.ClusterTime,
+                keys.Random, hash => keys.Writes.TryFind(hash, out _));
+            var picked = stored.Pick();
+            keys.Keyspace.Spend(1 + stored.Steps / 8);
+            if (picked is not { } key) return TryPickStaged(name);
+            if (ReadName(key.Location) == ValueReadOutcome.Copied) break;
+            if (keys.View != KeyView.Frozen) throw new CommandInterruptedException();
+            keys.Checkpoint(); // A merge has moved the key.
+        }
+
+        name.Append(SpaceKeys.NameOf(_name.Span));
+        _name.Reset();
+        return true;
+    }
 
     public ulong ScanKeys(ulong cursor, int count, KeyType? type, ByteBuffer names, bool deletesExpired)
     {
@@ -100,6 +123,22 @@ internal sealed class StagedScan(StagedKeys keys, ShardStore store)
         var name = SpaceKeys.NameOf(key);
         names.AppendVarint(name.Length);
         names.Append(name);
+    }
+
+    private bool TryPickStaged(ByteBuffer name)
+    {
+        var operations = keys.Writes.Operations;
+        for (int left = operations.Length, index = keys.Random.Next(left); left > 0; left--, index = (index + 1) % operations.Length)
+        {
+            keys.Keyspace.Spend();
+            ref readonly var operation = ref operations[index];
+            bool isLive = operation.Kind == KeyOperationKind.Put && (operation.ExpiresAt == 0 || operation.ExpiresAt > keys.ClusterTime);
+            if (!isLive || keys.Writes.Hashes[index].IsHidden || keys.Writes.Hashes[index].Space != keys.Space) continue;
+            name.Append(SpaceKeys.NameOf(keys.Writes.KeyOf(operation)));
+            return true;
+        }
+
+        return false;
     }
 
     private ulong CursorAt(uint position) => new ScanCursor(position, ScanReader.EpochOf(store), keys.Shard).Value;

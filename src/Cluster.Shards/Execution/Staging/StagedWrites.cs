@@ -124,7 +124,8 @@ internal sealed class StagedWrites(ShardStore store)
     /// <param name="kept">How much of the key's staged value stays.</param>
     public Span<byte> Put(ReadOnlySpan<byte> key, int length, long expiresAt = 0, byte tag = 0, int kept = 0)
     {
-        if (length > KeyOperationFormat.ValueBytesMax) throw new CommandLimitException("ERR key or value too large");
+        if (length > KeyOperationFormat.ValueBytesMax)
+            throw new CommandLimitException("ERR key or value too large: a value has at most 64 MiB");
         ref var operation = ref OperationOf(key, out int index);
         HasStringOrDelete |= KeyTags.TypeOf(tag) == KeyType.String && !PageKey.Is(key);
         int offset = operation.ValueOffset, room = _capacities[index];

@@ -17,7 +17,7 @@ internal sealed class WatchedKeys(DatabaseTable databases)
 
     private Dictionary<KeyHash, Entry> _newer = [];
     private Dictionary<KeyHash, Entry> _older = [];
-    private readonly Lsn[] _allChanged = new Lsn[DatabaseTable.Count];
+    private readonly Lsn[] _allChanged = new Lsn[DatabaseTable.CountMax];
     private long _rotatedAt;
 
     /// <param name="AbsentSince">The key has not existed from there on, so a flush has not changed it. Null: it may exist.</param>

@@ -22,7 +22,7 @@ internal static class DatabaseChanges
             if (source == DatabaseTable.None) return [new(database)];
 
             // A transaction's swaps are stored as their sum. This takes it apart again.
-            int other = Array.IndexOf(sources ??= [.. Enumerable.Range(0, DatabaseTable.Count)], source);
+            int other = Array.IndexOf(sources ??= [.. Enumerable.Range(0, DatabaseTable.CountMax)], source);
             if (other == database) continue;
             (sources[database], sources[other]) = (source, sources[database]);
             (changes ??= []).Add(new(database, other));

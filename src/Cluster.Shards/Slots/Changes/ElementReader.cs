@@ -32,11 +32,11 @@ internal sealed class ElementReader
     public bool TakesEdits { get; set; }
 
     /// <param name="word">A further argument, or empty.</param>
-    public static void AddFlush(NoteWriter to, KeyRange keys, int? database, ReadOnlySpan<byte> word = default)
+    public static void AddFlush(NoteWriter to, KeyRange keys, Range databases, ReadOnlySpan<byte> word = default)
     {
-        for (int one = 0; one < DatabaseTable.Count; one++)
+        for (int one = databases.Start.Value; one < databases.End.Value; one++)
         {
-            if (!keys.Has(one) || (database ?? one) != one) continue;
+            if (!keys.Has(one)) continue;
             to.Begin(NoteCode.Flush, one, default).Add(keys.SlotsOf(one).First).Add(keys.SlotsOf(one).Last);
             if (!word.IsEmpty) to.Add(word);
         }
@@ -61,7 +61,7 @@ internal sealed class ElementReader
             if (record.Kind is RecordKind.Keys or RecordKind.FlushKeys) _items.Begin(NoteCode.Write).Add(record.Timestamp);
             foreach (var (database, other) in ofDatabases ?? [])
             {
-                if (other is null) AddFlush(_items, records.Keys, database);
+                if (other is null) AddFlush(_items, records.Keys, database is { } one ? one..(one + 1) : ..records.Databases);
                 else _items.Begin(NoteCode.SwapDb, database!.Value, default).Add(other.Value);
             }
 

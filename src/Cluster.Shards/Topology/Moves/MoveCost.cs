@@ -108,7 +108,7 @@ internal sealed class MoveCost
     {
         var ((size, databases), keys) = (_contentOf(parent), _planned.Map[parent].Keys);
         double share = 0;
-        for (int database = 0; database < Databases.Count; database++)
+        for (int database = 0; database < Databases.Usual; database++)
         {
             // Database 0 also stands for the system keys, which follow it.
             if (!keys.Has(database) || (database > 0 && (databases >> database & 1) == 0)) continue;

@@ -26,7 +26,8 @@ internal static class RangePlanner
             MoveGoal.Split => Refuse($"shard {subject} does not serve: CLUSTER RESHARD STATUS lists the shards"),
             MoveGoal.Single => Accept([KeyRange.All]),
             < MoveGoal.Separate or > MoveGoal.Spread => Refuse("this node does not support that move: run the same version on all nodes"),
-            _ when subject is < 0 or >= Databases.Count => Refuse($"expected a database from 0 to {Databases.Count - 1}, got {subject}"),
+            _ when subject is < 0 or >= Databases.Usual =>
+                Refuse($"expected a database from 0 to {Databases.Usual - 1}, got {subject}: higher ones move with the last of these"),
             MoveGoal.Separate => Accept([.. now.Select(keys => Without(keys, subject)), KeyRange.Of(1 << subject, 0, 0, 0)]),
             MoveGoal.Whole when now.Exists(keys => keys.HasWhole(subject)) => Accept(now),
             MoveGoal.Whole or MoveGoal.Join => Accept(Join(now, subject)),

@@ -35,9 +35,9 @@ internal sealed record MemoryReport(
             if (size.SystemBytes > 0) sizes.AddRange(SystemMark + cell.Shard, size.SystemBytes, 0, 0, 0);
             if (cell.Coldness is { IsKnown: true } cold) sizes.AddRange(ColdnessMark + cell.Shard, cold.Low, cold.High, 0, 0);
             int databases = 0;
-            for (int database = 1; database < Databases.Count; database++)
-                if (cell.KeysOf(database).Keys > 0) databases |= 1 << database;
-            if (databases != 0) used.Add((cell.Shard << Databases.Count) | databases);
+            for (int database = 1; database < Databases.CountMax; database++)
+                if (cell.KeysOf(database).Keys > 0) databases |= Databases.BitOf(database);
+            if (databases != 0) used.Add((cell.Shard << Databases.Usual) | databases);
         }
 
         return new(budget.Plan.KeyBytesMax, budget.KeyRoom, budget.Plan.CommandBytesMax, budget.WorkBytes, [.. sizes], diskRoom, [.. used]);
@@ -46,7 +46,7 @@ internal sealed record MemoryReport(
     /// <summary>Above this a copy of further keys would make an eviction policy delete some.</summary>
     internal long SpareKeyBytes() => KeyRoom - KeyBytesMax / 100 * (100 - ShardShares.KeyMemoryPercent);
 
-    internal int DatabasesOf(int shard) => (ushort)UsedDatabases.FirstOrDefault(entry => entry >> Databases.Count == shard);
+    internal int DatabasesOf(int shard) => (ushort)UsedDatabases.FirstOrDefault(entry => entry >> Databases.Usual == shard);
 
     internal ShardSize SizeOf(int shard) => After(shard) is { IsEmpty: false } of
         ? new(of[0], of[1], of[2], of[3], After(SystemMark + shard) is [var system, ..] ? system : 0)

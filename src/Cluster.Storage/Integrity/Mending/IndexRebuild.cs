@@ -75,7 +75,7 @@ internal sealed class IndexRebuild(ExtentImage image, IReadOnlyList<Copy> others
     public static byte[] HeadOf(in DataEntry entry, ReadOnlySpan<byte> stored)
     {
         var head = new byte[KeyOperationFormat.HeaderBytes(entry.HasExpiry) + entry.Key.Length];
-        var database = stored is [_, _, _, (< DatabaseTable.Count or DatabaseTable.None) and var valid, ..] ? valid : default;
+        var database = stored is [_, _, _, (< DatabaseTable.CountMax or DatabaseTable.None) and var valid, ..] ? valid : default;
         KeyOperationWriter.Write(head, KeyOperationKind.Put, entry.Key, [], entry.ExpiresAt, entry.Tag, database);
         BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(KeyOperationFormat.ValueLengthOffset), entry.OperationLength - head.Length);
         return head;

@@ -112,11 +112,13 @@ internal static class SectionRebuild
         return databases;
     }
 
-    /// <summary>The index does not repeat a value's database. It is mostly that of its neighbours, or the number of its space.</summary>
+    /// <summary>The index does not repeat a value's database. It is mostly that of its neighbours, or the first of its space.</summary>
     private static Copy? WithUsualDatabase(Copy value, ReadOnlySpan<byte> key, Dictionary<int, int> databases)
     {
-        var usual = SpaceKeys.IsHidden(key) ? 0 : databases.GetValueOrDefault(SpaceKeys.SpaceOf(key), SpaceKeys.SpaceOf(key));
-        if (usual >= DatabaseTable.Count || usual == value.Bytes.Span[KeyOperationFormat.DatabaseOffset])
+        var space = SpaceKeys.SpaceOf(key);
+        var first = space % SpaceKeys.LowSpaces is var low && DatabaseTable.FirstSpaceOf(low) == space ? low : DatabaseTable.None;
+        var usual = SpaceKeys.IsHidden(key) ? 0 : databases.GetValueOrDefault(space, first);
+        if (usual >= DatabaseTable.CountMax || usual == value.Bytes.Span[KeyOperationFormat.DatabaseOffset])
             return null;
         var bytes = value.Bytes.ToArray();
         bytes[KeyOperationFormat.DatabaseOffset] = (byte)usual;

@@ -68,6 +68,9 @@ internal sealed unsafe class KeyDirectory : IDisposable
 
     internal EpochDomain Epochs => _epochs;
 
+    /// <summary>Not up to date for hidden keys.</summary>
+    internal BucketEnds Ends { get; private set; } = new();
+
     /// <summary>Number of keys in its own space. Any thread.</summary>
     public long Count => Volatile.Read(ref _count);
 
@@ -205,6 +208,7 @@ internal sealed unsafe class KeyDirectory : IDisposable
                 ref slot, page, page != null ? page->Count + 1 : _isExpecting ? FirstCapacityWhenExpected : 1,
                 (page == null ? 0 : KeyPage.Expiring(page)) + (expiresAt != 0 ? 1 : 0));
         KeyPage.Append(page, hash, location, expiresAt, Access.MarkOf(KeyHeat.New));
+        NoteEnd(hash, page);
         Live?.Change(hash, default, location);
         if (expiresAt != 0)
             _expiries.Add(TimeOf(hash, expiresAt));
@@ -232,6 +236,7 @@ internal sealed unsafe class KeyDirectory : IDisposable
         Usage?.Drop(KeyPage.Entry(page, index)->Location, HoldsSystemKeys);
         Live?.Change(hash, KeyPage.Entry(page, index)->Location, default);
         KeyPage.RemoveAt(page, index);
+        NoteEnd(hash, page);
         Volatile.Write(ref _count, _count - 1);
         if (page->Count == 0)
         {
@@ -294,7 +299,7 @@ internal sealed unsafe class KeyDirectory : IDisposable
         var old = Table();
         Volatile.Write(ref _table, (nint)KeyTable.Allocate());
         Volatile.Write(ref _count, 0);
-        _isExpecting = false;
+        (_isExpecting, Ends) = (false, new BucketEnds());
         _expiries.Clear();
         _reclaimer.Retire(old, KeyTable.Bytes(old) + _pageBytes);
         _pageBytes = 0;
@@ -499,8 +504,16 @@ internal sealed unsafe class KeyDirectory : IDisposable
         else if (HasNoRoomForTime(page))
             page = Replace(ref slot, page, page->Count, KeyPage.Expiring(page) + 1);
         KeyPage.Set(page, index, location, expiresAt);
+        NoteEnd(hash, page);
         if (expiresAt != 0)
             _expiries.Add(TimeOf(hash, expiresAt));
+    }
+
+    /// <summary>After a change of one key. A page without room for times has had another key that lasts, if it has two.</summary>
+    private void NoteEnd(in KeyHash hash, KeyPage* page)
+    {
+        if (!HoldsHiddenKeys && (page->ExpiryCapacity > 0 || page->Count < 2))
+            Ends.Set(LinearAddress.Bucket(hash.Low, KeyTable.Buckets(Table())), KeyPage.End(page));
     }
 
     private static bool HasNoRoomForTime(KeyPage* page) => page->ExpiryCapacity == 0 || KeyPage.Expiring(page) == page->ExpiryCapacity;
@@ -555,6 +568,8 @@ internal sealed unsafe class KeyDirectory : IDisposable
         KeyTable.PublishNext(table);
         Volatile.Write(ref source, (nint)kept);
         Retire(page);
+        Ends.Set(next, KeyPage.End(moved));
+        Ends.Set(LinearAddress.SplitSource(next), KeyPage.End(kept));
     }
 
     private KeyPage* Allocate(int count, int expiring)

@@ -219,6 +219,19 @@ internal unsafe struct KeyPage
     /// <summary>The number of entries with an expiry time. Writer only.</summary>
     public static int Expiring(KeyPage* page) => Rank(page, page->_count);
 
+    /// <summary>See <see cref="BucketEnds"/>. Takes null too. Writer only.</summary>
+    public static long End(KeyPage* page)
+    {
+        if (page == null)
+            return 0;
+        if (Expiring(page) < page->_count)
+            return long.MaxValue;
+        long end = 0;
+        for (var i = 0; i < page->_count; i++)
+            end = Math.Max(end, Times(page)[i]);
+        return end;
+    }
+
     /// <summary>When the entry expires, 0 for never.</summary>
     public static long ExpiresAt(KeyPage* page, int index)
     {

@@ -43,7 +43,7 @@ internal readonly ref struct KeyOperationView
         if (kind is not (KeyOperationKind.Put or KeyOperationKind.Delete)
             || (flags & ~KeyOperationFormat.ExpiryFlag) != 0
             || source[KeyOperationFormat.TagOffset] > (kind == KeyOperationKind.Put ? KeyOperationFormat.TagMax : 0)
-            || source[KeyOperationFormat.DatabaseOffset] is >= DatabaseTable.Count and not DatabaseTable.None)
+            || source[KeyOperationFormat.DatabaseOffset] is >= DatabaseTable.CountMax and not DatabaseTable.None)
             return false;
         var keyLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.KeyLengthOffset..]);
         var valueLength = BinaryPrimitives.ReadUInt32LittleEndian(source[KeyOperationFormat.ValueLengthOffset..]);

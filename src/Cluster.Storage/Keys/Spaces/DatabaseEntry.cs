@@ -15,7 +15,8 @@ internal readonly record struct DatabaseEntry(int Database, int Space, int Sourc
     public static readonly PageOwner Owner = new(0, 0xDB);
 
     private static readonly PageKey First = KeyOf(0);
-    private static readonly KeyHash[] Hashes = [.. Enumerable.Range(0, DatabaseTable.Count).Select(one => PageKey.Hash(KeyOf(one).Span))];
+    private static readonly KeyHash[] Hashes =
+        [.. Enumerable.Range(0, DatabaseTable.CountMax).Select(one => PageKey.Hash(KeyOf(one).Span))];
 
     public int ValueBytes => 1 + Space;
 
@@ -26,8 +27,8 @@ internal readonly record struct DatabaseEntry(int Database, int Space, int Sourc
     /// <summary>A page's hash holds the LSN of its owner, which rules out nearly all others.</summary>
     public static bool Has(in KeyHash hash) => (uint)hash.High == 0 && Hashes.AsSpan().Contains(hash);
 
-    /// <summary>A database without an entry has the space of its own number.</summary>
-    public static int SpaceIn(in KeyLookup entry, int database) => entry.Found ? entry.ValueLength(PageKey.Bytes) - 1 : database;
+    public static int SpaceIn(in KeyLookup entry, int database) =>
+        entry.Found ? entry.ValueLength(PageKey.Bytes) - 1 : DatabaseTable.FirstSpaceOf(database);
 
     /// <summary>Null for any other operation.</summary>
     public static DatabaseEntry? Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>

@@ -11,13 +11,17 @@ namespace Cluster.Storage.Keys.Spaces;
 /// </summary>
 internal sealed class DatabaseTable(KeyState state)
 {
-    public const int Count = 16;
+    /// <summary>The databases that every release knows.</summary>
+    public const int Usual = 16;
+
+    /// <summary>It leaves half of the low spaces to flushes.</summary>
+    public const int CountMax = 128;
 
     /// <summary>The database of a space that a flush has abandoned, or that is not in use.</summary>
     public const int None = 255;
 
-    private readonly byte[] _spaces = new byte[Count];
-    private readonly Lsn[] _changedAt = new Lsn[Count];
+    private readonly ushort[] _spaces = new ushort[CountMax];
+    private readonly Lsn[] _changedAt = new Lsn[CountMax];
     private readonly SpaceKeys _keys = new();
 
     /// <summary>The <see cref="PendingOverlay.TableChanges"/> for which the arrays hold.</summary>
@@ -27,7 +31,7 @@ internal sealed class DatabaseTable(KeyState state)
 
     public bool HasAbandonedKeys => NextAbandoned(0) is not null;
 
-    private ReadOnlySpan<byte> Spaces
+    private ReadOnlySpan<ushort> Spaces
     {
         get
         {
@@ -37,20 +41,23 @@ internal sealed class DatabaseTable(KeyState state)
         }
     }
 
+    /// <summary>That of a database without an entry. Earlier releases may have given any low space to one of the usual ones.</summary>
+    public static int FirstSpaceOf(int database) => database < Usual ? database : SpaceKeys.LowSpaces + database;
+
     /// <summary>What an operation on the stored key records as its database.</summary>
-    public static byte LabelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> spaces) =>
+    public static byte LabelOf(ReadOnlySpan<byte> key, ReadOnlySpan<ushort> spaces) =>
         SpaceKeys.IsHidden(key) ? default : DatabaseIn(spaces, SpaceKeys.SpaceOf(key));
 
     public byte LabelOf(ReadOnlySpan<byte> key) => LabelOf(key, Spaces);
 
     /// <summary>The space of each database once these operations are appended.</summary>
-    public void SpacesAfter(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Span<byte> spaces)
+    public void SpacesAfter(ReadOnlySpan<byte> source, ReadOnlySpan<KeyOperation> operations, Span<ushort> spaces)
     {
         Spaces.CopyTo(spaces);
         foreach (ref readonly var operation in operations)
         {
             if (DatabaseEntry.Of(source, operation) is { } entry)
-                spaces[entry.Database] = (byte)entry.Space;
+                spaces[entry.Database] = (ushort)entry.Space;
         }
     }
 
@@ -109,7 +116,7 @@ internal sealed class DatabaseTable(KeyState state)
             taken[directory.Number] = directory.Count > 0;
         state.Overlay.MarkWrittenSpaces(taken);
         isAlone = true;
-        for (var other = 0; other < Count; other++)
+        for (var other = 0; other < CountMax; other++)
         {
             if (other == database)
                 continue;
@@ -117,7 +124,7 @@ internal sealed class DatabaseTable(KeyState state)
             taken[SpaceOf(other)] = true;
         }
 
-        for (var space = 0; space < taken.Length; space++)
+        for (var space = 0; space < SpaceKeys.LowSpaces; space++)
         {
             if (!taken[space] && !Retired.Contains(space))
                 return space;
@@ -126,15 +133,15 @@ internal sealed class DatabaseTable(KeyState state)
         return null;
     }
 
-    private static byte DatabaseIn(ReadOnlySpan<byte> spaces, int space) =>
-        (byte)(spaces.IndexOf((byte)space) is >= 0 and var database ? database : None);
+    private static byte DatabaseIn(ReadOnlySpan<ushort> spaces, int space) =>
+        (byte)(spaces.IndexOf((ushort)space) is >= 0 and var database ? database : None);
 
     private void Load()
     {
-        for (var database = 0; database < Count; database++)
+        for (var database = 0; database < CountMax; database++)
         {
             var entry = state.Find(DatabaseEntry.HashOf(database));
-            (_spaces[database], _changedAt[database]) = ((byte)DatabaseEntry.SpaceIn(entry, database), entry.PendingLsn);
+            (_spaces[database], _changedAt[database]) = ((ushort)DatabaseEntry.SpaceIn(entry, database), entry.PendingLsn);
         }
 
         _version = state.Overlay.TableChanges;

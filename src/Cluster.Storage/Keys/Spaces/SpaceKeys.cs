@@ -9,9 +9,12 @@ namespace Cluster.Storage.Keys.Spaces;
 /// </summary>
 internal sealed class SpaceKeys
 {
-    public const int Spaces = 256;
+    public const int Spaces = 512;
 
-    /// <summary>Follows <see cref="SystemKeys.Prefix"/>. System keys have a letter there.</summary>
+    /// <summary>The spaces that every release knows. A flush takes one of these.</summary>
+    public const int LowSpaces = 256;
+
+    /// <summary>Follows <see cref="SystemKeys.Prefix"/>, plus the space's ninth bit. System keys have a letter there.</summary>
     private const byte Mark = 0xDB;
 
     private byte[] _key = [];
@@ -19,9 +22,9 @@ internal sealed class SpaceKeys
     public static int HeaderBytes => SystemKeys.Prefix.Length + 2;
 
     public static bool HasHeader(ReadOnlySpan<byte> key) =>
-        key.Length >= HeaderBytes && key[HeaderBytes - 2] == Mark && key.StartsWith(SystemKeys.Prefix);
+        key.Length >= HeaderBytes && key[HeaderBytes - 2] is Mark or Mark + 1 && key.StartsWith(SystemKeys.Prefix);
 
-    public static int SpaceOf(ReadOnlySpan<byte> key) => HasHeader(key) ? key[HeaderBytes - 1] : 0;
+    public static int SpaceOf(ReadOnlySpan<byte> key) => HasHeader(key) ? ((key[HeaderBytes - 2] - Mark) << 8) | key[HeaderBytes - 1] : 0;
 
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) => HasHeader(key) ? key[HeaderBytes..] : key;
 
@@ -31,7 +34,7 @@ internal sealed class SpaceKeys
     public static void WriteHeader(int space, Span<byte> to)
     {
         SystemKeys.Prefix.CopyTo(to);
-        (to[HeaderBytes - 2], to[HeaderBytes - 1]) = (Mark, (byte)space);
+        (to[HeaderBytes - 2], to[HeaderBytes - 1]) = ((byte)(Mark + (space >> 8)), (byte)space);
     }
 
     /// <summary>The stored key, valid until the next call. A name that has a header stays in the space of that header.</summary>

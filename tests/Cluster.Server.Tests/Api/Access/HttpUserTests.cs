@@ -84,7 +84,7 @@ public sealed class HttpUserTests : IAsyncLifetime
             string reply = await TextAsync(null, "POST /api/session", """{"user":"ops","password":"hunter2"}""");
             _http.DefaultRequestHeaders.Authorization = new("Bearer", JsonElement.Parse(reply).GetProperty("token").GetString());
             Assert.Equal(
-                """{"user":"ops","rights":["metrics","view","keys"],"readsOnlySomeKeys":true}""",
+                """{"user":"ops","rights":["metrics","view","keys"],"readsOnlySomeKeys":true,"databases":16}""",
                 await TextAsync(null, "GET /api/session"));
             await (end is null ? TextAsync(null, "DELETE /api/session") : _admin.CallAsync(end));
             await OkAsync(Create);

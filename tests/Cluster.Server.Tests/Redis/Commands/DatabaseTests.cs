@@ -19,6 +19,7 @@ public sealed class DatabaseTests : NodeClients
     [InlineData("SET a 1,SELECT 1,SET b 1,DBSIZE,KEYS *,SCAN 0 MATCH b,RANDOMKEY,DEL a b,RESET,GET a", ":1,b,0 b,b,:1,+RESET,1")]
     [InlineData("SET a 1,SELECT 1,SET b 1,READONLY,DEL x,WAIT 0 0,MGET a b,DBSIZE,SCAN 0,TYPE b", ":0,:0,$-1 1,:1,0 b,+string")]
     [InlineData("MULTI,SET a 0,SELECT 2,SET b 2,KEYS *,DBSIZE,EXEC,GET b", "+OK +OK +OK b :1,2")]
+    [InlineData("SET a 1,SET b 1 PXAT 1,MULTI,DEL a,RANDOMKEY,SET c 1,RANDOMKEY,EXEC,RANDOMKEY", ":1 $-1 +OK c,c")]
     [InlineData("SET k 0,MULTI,SELECT 2,DISCARD,GET k", "0")]
     [InlineData("SET k 0,SELECT 1,SET k 1,FLUSHDB,DBSIZE,SET k 2,GET k,SELECT 0,GET k", ":0,2,0")]
     [InlineData("SET k 0,COPY k k DB 1,FLUSHDB,GET k,SET n 1,KEYS *,SELECT 1,KEYS *,FLUSHALL,DBSIZE,SELECT 0,DBSIZE", ":1,$-1,n,k,:0,:0")]

@@ -122,7 +122,7 @@ public class TransactionTests
             for (int j = 0; j < 1024; j++) Assert.Equal("+QUEUED", await client.ReplyAsync());
         }
 
-        Assert.Equal("-ERR the transaction is too large", await client.CallAsync("PING"));
+        Assert.Equal("-ERR the transaction is too large: it has at most 65536 commands", await client.CallAsync("PING"));
         Assert.Equal("-EXECABORT Transaction discarded because of previous errors.", await client.CallAsync("EXEC"));
         Assert.Equal("+PONG", await client.CallAsync("PING"));
     }

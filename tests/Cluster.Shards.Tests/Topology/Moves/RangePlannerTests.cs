@@ -75,7 +75,7 @@ public sealed class RangePlannerTests
     private static bool IsPartition(KeyRange[] ranges) =>
         ranges.All(keys => keys == KeyRange.Of(keys.Whole, keys.Spread, keys.First, keys.Last) && (keys.Whole | keys.Spread) != 0)
         && ranges.Where(keys => keys.Spread != 0).DistinctBy(keys => keys.Spread).Count() <= 1
-        && Enumerable.Range(0, Databases.Count).All(database =>
+        && Enumerable.Range(0, Databases.Usual).All(database =>
             ranges.Where(keys => keys.Has(database)).Select(keys => keys.SlotsOf(database)).Order()
                 .Aggregate(0, (next, slots) => slots.First == next ? slots.Last + 1 : -1) == HashSlot.Count);
 

@@ -33,7 +33,8 @@ public class ClusterNodeTests(ITestOutputHelper output)
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var connections = JsonNode.Parse(await client.GetStringAsync(new Uri(node.HttpAddress, "api/config")))!["connections"]!;
         Assert.Equal($"Nodes=[::1]:{node.HttpAddress.Port};Database=NAME", (string?)connections["SQL"]);
-        Assert.All(["Cluster.Client", "StackExchange.Redis", "buckets"], name => Assert.Contains("[::1]:", (string?)connections[name]));
+        Assert.All(["Cluster.Client", "StackExchange.Redis", "buckets, with Cluster.Client"],
+            name => Assert.Contains("[::1]:", (string?)connections[name]));
     }
 
     [Fact, Trait("Tier", "2")]

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cluster.Node.Local;
 using Cluster.Node.Verbs.Archive;
 using Cluster.Server.Api.Verbs;
+using Cluster.Server.Users;
 using ClusterConnections;
 
 namespace Cluster.Node.Launching;
@@ -20,9 +21,9 @@ internal sealed class VerbProcess(NodeHost host, bool hasLocalAccess)
         int end = order.Words.TakeWhile(word => word != "--").Count();
         var start = LocalProcess.OfThisProgram([.. order.Words.Take(end), .. options, .. order.Words.Skip(end)]);
 
-        // The node's own credentials must not stand in for the caller's.
+        // The node's own credentials must not stand in for the caller's. A verb without a user would read the node's secret.
         start.Environment.Remove(AdminClient.SecretVariable);
-        start.Environment[AdminClient.UserVariable] = order.Credentials?.User ?? "";
+        start.Environment[AdminClient.UserVariable] = order.Credentials?.User ?? AccessControl.DefaultName;
         start.Environment[AdminClient.PasswordVariable] = order.Credentials?.Password ?? "";
         if (!hasLocalAccess && host.Settings.Authority is { } authority)
             start.Environment.TryAdd(TrustVariable, authority.Certificates);

@@ -23,7 +23,7 @@ export const effectParts = ({ tables, schema }) => [
     ['Table', row => row.name, 'mono wrap'], ['Inserted', row => number(row.inserted), 'number'],
     ['Updated', row => number(row.updated), 'number'], ['Deleted', row => number(row.deleted), 'number'],
   ]),
-  schema.length + tables.length === 0 && h('p', 'muted remark', 'No row and no table changes.'),
+  schema.length + tables.length === 0 && h('p', 'muted remark', 'No row and no table changes. A value such as user_version may.'),
 ];
 
 /**
@@ -38,7 +38,10 @@ export function confirmChange(database, sql, effect, commit, committed) {
   let limit = effect;
   confirmAction({
     title: `Change ${database}?`,
-    preview: [scroller('Statement', h('pre', '', sql)), h('p', '', 'With its cascades and triggers, it does this and no more:'), shown],
+    preview: [
+      scroller('Statement', h('pre', '', sql)), h('p', '', 'With its cascades and triggers, it does this to the tables and no more:'),
+      shown,
+    ],
     verb: 'Run',
     isDangerous: true,
     async run() {

@@ -4,7 +4,7 @@ import { ask } from './api.js';
 import { h } from './dom.js';
 import { effectPart, effectsOf } from './effects.js';
 import { counted, number, readable } from './format.js';
-import { Outlet, card, confirmAction, databases, empty, field, form, problem, scroller } from './parts.js';
+import { FinalError, Outlet, card, confirmAction, databases, empty, field, form, problem, scroller } from './parts.js';
 import { selectable } from './rights.js';
 
 /** @typedef {{ type: string, text?: string, items?: Reply[], omitted?: number }} Reply */
@@ -70,7 +70,11 @@ export function commandPage(parameters, signal) {
       preview,
       verb: 'Run',
       isDangerous: true,
-      run: () => run(db, lines).then(firstOf).then(() => 'It has run.'),
+      async run() {
+        const failed = (await run(db, lines)).find(({ type }) => type === 'error');
+        if (failed) throw new FinalError(`${failed.text}${lines.length > 1 ? '\nOther commands may have run. Read their replies.' : ''}`);
+        return 'It has run.';
+      },
     });
   }
 

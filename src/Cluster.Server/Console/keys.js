@@ -20,6 +20,8 @@ const wholeBytesMax = 64 << 10;
 /** A search goes on until it has this many results, or has some and has taken this long. */
 const [resultsAim, searchMillis] = [50, 2000];
 
+const searchLimits = 'Case matters, and only the first 1 KiB of each element is searched.';
+
 /** @param {number} results @param {number} begun */
 const goesOn = (results, begun) => results === 0 || (results < resultsAim && performance.now() - begun < searchMillis);
 
@@ -162,8 +164,8 @@ export function keysPage(parameters, signal) {
         offers('expire') && button('Expiry', () => editor.changeExpiry()), past,
         offers('delete') && button('Delete', () => editor.remove()),
       ], valueFacts(value), (hasElements || value.type === 'stream') && elementSearch(key, find),
-      find && value.rows.length === 0 ? empty('No element matches', 'Case matters, and only the first 1 KiB of each is searched.')
-        : valuePart(value, hasActions ? actions : undefined),
+      find && value.rows.length === 0 ? empty('No element matches', searchLimits) : valuePart(value, hasActions ? actions : undefined),
+      find !== '' && value.rows.length > 0 && h('p', 'muted remark', searchLimits),
       pager(trail, value.next, next => showValue(key, next, find)));
     });
   }

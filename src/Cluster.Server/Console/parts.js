@@ -154,6 +154,9 @@ export class Outlet {
  *   next?: () => Promise<Action> }} Action
  */
 
+/** The failure of an action that has had effects, so that the dialog must not offer it again. */
+export class FinalError extends Error {}
+
 /** Shows what an action will do, and runs it once it is confirmed. The dialog then shows the outcome. @param {Action} action */
 export function confirmAction({ title, preview, verb, isDangerous, run, next }) {
   // The page takes further clicks while a preview is being fetched.
@@ -172,7 +175,8 @@ export function confirmAction({ title, preview, verb, isDangerous, run, next }) 
       confirm.remove();
     } catch (error) {
       fill(outcome, problem(error));
-      confirm.disabled = fields.disabled = false;
+      if (error instanceof FinalError) confirm.remove();
+      else confirm.disabled = fields.disabled = false;
       if (!dialog.open) document.body.appendChild(dialog).showModal();
     }
   }, { class: isDangerous ? 'primary danger' : 'primary' });

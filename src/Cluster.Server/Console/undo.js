@@ -16,9 +16,9 @@ import { failureOf, notesOf } from './verbs.js';
 /**
  * Times are µs since 1970.
  * @typedef {{ time: number, until: number, text: string, isRestorable: boolean, actor?: string }} Change
- * @typedef {{ since: number, until: number }} Span
+ * @typedef {{ since: number, until: number, ifUncertain?: string }} Span
  * @typedef {{ changes: Change[], commits: Change[], notSearched: string[], undo?: Span, ifUncertain?: string }} Found
- * @typedef {{ state?: string, item?: string, reason?: string, text?: string, totals?: Record<string, number> }} Line
+ * @typedef {{ state?: string, item?: string, reason?: string, text?: string, totals?: Record<string, number>, isLast?: boolean }} Line
  * @typedef {{ outcome: Outcome, lines: Line[], omitted: number }} Undo
  */
 
@@ -29,6 +29,12 @@ const kinds = [
   { kind: 'sqlite', label: 'SQL rows', name: 'SQLite database', example: 'shop', part: 'table', right: 'read-database' },
   { kind: 'journal', label: 'Events', name: 'Journal', example: 'default', part: 'actor', right: 'keys' },
 ];
+
+/** @type {Record<string, string>} */
+const labels = { ...Object.fromEntries(kinds.map(({ kind, name }) => [kind, name])), db: 'Database' };
+
+/** Those of `--if-uncertain`. @type {[string, string][]} */
+const choices = [['', 'refuse'], ['earlier', 'earlier'], ['later', 'later'], ['stamped', 'stamped']];
 
 const writes = ['restored', 'reverted', 'removed'];
 
@@ -52,19 +58,37 @@ function itemsOf({ lines, omitted }) {
   ];
 }
 
-/** The verb exits with 1 for conflicts too. @param {Undo} undo */
-const hasFinished = undo => undo.outcome.exitCode === 0 || (undo.outcome.exitCode === 1 && undo.lines.at(-1)?.totals !== undefined);
+/** The exit code does not tell, because it is 1 for conflicts and for failures. @param {Undo} undo */
+const hasFinished = ({ lines }) => lines.some(line => line.isLast);
 
-/** @param {Query} order @param {Undo} preview @param {(done: Undo) => void} show */
-const confirmUndo = (order, preview, show) => confirmAction({
+/** What the undo leaves out, and what else its user must know. @param {Undo} undo */
+const warningsOf = ({ outcome, lines }) =>
+  [...lines.flatMap(line => line.text && !line.isLast ? notice('warn', prose(capital(line.text))) : []), ...notesOf(outcome)];
+
+/** @param {Query} data @param {Span} span @returns {Query} */
+const orderOf = (data, { since, until, ifUncertain }) => ({ ...data, since, until, 'if-uncertain': ifUncertain });
+
+/** @param {Query} data @param {Span} span */
+function subjectOf(data, { since, until, ifUncertain }) {
+  /** @type {[string, Content][]} */
+  const named = Object.entries({ ...data, 'if uncertain': ifUncertain })
+    .flatMap(([name, value]) => value === undefined ? [] : [[labels[name] ?? capital(name), h('span', 'mono', String(value))]]);
+  return facts([...named, ['From', exactMoment(since)], ['Through', exactMoment(until)]]);
+}
+
+/** @param {Query} data @param {Span} span @param {Undo} preview @param {(done: Undo) => void} show */
+const confirmUndo = (data, span, preview, show) => confirmAction({
   title: 'Undo it?',
-  preview: [h('p', '', 'An item is written only if it is still as the mistake left it. Conflicts stay as they are.'), totalFacts(preview)],
+  preview: [
+    subjectOf(data, span), totalFacts(preview), ...warningsOf(preview),
+    h('p', '', 'An item is written only if it is still as the mistake left it. That includes a listed conflict whose obstacle has gone.'),
+  ],
   verb: 'Undo',
   isDangerous: true,
   async run() {
     /** @type {Undo} */
-    const done = await ask('archive/undo', order, { method: 'POST' });
-    if (!hasFinished(done)) throw failureOf(done.outcome);
+    const done = await ask('archive/undo', orderOf(data, span), { method: 'POST' });
+    if (!hasFinished(done)) throw new Error(`${failureOf(done.outcome).message}\nA part may be undone. The next undo goes on from there.`);
     show(done);
     const conflicts = totalsOf(done).conflict;
     return conflicts ? `It is undone, except for ${counted(conflicts, 'conflict')}.` : 'It is undone.';
@@ -102,13 +126,13 @@ export const undoPage = withArchive((parameters, signal) => {
       const { outcome, mayUndo, omitted, found } =
         await ask('archive/find', { ...data, since, until: until && (until + 1) * 1e6 }, { signal });
       if (!found) throw failureOf(outcome);
-      return [...notesOf(outcome), ...changeList({ ...data, 'if-uncertain': found.ifUncertain }, found, mayUndo),
+      return [...notesOf(outcome), ...changeList(data, found, mayUndo),
         omitted > 0 && h('footer', 'muted', `${number(omitted)} earlier ones are not listed. End the period earlier for them.`)];
     }, 'Searching the archive…');
   }
 
   /** @param {Query} data @param {Found} found @param {boolean} mayUndo */
-  function changeList(data, { changes, commits, notSearched, undo }, mayUndo) {
+  function changeList(data, { changes, commits, notSearched, undo, ifUncertain }, mayUndo) {
     const rows = [...changes, ...commits].sort((a, b) => a.time - b.time).reverse();
     /** @param {Change} row */
     function choice(row) {
@@ -119,7 +143,9 @@ export const undoPage = withArchive((parameters, signal) => {
         element.ariaCurrent = 'true';
         if (data.journal && row.actor === undefined) return detail.show(card('Undo', '', empty('An undo takes one actor at a time',
           'Name one above. `cluster archive restore --journal` brings a whole journal back.')));
-        preview({ ...data, actor: row.actor }, rows, isSuspect ? undo : { since: row.time, until: row.until }, mayUndo);
+        // The search has made its choice for that span alone.
+        const span = isSuspect ? { ...undo, ifUncertain } : { since: row.time, until: row.until };
+        preview({ ...data, actor: row.actor }, rows, span, mayUndo);
       });
       return h('li', '', element);
     }
@@ -132,27 +158,34 @@ export const undoPage = withArchive((parameters, signal) => {
 
   /** @param {Query} data @param {Change[]} rows @param {Span} span @param {boolean} mayUndo */
   function preview(data, rows, span, mayUndo) {
-    const order = { ...data, ...span };
     /** @param {number} chosen @param {number[]} times */
     const times = (chosen, times) => select([...new Set([...times, chosen])].sort((a, b) => b - a)
       .map(time => [String(time), exactMoment(time)]), String(chosen));
     const [from, through] = [times(span.since, rows.map(row => row.time)), times(span.until, rows.map(row => row.until))];
-    const widen = form('Preview', () => preview(data, rows, { since: Number(from.value), until: Number(through.value) }, mayUndo),
-      field('From', from), field('Through', through));
+    const choice = select(choices, span.ifUncertain);
+    const entered = () => ({ since: Number(from.value), until: Number(through.value), ifUncertain: choice.value || undefined });
+    const widen = form('Preview', () => preview(data, rows, entered(), mayUndo),
+      field('From', from), field('Through', through), field('If uncertain', choice));
     const effect = new Outlet(signal);
+    const withdraw = () => effect.show(empty('Preview it again', 'The last preview was for other values.'));
+    choice.onchange = withdraw;
+    from.onchange = through.onchange = () => {
+      choice.value = '';
+      withdraw();
+    };
     /** @param {Undo} done */
-    const showDone = done => detail.show(card('Undone', '', totalFacts(done), itemsOf(done), notesOf(done.outcome),
-      done.lines.flatMap(line => line.text ? h('p', 'muted remark', prose(capital(line.text))) : [])));
+    const showDone = done => detail.show(card('Undone', '', totalFacts(done), itemsOf(done), warningsOf(done),
+      done.lines.flatMap(line => line.text && line.isLast ? h('p', 'muted remark', prose(capital(line.text))) : [])));
     detail.load(async own => {
       own.addEventListener('abort', () => effect.show());
       effect.load(async signal => {
         /** @type {Undo} */
-        const undo = await ask('archive/undo', order, { signal });
+        const undo = await ask('archive/undo', orderOf(data, span), { signal });
         if (!hasFinished(undo)) throw failureOf(undo.outcome);
         const hasWrites = writes.some(state => totalsOf(undo)[state]);
-        return [totalFacts(undo), ...[itemsOf(undo)].flat(), h('footer', '',
+        return [...warningsOf(undo), totalFacts(undo), ...[itemsOf(undo)].flat(), h('footer', '',
           h('span', 'muted', !hasWrites ? 'There is nothing to take back.' : mayUndo ? 'Later writes stay.' : 'Your user may only look.'),
-          hasWrites && mayUndo && button('Undo', () => confirmUndo(order, undo, showDone), { class: 'primary' }))];
+          hasWrites && mayUndo && button('Undo', () => confirmUndo(data, span, undo, showDone), { class: 'primary' }))];
       }, 'Comparing the past with the present…');
       return card('Undo', 'nothing is written yet', widen, effect.element);
     }).focus();

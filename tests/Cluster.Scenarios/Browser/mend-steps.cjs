@@ -73,6 +73,7 @@ function mendSteps(redis, http, archiveKey) {
       await visitor.enter('Find elements', `"it's" C:\\new ${family}`);
       await page.getByRole('cell', { name: text, exact: true }).waitFor();
       assert.equal((await rowsOf(visitor, 'Value')).length, 1);
+      await visitor.sees('only the first 1 KiB of each element');
       await visitor.audit(`element-search-${user}`);
       await visitor.click('Edit needle');
       assert.equal(await page.getByRole('textbox', { name: 'Value' }).inputValue(), text);
@@ -158,7 +159,15 @@ function mendSteps(redis, http, archiveKey) {
 
     async undoRows(visitor, user) {
       await search(visitor, 'sqlite', 'SQLite database', user);
+      await visitor.enter('Table', 't');
+      assert.equal((await previewUndo(visitor, /1 row deleted/)).length, 1);
+      await visitor.sees('The span has also removed 2');
+      await visitor.enter('Table', '');
       assert.equal((await previewUndo(visitor, /2 rows deleted/)).length, 3);
+      await visitor.choose('If uncertain', 'stamped');
+      await visitor.sees('Preview it again');
+      assert.equal(await visitor.page.getByRole('button', { name: 'Undo', exact: true }).count(), 0);
+      await previewUndo(visitor, /2 rows deleted/);
       assert.equal(await ask(user, 'SELECT count(*) FROM c'), '249');
       await undo(visitor, 'It is undone.');
       assert.equal(await ask(user, 'SELECT count(*) FROM c'), '251');

@@ -29,7 +29,8 @@ internal sealed class Listing<TState>(TextWriter output, bool isJson)
     }
 
     /// <summary>A line about the whole job. In JSON it has the totals so far.</summary>
-    public void Say(string text)
+    /// <param name="isLast">The job has run to its end. JSON marks that line, because a failure has the exit code of conflicts.</param>
+    public void Say(string text, bool isLast = false)
     {
         if (!isJson)
         {
@@ -39,7 +40,9 @@ internal sealed class Listing<TState>(TextWriter output, bool isJson)
 
         var totals = new JsonObject();
         foreach (var state in Enum.GetValues<TState>()) totals[WordOf(state)] = this[state];
-        output.WriteLine(new JsonObject { ["text"] = text, ["totals"] = totals }.ToJsonString());
+        var line = new JsonObject { ["text"] = text, ["totals"] = totals };
+        if (isLast) line["isLast"] = true;
+        output.WriteLine(line.ToJsonString());
     }
 
     private static string WordOf(TState state) => state.ToString().ToLowerInvariant();

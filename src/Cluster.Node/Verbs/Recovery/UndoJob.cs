@@ -51,13 +51,13 @@ internal sealed record UndoJob(
         if (Listing.IsEmpty)
         {
             Listing.Say("nothing found: the span has not changed that data. "
-                + "Check the name, and get the times from `cluster archive find --from URL`");
+                + "Check the name, and get the times from `cluster archive find --from URL`", isLast: true);
             return ExitCode.Failed;
         }
 
         bool hasConflicts = Listing[UndoEffect.Conflict] > 0;
         string remark = IsDryRun ? "; nothing was changed" : hasConflicts ? $"; each conflict stays as it is now. {CopyAdvice}" : "";
-        Listing.Say(Listing.Totals() + remark);
+        Listing.Say(Listing.Totals() + remark, isLast: true);
         return hasConflicts ? ExitCode.Failed : ExitCode.Ok;
     }
 

@@ -93,14 +93,15 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
         bool hasTls = settings.RespTls, hasHttps = settings.EnableSsl;
         bool needsUser = !access.Default.Rules.IsUnprotected, httpNeedsUser = HttpExposure.NeedsCredentials(settings, access);
         string http = string.Join(',', voters.Select(node => If(hasHttps, "https://") + HostAndPort.InUrl(node.Http)));
+        string client = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
+            + If(httpNeedsUser, SignIn) + If(hasTls, $";Authority={Authority}");
         return new()
         {
-            ["Cluster.Client"] = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
-                + If(httpNeedsUser, SignIn) + If(hasTls, $";Authority={Authority}"),
+            ["Cluster.Client"] = client,
             ["StackExchange.Redis"] = RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp))
                 + If(needsUser, ",user=USER,password=PASSWORD") + If(hasTls, ",ssl=true"),
             ["SQL"] = $"Nodes={http};Database=NAME" + If(httpNeedsUser, SignIn) + If(hasHttps, $";Root Certificate={Authority}"),
-            ["buckets"] = http,
+            ["buckets, with Cluster.Client"] = client,
             ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}"
                 + If(needsUser, ", user = \"USER\", password = \"PASSWORD\"") + If(hasTls, $", tls = on, tls-authority = \"{Authority}\""),
         };

@@ -54,12 +54,11 @@ internal sealed class ConsoleApi(
 
     private MistakeEndpoint Mistakes => new(Archive, StartVerb);
 
-    private RollEndpoint Roll => new(self, Restart, StartVerb);
-
     public HttpRoute[] Routes()
     {
         var (commands, keys) = (new CommandEndpoint(port), new KeyBrowser(port));
         var drains = new DrainEndpoint(self, health, commands);
+        var roll = new RollEndpoint(self, Restart);
         var large = new LargeKeyGatherer(self, peers, shard => Shards?.StoreOf(shard));
         return
         [
@@ -78,7 +77,7 @@ internal sealed class ConsoleApi(
             new(Get, MistakeEndpoint.FindPath, VerbRun.Replying(request => Mistakes.FindAsync(request)), Right.Keys),
             new(Get, MistakeEndpoint.UndoPath, Undo(isDryRun: true), Right.Keys),
             new(Post, MistakeEndpoint.UndoPath, Undo(isDryRun: false), Right.Keys) { IsAudited = true },
-            new(Post, RollEndpoint.Path, VerbRun.Replying(request => Roll.RunAsync(request)), Right.Admin),
+            new(Post, RollEndpoint.Path, VerbRun.Replying(request => roll.RunAsync(request, StartVerb)), Right.Admin),
             new(Get, "/api/archive/changes", Replying(request => History.ChangesAsync(request)), Right.Keys),
             new(Get, "/api/archive/value", Replying(request => History.ValueAsync(request)), Right.Keys),
             new(Post, "/api/archive/restore-key", Replying(request => History.RestoreAsync(request)), Right.Keys) { IsAudited = true },

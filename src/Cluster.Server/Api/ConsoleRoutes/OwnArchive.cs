@@ -37,12 +37,22 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     /// <summary>Inside the data folder.</summary>
     public const string FolderName = "key-history";
 
+    public const string SearchTooLong = $"the search has taken too long: choose a shorter period, or {Advice}";
+
+    /// <summary>Others wait for the archive meanwhile.</summary>
+    public static readonly TimeSpan SearchTimeMax = TimeSpan.FromMinutes(5);
+
     private const int ChangesMax = 200, Attempts = 3;
     private const string Advice = "use `cluster archive find`, `undo` or `restore` on another machine";
 
     private static readonly RetryPolicy Retries = new() { Attempts = 2, AttemptTimeout = TimeSpan.FromSeconds(20) };
 
+    private static readonly TimeSpan TurnPatience = TimeSpan.FromSeconds(10);
+
     private readonly SemaphoreSlim _one = new(1);
+
+    /// <summary>The user of the last request that got its turn.</summary>
+    private volatile string? _reader;
 
     /// <summary>The archive is encrypted, and a request must bring its key.</summary>
     public bool LacksKey => target is { Recipients.Count: > 0, TestRestoreIdentities.Count: 0 };
@@ -53,7 +63,7 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     public async Task<T> LendAsync<T>(ConsoleRequest request, Func<ArchiveLoan, Task<T>> use)
     {
         string[] identities = [.. IdentitiesOf(request).Select(identity => identity.ToSecretText())];
-        await _one.WaitAsync(request.Aborted).ConfigureAwait(false);
+        await TakeTurnAsync(request).ConfigureAwait(false);
         try
         {
             CheckRoom(0, 0);
@@ -87,18 +97,30 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
         ConsoleRequest request, byte[]? key, Func<ReadOnlySpan<byte>, bool> shows, (long From, long Through) period) =>
         OpenAsync(request, async (store, planning, identities) =>
         {
-            var (database, cancellation) = (request.Database, request.Aborted);
+            int database = request.Database;
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted);
+            limit.CancelAfter(SearchTimeMax);
             var (newest, total, ends) = (new PriorityQueue<ArchivedChange, (long, long)>(), 0L, planning.Catalog.KnownEnds());
-            var missing = await ChangeSearch.RunAsync(
+            var search = ChangeSearch.RunAsync(
                 planning,
                 catalog => new(store, catalog, identities, Retries)
                 {
                     From = period.From, Through = period.Through, Ends = ends, Database = database, Deletions = key is null ? shows : null,
                 },
-                ChangeSearch.ShardsOf(planning.Catalog, database, key), key, Keep, cancellation).ConfigureAwait(false);
+                ChangeSearch.ShardsOf(planning.Catalog, database, key), key, Keep, limit.Token);
+            string[] missing;
+            try
+            {
+                missing = [.. await search.ConfigureAwait(false)];
+            }
+            catch (OperationCanceledException) when (limit.IsCancellationRequested && !request.Aborted.IsCancellationRequested)
+            {
+                throw new RequestRefusedException(Status503ServiceUnavailable, SearchTooLong);
+            }
+
             var rows = newest.UnorderedItems.OrderByDescending(item => item.Priority)
                 .Select(item => KeyChangesDocument.RowOf(item.Element, key));
-            return new KeyChangesDocument([.. rows], total - newest.Count, [.. missing]);
+            return new KeyChangesDocument([.. rows], total - newest.Count, missing);
 
             void Keep(ArchivedChange change)
             {
@@ -143,6 +165,19 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
 
     private static string LackOf(string what) => $"this node lacks {what}: {Advice}";
 
+    private async Task TakeTurnAsync(ConsoleRequest request)
+    {
+        if (!await _one.WaitAsync(TurnPatience, request.Aborted).ConfigureAwait(false))
+        {
+            // Only a caller with all rights may learn the names of users.
+            string who = request.HasAllRights || _reader == request.Caller.Name ? $"the user {_reader}" : "another user";
+            throw new RequestRefusedException(
+                Status503ServiceUnavailable, $"{who} reads the archive on this node: try again, or open the console of another node");
+        }
+
+        _reader = request.Caller.Name;
+    }
+
     private void CheckRoom(long diskBytes, long keyBytes)
     {
         if (WhyNoRoom(diskBytes, keyBytes) is { } cause) throw new RequestRefusedException(Status503ServiceUnavailable, cause);
@@ -172,7 +207,7 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
         ConsoleRequest request, Func<IObjectStore, RestorePlanSession, IReadOnlyList<AgeIdentity>, Task<T>> read)
     {
         var (identities, cancellation) = (IdentitiesOf(request), request.Aborted);
-        await _one.WaitAsync(cancellation).ConfigureAwait(false);
+        await TakeTurnAsync(request).ConfigureAwait(false);
         try
         {
             var store = target.OpenForReading(Retries);

@@ -18,6 +18,8 @@ internal sealed record WholeValue(DumpType Encoding, long ExpiresAt, IEnumerable
 /// </summary>
 internal sealed class KeyWriter(IKeyCommands cluster, int database)
 {
+    public const string TemporaryPrefix = "cluster-restore:";
+
     /// <summary>A larger payload does not pass through a script.</summary>
     private const int SmallBytesMax = 256 << 10;
 
@@ -61,7 +63,7 @@ internal sealed class KeyWriter(IKeyCommands cluster, int database)
         int slot = HashSlot.Of(name);
         int tag = 0;
         while (HashSlot.Of(digits[..StrictInteger.Format(tag, digits)]) != slot) tag++;
-        return Encoding.ASCII.GetBytes(FormattableString.Invariant($"cluster-restore:{{{tag}}}:{Guid.NewGuid():N}"));
+        return Encoding.ASCII.GetBytes(FormattableString.Invariant($"{TemporaryPrefix}{{{tag}}}:{Guid.NewGuid():N}"));
     }
 
     private void Begin(byte[] temporary, DumpType encoding, byte[] payload)

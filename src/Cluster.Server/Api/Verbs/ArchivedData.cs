@@ -3,6 +3,7 @@ using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Journals;
+using Cluster.Server.Api.Recovery;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Users;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
@@ -20,6 +21,16 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
 {
     private static readonly string[] Kinds = ["keys", "bucket", "sqlite", "journal"], Parts = ["db", "collection", "table", "actor"];
 
+    /// <summary>What an undo of keys may send besides EVAL and SET. Each takes its key first.</summary>
+    private static readonly string[] KeyCommands =
+    [
+        "DEL", "RESTORE", "PERSIST", "PEXPIREAT", "PEXPIRETIME", "EXISTS", "HGET", "HSET", "HSETEX", "HDEL", "HPEXPIRETIME", "SISMEMBER",
+        "SADD", "SREM", "ZSCORE", "ZADD", "ZREM",
+    ];
+
+    /// <summary>Rules that the caller lacks, and that an undo needs only for some keys. A dry run does not show that.</summary>
+    public string[] MissingRules { get; private init; } = [];
+
     /// <exception cref="RequestRefusedException">It names none, or the caller may not read it.</exception>
     public static ArchivedData Of(ConsoleRequest request)
     {
@@ -27,16 +38,16 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
         if (Array.FindAll(Kinds, query.ContainsKey) is not [var kind] || query[kind] is not [{ } name])
             throw Invalid("expected one of the parameters keys, bucket, sqlite and journal");
         string[] options = [.. Parts.Prepend(kind).SelectMany(part => query[part].Select(value => VerbRun.Option(part, value!)))];
+        if (kind == "keys") return OfKeys(request, options, Encoding.UTF8.GetBytes(name));
         return new(options, kind switch
         {
-            "keys" => CheckKeys(request, Encoding.UTF8.GetBytes(name)),
             "bucket" => CheckNamed(request, name, Right.ReadBucket, Right.WriteBucket),
             "sqlite" => CheckNamed(request, name, Right.ReadDatabase, Right.WriteDatabase),
             _ => CheckJournal(request, name),
         });
     }
 
-    private static bool CheckKeys(ConsoleRequest request, byte[] pattern)
+    private static ArchivedData OfKeys(ConsoleRequest request, string[] options, byte[] pattern)
     {
         var caller = request.Caller;
         int[] databases = request.Context.Query("db") switch
@@ -46,8 +57,12 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
         };
         if (!databases.All(database => caller.MayReadAllMatches(database, pattern)))
             throw Refusal(request, "may not SCAN and DUMP every key that the pattern can match there. Begin it like one of the user's own");
-        return databases.All(database => caller.MayRun(database, Words("EVAL", "", 1, pattern))
-            && caller.MayRun(database, Words("SET", pattern, "")));
+        List<string> missing = [.. KeyCommands.Where(name => !MayRun(name, pattern)).Select(name => "+" + name.ToLowerInvariant())];
+        if (!MayRun("RENAME", pattern, pattern)) missing.Add("+rename");
+        if (!MayRun("EVAL", "", 2, pattern, KeyWriter.TemporaryPrefix + "{")) missing.Add($"~{KeyWriter.TemporaryPrefix}*");
+        return new(options, MayRun("EVAL", "", 1, pattern) && MayRun("SET", pattern, "")) { MissingRules = [.. missing] };
+
+        bool MayRun(params object[] command) => databases.All(database => caller.MayRun(database, Words(command)));
     }
 
     private static bool CheckNamed(ConsoleRequest request, string name, Right read, Right write) => request.Caller.Has(read, name)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
@@ -16,8 +17,10 @@ internal sealed record MistakesDocument(VerbOutcome Outcome, bool MayUndo, int O
 internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lines, long Omitted)
 {
     /// <summary>An item has the first three fields, and a remark the others.</summary>
+    /// <param name="IsLast">Only an undo that has run to its end has such a line.</param>
     public sealed record Line(
-        string? State = null, string? Item = null, string? Reason = null, string? Text = null, Dictionary<string, long>? Totals = null);
+        string? State = null, string? Item = null, string? Reason = null, string? Text = null, Dictionary<string, long>? Totals = null,
+        bool? IsLast = null);
 }
 
 /// <summary>`archive find` and `archive undo` for callers on HTTP.</summary>
@@ -34,12 +37,17 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
         var output = new StringBuilder();
         int characters = 0;
         var order = new VerbOrder(["archive", "find", "--json", .. data.Options, .. Time(request, "since"), .. Time(request, "until")]);
-        var outcome = await RunAsync(request, order, Take, () => characters > FoundCharactersMax ? TooMany : null).ConfigureAwait(false);
+        var running = Stopwatch.StartNew();
+        var outcome = await RunAsync(request, order, Take, WhyEnd).ConfigureAwait(false);
         if (characters > FoundCharactersMax) return new(new(ExitCode: null, [TooMany]), data.MayWrite);
         if (outcome.ExitCode is not (0 or 1) || characters == 0) return new(outcome, data.MayWrite);
         var all = ApiJson.Read<FindDocument>(Encoding.UTF8.GetBytes(output.ToString()));
         var newest = all with { Changes = [.. all.Changes.TakeLast(RowsMax)], Commits = [.. all.Commits.TakeLast(RowsMax)] };
         return new(outcome, data.MayWrite, all.Changes.Length + all.Commits.Length - newest.Changes.Length - newest.Commits.Length, newest);
+
+        string? WhyEnd() => characters > FoundCharactersMax ? TooMany
+            : running.Elapsed > OwnArchive.SearchTimeMax ? OwnArchive.SearchTooLong
+            : null;
 
         void Take(string line)
         {
@@ -49,7 +57,8 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
 
     public async Task<UndoDocument> UndoAsync(ConsoleRequest request, bool isDryRun)
     {
-        List<string> words = ["archive", "undo", "--json", .. ArchivedData.Of(request).Options];
+        var data = ArchivedData.Of(request);
+        List<string> words = ["archive", "undo", "--json", .. data.Options];
         request.Require("TIME");
         foreach (string name in (string[])["since", "until"])
             words.Add(Time(request, name) is [var option] ? option : throw ConsoleRequest.Invalid($"the parameter {name} is missing"));
@@ -58,6 +67,13 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
         List<UndoDocument.Line> lines = [];
         long conflicts = 0, others = 0, omitted = 0;
         var outcome = await RunAsync(request, new(words, "--into"), Take, () => null).ConfigureAwait(false);
+        if (isDryRun && data is { MayWrite: true, MissingRules: [_, ..] rules })
+        {
+            string warning = $"the user {request.Caller.Name} lacks the ACL rules `{string.Join(' ', rules)}`, which some types and large "
+                + "values need. The undo would stop at the first such key, and a user with those rules can go on from there";
+            outcome = outcome with { Notes = [.. outcome.Notes, warning] };
+        }
+
         return new(outcome, [.. lines], omitted);
 
         void Take(string text)

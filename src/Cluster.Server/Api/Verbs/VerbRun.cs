@@ -54,7 +54,8 @@ internal sealed class VerbRun(ConsoleRequest request, StartVerb? start)
     {
         using var process = Start(order);
         var ended = Task.WhenAll(
-            ReadAsync(process.StandardOutput, takeLine), ReadAsync(process.StandardError, Note), process.WaitForExitAsync());
+            ReadAsync(process, process.StandardOutput, takeLine), ReadAsync(process, process.StandardError, Note),
+            process.WaitForExitAsync());
         string? cause;
         try
         {
@@ -69,9 +70,17 @@ internal sealed class VerbRun(ConsoleRequest request, StartVerb? start)
         return cause is null ? new(process.ExitCode, [.. _notes]) : new(ExitCode: null, [.. _notes, cause]);
     }
 
-    private static async Task ReadAsync(StreamReader lines, Action<string> take)
+    private static async Task ReadAsync(Process process, StreamReader lines, Action<string> take)
     {
-        while (await lines.ReadLineAsync().ConfigureAwait(false) is { } line) take(line);
+        try
+        {
+            while (await lines.ReadLineAsync().ConfigureAwait(false) is { } line) take(line);
+        }
+        catch
+        {
+            process.Kill(); // It would block on a pipe that nobody reads.
+            throw;
+        }
     }
 
     private static long MemoryOf(Process process)

@@ -65,6 +65,9 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         init;
     }
 
+    /// <summary>What is left of the room for changes that was free before a large write (<see cref="ChangeTally"/>), in bytes.</summary>
+    public long UnusedRoom { get; init; }
+
     /// <summary>0 until the first write has created the trees.</summary>
     public int DocumentRoot => Counters.DocumentRoot;
 
@@ -129,10 +132,13 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
 
         rest = rest[Math.Min(sizeof(int), rest.Length)..];
         if (name is not null && !rest.IsEmpty) rest = ReadLoadRules(rest, indexes, lambdas);
-        if (name is not null && rest.Length > TrimmedSize) ReadForms(rest[TrimmedSize..], indexes);
+        var last = rest[Math.Min(TrimmedSize, rest.Length)..];
+        if (name is not null && !last.IsEmpty) last = ReadForms(last, indexes);
+        if (name is null && !FitsBeforeMarks(bytes.Length - last.Length)) last = [];
         return new Catalog(0, MemoryMarshal.Read<CatalogCounters>(bytes), [.. indexes])
         {
             Name = name, Collections = collections, Trimmed = ReadTrimmed(rest),
+            UnusedRoom = BinaryPrimitives.TryReadInt64LittleEndian(last, out long room) ? room : 0,
         };
     }
 
@@ -142,6 +148,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         int length = Write(meta.Catalog), end = length + sizeof(int);
         meta.Catalog[length..(end + TrimmedSize <= RewriteMarks.Offset ? RewriteMarks.Offset : ^0)].Clear();
         if (end + TrimmedSize <= meta.Catalog.Length) EncodeTrimmed().CopyTo(meta.Catalog[end..]);
+        if (FitsBeforeMarks(end + TrimmedSize)) BinaryPrimitives.WriteInt64LittleEndian(meta.Catalog[(end + TrimmedSize)..], UnusedRoom);
     }
 
     /// <summary>Returns the number of bytes.</summary>
@@ -163,7 +170,7 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
     /// <summary>What follows a collection's definitions. It begins with the root 0, at which earlier releases stop reading.</summary>
     public byte[] EncodeTail()
     {
-        if (Trimmed.Checksum is null && Indexes.Length <= 1) return [];
+        if (Trimmed.Checksum is null && Indexes.Length <= 1 && UnusedRoom == 0) return [];
         List<byte> tail = [.. new byte[sizeof(int)]];
         foreach (var index in Indexes)
         {
@@ -178,8 +185,12 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             if (index.Forms is not null) tail.AddRange(index.Forms.Bytes);
         }
 
+        if (UnusedRoom > 0) tail.AddRange(BitConverter.GetBytes(UnusedRoom));
         return [.. tail];
     }
+
+    /// <summary>Whether page 0 has <see cref="UnusedRoom"/> at that offset of its catalog.</summary>
+    private static bool FitsBeforeMarks(int offset) => offset + sizeof(long) <= RewriteMarks.Offset;
 
     private byte[] EncodeTrimmed()
     {
@@ -215,7 +226,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
         return documents;
     }
 
-    private static void ReadForms(ReadOnlySpan<byte> bytes, List<StoredIndex> indexes)
+    /// <summary>Returns what follows them.</summary>
+    private static ReadOnlySpan<byte> ReadForms(ReadOnlySpan<byte> bytes, List<StoredIndex> indexes)
     {
         for (int i = 1; i < indexes.Count; i++)
         {
@@ -225,6 +237,8 @@ internal sealed record Catalog(long Sequence, CatalogCounters Counters, StoredIn
             indexes[i] = indexes[i] with { Forms = FormCounts.Read(bytes[..length]) };
             bytes = bytes[length..];
         }
+
+        return bytes;
     }
 
     private static StoredIndex ReadIndex(string name, IndexTraits traits, int root)

@@ -15,6 +15,9 @@ internal sealed class ChangeLog(
     /// <inheritdoc cref="Catalog.Trimmed"/>
     public ChangeCursor Trimmed { get; set; }
 
+    /// <inheritdoc cref="Catalog.UnusedRoom"/>
+    public long UnusedRoom => tally?.UnusedRoom ?? 0;
+
     /// <param name="sequence">A retained change, or the last trimmed one.</param>
     public static ChangeCursor CursorOf(IPageReader pages, Catalog catalog, long sequence) =>
         sequence == catalog.Counters.TrimmedChange ? catalog.Trimmed : CursorOfRetained(pages, catalog.Counters.ChangeRoot, sequence);

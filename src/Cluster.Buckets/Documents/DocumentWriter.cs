@@ -39,7 +39,7 @@ internal sealed class DocumentWriter
         bool isStaged = _collection is not null && CollectionList.IsStaged(_collection);
         _listener = isStaged ? null : options.Listener;
         bool isWatched = !isStaged && options.ChangeBytes > 0;
-        var tally = isWatched ? ChangeTally.Of(pages, _collection ?? "", _counters.ChangeBytes - options.ChangeBytes) : null;
+        var tally = isWatched ? ChangeTally.Of(pages, catalog, options.ChangeBytes) : null;
         _changes = new ChangeLog(pages, _trees, options.ChangeBytes, options.ChangeDocumentBytes, Now, tally) { Trimmed = catalog.Trimmed };
     }
 
@@ -53,6 +53,7 @@ internal sealed class DocumentWriter
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
     {
         Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections, Trimmed = _changes.Trimmed,
+        UnusedRoom = _changes.UnusedRoom,
     };
 
     /// <summary>At one moment for the whole transaction, so that no document expires between two of its steps.</summary>

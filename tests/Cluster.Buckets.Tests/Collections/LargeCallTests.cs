@@ -10,10 +10,10 @@ public sealed class LargeCallTests : StoreTest
         var bucket = Open("small", Manual with { ChangeBytes = 4000 });
         var store = DocumentStore.For(bucket);
         var rows = store.Collection<Row>();
-        await rows.InsertManyAsync(Enumerable.Range(0, 500).Select(_ => new Row(0, 0)));
         var first = await rows.GetChangeCursorAsync();
         Func<Task>[] largeWrites =
         [
+            () => rows.InsertManyAsync(Enumerable.Range(0, 500).Select(_ => new Row(0, 0))),
             () => rows.UpdateAllAsync(u => u.Increment(row => row.Value, 1)),
             () => Enumerable.Range(1, 500).Aggregate(store.CreateBatch(), (batch, id) => batch.Replace(rows, new(id, 7))).CommitAsync(),
         ];
@@ -21,8 +21,8 @@ public sealed class LargeCallTests : StoreTest
         {
             var cursor = await rows.GetChangeCursorAsync();
             await rows.InsertAsync(new(0, 0));
-            long count = await rows.CountAsync();
             await write();
+            long count = await rows.CountAsync();
             for (int i = 0; i < 10; i++) await rows.InsertAsync(new(0, 0));
             long last = (await rows.GetChangeCursorAsync()).Sequence;
             Assert.InRange(last - cursor.Sequence, 500, count + 11);

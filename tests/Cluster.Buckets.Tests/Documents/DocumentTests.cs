@@ -254,11 +254,16 @@ public class DocumentTests : BucketTest
     public void A_write_with_more_changes_than_are_retained_leaves_a_current_watcher_all_of_them()
     {
         var bucket = Open(options: Tiny);
-        bucket.InsertMany(Docs(2000, 50, 100));
+        bucket.Insert(Doc(-1));
         var cursor = bucket.Status.ChangeCursor;
         bucket.InsertMany(Docs(0, 1000, 100));
         bucket.Insert(Doc(-2));
         Assert.Equal(1001, bucket.ReadChanges(cursor, limit: 2000).Count);
+        bucket.Vacuum();
+        bucket.Dispose();
+        bucket = Open(options: Tiny);
+        for (int i = 0; i < 30; i++) bucket.Insert(Doc(2000 + i, 100));
+        Assert.Equal(1031, bucket.ReadChanges(cursor, limit: 2000).Count);
         for (int i = 0; i < 1000; i++) bucket.Replace(1, Doc(1, 100 + (i % 2)));
         Fails(BucketError.ChangeGap, () => bucket.ReadChanges(cursor));
         Assert.InRange(bucket.ReadChanges().Count, 50, 120);

@@ -92,6 +92,14 @@ internal sealed class ReplicaCore
         Finish();
     }
 
+    /// <summary>A leader tells the members of its present commit LSN without waiting for records that could carry it.</summary>
+    public void AnnounceCommit(long now)
+    {
+        if (IsLeading && !Parked)
+            _roles.Leader!.Pulls.AnnounceCommit(now);
+        Finish();
+    }
+
     // Messages from other replicas
 
     public void Receive(Guid from, in VoteRequest request, long now)

@@ -18,6 +18,9 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
     private readonly ReplicaSettings _settings = replica.Settings;
     private readonly ReplicaLog _log = replica.Log;
 
+    /// <summary>The members learn of the commits up to here without delay.</summary>
+    private Lsn _urgentCommit;
+
     /// <summary>Takes a member's newest pull.</summary>
     public void Take(MemberProgress member, in Pull pull, long now)
     {
@@ -53,6 +56,14 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
 
     public void RecordsAppended(long now)
     {
+        foreach (MemberProgress member in tracker.Members)
+            TryAnswer(member, now);
+    }
+
+    /// <inheritdoc cref="ReplicaCore.AnnounceCommit"/>
+    public void AnnounceCommit(long now)
+    {
+        _urgentCommit = _log.Commit;
         foreach (MemberProgress member in tracker.Members)
             TryAnswer(member, now);
     }
@@ -237,9 +248,12 @@ internal sealed class PullResponder(LocalReplica replica, ProgressTracker tracke
     }
 
     /// <summary>A member that has yet to learn of a commit gets its reply sooner.</summary>
-    private long AnswerDueAt(MemberProgress member) => Lsn.Min(_log.Commit, member.PullAfter) > member.PullApplied
-        ? Math.Min(member.PullDueAt, member.CommitDueAt)
-        : member.PullDueAt;
+    private long AnswerDueAt(MemberProgress member)
+    {
+        if (Lsn.Min(_log.Commit, member.PullAfter) <= member.PullApplied)
+            return member.PullDueAt;
+        return _urgentCommit > member.PullApplied ? member.SentAt : Math.Min(member.PullDueAt, member.CommitDueAt);
+    }
 
     private PullAnswer NewAnswer(long number, PullOutcome outcome, Lsn after, long now) => new()
     {

@@ -209,6 +209,9 @@ internal sealed class EffectExecutor(
         parts.Slots.CommitAdvanced();
         parts.Readers.Settle(now);
         _follower.Freshness.CommitAdvanced();
+
+        // Its consumer may read at a follower.
+        if (_store.ReplicationSlots.Newest.HasSource) _core.AnnounceCommit(now);
     }
 
     private void RoleChanged(in Effect effect, long now)

@@ -32,6 +32,7 @@ internal sealed class ReplicationSlotTable
                 floor = Lsn.Min(floor, slot.Restart);
             WantsElements |= slot.IsValid && slot.Kind.ReadsChanges();
             ForbidsEdits |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
+            HasSource |= slot is { IsValid: true, Kind: ReplicationSlotKind.Source };
         }
 
         Floor = floor;
@@ -53,6 +54,9 @@ internal sealed class ReplicationSlotTable
     internal bool ForbidsEdits { get; }
 
     internal bool WantsEdits => WantsElements && !ForbidsEdits;
+
+    /// <summary>A valid slot follows a database or bucket.</summary>
+    internal bool HasSource { get; }
 
     /// <summary>Sorted by name, ordinally.</summary>
     public ImmutableArray<ReplicationSlot> Slots => _slots;

@@ -40,9 +40,6 @@ internal enum FlushCause : byte
 
     /// <summary>No copy follows, because nothing is left.</summary>
     Drop = 5,
-
-    /// <summary>Only in a list. A slot for all tables needs no copy for it.</summary>
-    Renamed = 6,
 }
 
 /// <summary>One item of a change list (docs/formats/change-list.md): a code and two fields.</summary>

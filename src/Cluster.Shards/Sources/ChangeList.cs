@@ -16,7 +16,7 @@ internal class ListedTable(string name, byte[] columns)
 
 /// <summary>A place in a list, to which a rollback returns.</summary>
 /// <param name="TableAt">The offset of the last table before it, or 0.</param>
-internal readonly record struct ListMark(int Length, int TableAt);
+internal readonly record struct ListMark(int Length, int TableAt, bool HasGivenUp);
 
 /// <summary>
 /// Collects the changes of one commit (docs/formats/change-list.md). One thread at a time.
@@ -34,7 +34,9 @@ internal sealed class ChangeList : IDisposable
 
     private readonly ByteBuffer _items = new();
     private readonly MemoryLease _memory = new(MemoryBudget.OfProcess);
-    private readonly HashSet<string> _listed = [];
+
+    /// <summary>The tables that lose their changes if the list has given up when it is finished.</summary>
+    private readonly HashSet<string> _changed = [];
 
     /// <summary>No rollback takes these back, which at worst costs a needless copy.</summary>
     private readonly Dictionary<string, FlushCause> _unlisted = [];
@@ -42,11 +44,11 @@ internal sealed class ChangeList : IDisposable
     private ListedTable? _table;
     private int _tableAt;
 
-    public ListMark Mark => new(_items.Length, _tableAt);
+    public ListMark Mark => new(_items.Length, _tableAt, HasGivenUp);
 
     public ReadOnlySpan<byte> Items => _items.Span;
 
-    /// <summary>From now on it only notes which tables change.</summary>
+    /// <summary>It only notes which tables change, until a rollback to a mark from before.</summary>
     public bool HasGivenUp => _givenUp is not null;
 
     /// <summary>Null if the lists do not fit into one.</summary>
@@ -71,9 +73,9 @@ internal sealed class ChangeList : IDisposable
     {
         long bytes = (long)_items.Length + first.Length + second.Length;
         if (!HasGivenUp && (bytes > BytesMax || !_memory.TryCover(MemoryFactor * bytes))) GiveUp(FlushCause.TooLarge);
-        if (_givenUp is { } cause)
+        if (HasGivenUp)
         {
-            Unlist(table.Name, cause);
+            _changed.Add(table.Name);
             return;
         }
 
@@ -81,7 +83,7 @@ internal sealed class ChangeList : IDisposable
         {
             _table = table;
             _tableAt = _items.Length;
-            _listed.Add(table.Name);
+            _changed.Add(table.Name);
             table.WriteTo(_items);
         }
 
@@ -89,24 +91,17 @@ internal sealed class ChangeList : IDisposable
     }
 
     /// <summary>The table changes in a way that the list does not have.</summary>
-    public void Unlist(string table, FlushCause cause)
-    {
-        if (_unlisted.GetValueOrDefault(table, FlushCause.Renamed) == FlushCause.Renamed) _unlisted[table] = cause;
-    }
+    public void Unlist(string table, FlushCause cause) => _unlisted.TryAdd(table, cause);
 
     /// <summary>Any table may change in a way that the list does not have.</summary>
     public void UnlistAll(FlushCause cause) => _flush ??= cause;
 
-    /// <summary>Drops the changes. Only the slots that follow one of their tables need a copy for that.</summary>
-    public void GiveUp(FlushCause cause)
-    {
-        _givenUp ??= cause;
-        foreach (string table in _listed) Unlist(table, cause);
-        DropItems();
-    }
+    /// <summary>The finished list will have no changes. Only the slots that follow one of their tables need a copy for that.</summary>
+    public void GiveUp(FlushCause cause) => _givenUp ??= cause;
 
     public void RollBack(ListMark mark)
     {
+        if (!mark.HasGivenUp) _givenUp = null;
         if (mark.Length >= _items.Length) return;
         _items.Truncate(mark.Length);
         _tableAt = mark.TableAt;
@@ -116,6 +111,12 @@ internal sealed class ChangeList : IDisposable
     /// <summary>The list as it is stored. Afterwards this one is empty.</summary>
     public byte[] Finish()
     {
+        if (_givenUp is { } givenUp)
+        {
+            foreach (string table in _changed) Unlist(table, givenUp);
+            DropItems();
+        }
+
         foreach (var (table, cause) in _unlisted)
             ChangeItem.Write(_items, ChangeCode.Unlisted, Encoding.UTF8.GetBytes(table), [(byte)cause]);
         if (_items.Length > KeyOperationFormat.ValueBytesMax - 1024) UnlistAll(FlushCause.TooLarge);
@@ -143,7 +144,7 @@ internal sealed class ChangeList : IDisposable
     {
         _items.Reset();
         _memory.Dispose();
-        _listed.Clear();
+        _changed.Clear();
         _table = null;
         _tableAt = 0;
     }

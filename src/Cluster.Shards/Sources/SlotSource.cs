@@ -13,9 +13,6 @@ internal sealed class SlotSource
 {
     public const string SqliteKind = "sqlite", BucketKind = "bucket";
 
-    /// <summary>Begins the names of tables that no feed has, such as those with the cursors of subscriptions.</summary>
-    private const string ReservedPrefix = "_cluster_";
-
     private const char Separator = '\0';
 
     private readonly string[] _tables;
@@ -80,10 +77,6 @@ internal sealed class SlotSource
     public bool Follows(string table) =>
         !IsInternal(table) && (_tables is [] || Array.BinarySearch(_tables, Fold(table), StringComparer.Ordinal) >= 0);
 
-    public bool IsInternal(string table) => Fold(table) is var name
-        && (name.StartsWith(ReservedPrefix, StringComparison.Ordinal)
-            || (IsSqlite && name.StartsWith("sqlite_", StringComparison.Ordinal)));
-
     /// <summary>SQLite ignores the case of ASCII letters, and of no others.</summary>
     public static string FoldAscii(string name) => name.AsSpan().ContainsAnyInRange('A', 'Z')
         ? string.Concat(name.Select(static letter => char.IsAsciiLetterUpper(letter) ? char.ToLowerInvariant(letter) : letter))
@@ -91,6 +84,10 @@ internal sealed class SlotSource
 
     /// <summary>Such as "sqlite shop (lines, orders)".</summary>
     public override string ToString() => _tables is [] ? $"{Kind} {Name}" : $"{Kind} {Name} ({string.Join(", ", _tables)})";
+
+    private bool IsInternal(string table) => Fold(table) is var name
+        && (name.StartsWith(ReservedNames.Prefix, StringComparison.Ordinal)
+            || (IsSqlite && name.StartsWith("sqlite_", StringComparison.Ordinal)));
 
     private string Fold(string table) => IsSqlite ? FoldAscii(table) : table;
 }

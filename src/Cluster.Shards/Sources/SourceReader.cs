@@ -119,10 +119,10 @@ internal sealed class SourceReader(SlotSource source)
                     hasBegun = true;
                     table = default;
                     break;
-                case ChangeCode.Unlisted when !Follows(item) || (item.Cause == FlushCause.Renamed && source.Tables is []):
+                case ChangeCode.Unlisted when !Follows(item):
                     break;
                 case ChangeCode.Unlisted or ChangeCode.Flush:
-                    return item.Cause == FlushCause.Renamed ? FlushCause.Schema : item.Cause;
+                    return item.Cause;
                 default:
                     return FlushCause.Unlisted;
             }

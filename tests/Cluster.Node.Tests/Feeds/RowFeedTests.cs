@@ -91,23 +91,50 @@ public sealed class RowFeedTests(RunningNode node) : SourceFeedFixture(node)
         Assert.Equal(5.0, Assert.Single(await ChangesAsync(feed)).OldRow!["added"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_statement_that_is_repeated_for_a_long_pattern_has_its_changes_once(bool inTransaction)
+    {
+        await CreateAsync(Table, "INSERT INTO t VALUES (1, 0), (2, 0)");
+        using var feed = await FollowAsync(All);
+        string update = $"UPDATE t SET v = v + 1 WHERE id + 0 = 1 OR v LIKE '{new string('x', 1000)}'";
+        await SqlAsync(inTransaction ? ["BEGIN", update, "COMMIT"] : [update]);
+        Assert.Equal(["update t id=1, v=0 -> id=1, v=1"], await ReadAsync(feed));
+    }
+
     [Fact]
-    public async Task Changes_of_the_schema_are_announced_and_a_rebuilt_table_is_copied_for_a_slot_that_names_it()
+    public async Task A_copied_row_that_is_older_than_a_column_has_its_default()
+    {
+        const string archive = "CREATE TABLE archive (id INTEGER PRIMARY KEY, v, added DEFAULT 5)";
+        await CreateAsync(Table, "INSERT INTO t VALUES (1, 'a')", "ALTER TABLE t ADD COLUMN added DEFAULT 5", archive);
+        using var feed = await FollowAsync(FeedSource.Sqlite(Name, "archive"));
+        await SqlAsync("INSERT INTO archive SELECT * FROM t");
+        Assert.Equal(["flush unlisted", $"schema archive {archive}", "insert archive id=1, v=a, added=5"], await ReadAsync(feed));
+        await SqlAsync("UPDATE t SET id = 2, added = NULL", "INSERT INTO archive SELECT * FROM t");
+        Assert.Null(Assert.Single(await ChangesAsync(feed)).NewRow!["added"]);
+    }
+
+    [Fact]
+    public async Task Changes_of_the_schema_are_announced_and_a_rebuilt_table_is_copied()
     {
         await CreateAsync(Table, "INSERT INTO t VALUES (1, 'a')");
         using var all = await FollowAsync(All);
         using var one = await FollowAsync(FeedSource.Sqlite(Name, "T"), "-one");
         await SqlAsync("CREATE INDEX i ON t (v);", "CREATE TEMP TABLE scratch (x)", Other, "INSERT INTO other SELECT * FROM t");
         Assert.Equal(["schema t CREATE INDEX i ON t (v)"], await ReadAsync(one));
-        await SqlAsync("BEGIN", "CREATE TABLE IF NOT EXISTS t (x)", "DROP TABLE t", "ALTER TABLE other RENAME TO t", "COMMIT");
+        await SqlAsync("BEGIN", "CREATE TABLE IF NOT EXISTS t (x)", "DROP TABLE t", "COMMIT");
         Assert.Equal(
             [
                 "schema t CREATE INDEX i ON t (v)", $"schema other {Other}", "insert other id=1, v=a", "flush t drop +",
-                "schema t DROP TABLE t +", "schema other ALTER TABLE other RENAME TO t",
+                "schema t DROP TABLE t",
             ],
             await ReadAsync(all));
-        Assert.Equal(
-            ["flush schema", "schema t CREATE TABLE \"t\" (id INTEGER PRIMARY KEY, v)", "insert t id=1, v=a"], await ReadAsync(one));
+        Assert.Equal(["flush t drop +", "schema t DROP TABLE t"], await ReadAsync(one));
+        await SqlAsync("ALTER TABLE other RENAME TO t");
+        string[] copy = ["flush schema", "schema t CREATE TABLE \"t\" (id INTEGER PRIMARY KEY, v)", "insert t id=1, v=a"];
+        Assert.Equal(copy, await ReadAsync(all));
+        Assert.Equal(copy, await ReadAsync(one));
     }
 
     [Fact]
@@ -240,6 +267,10 @@ public sealed class RowFeedTests(RunningNode node) : SourceFeedFixture(node)
         await SqlAsync("INSERT INTO other VALUES (1, 1)");
         Assert.Equal(["flush too-large", $"schema t {Table}", "insert t id=1, v=last"], await ReadAsync(large));
         Assert.Equal(["insert other id=1, v=1"], await ReadAsync(small));
+
+        await SqlAsync(["BEGIN", "INSERT INTO t VALUES (2, 2)", "SAVEPOINT a", .. updates, "ROLLBACK TO a"]);
+        await SqlAsync("DELETE FROM t WHERE id = 1", "COMMIT");
+        Assert.Equal(["insert t id=2, v=2 +", "delete t id=1, v=last"], await ReadAsync(large));
     }
 
     /// <summary>A million changes with CLUSTER_TEST_SCALE=50.</summary>

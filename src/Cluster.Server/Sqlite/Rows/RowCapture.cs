@@ -86,7 +86,7 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
             try
             {
                 if (hasSucceeded) Follow(statement, schema);
-                else if (!_connection!.IsAutocommit && _list.Mark.Length > mark.Length) FollowFailure(mark);
+                else if (!_connection!.IsAutocommit && !_list.HasGivenUp && _list.Mark.Length > mark.Length) FollowFailure(mark);
                 if (after != before) list = _list.Finish();
                 if (after != before || _connection!.IsAutocommit) Restart();
                 if (_hasChangedSchema) _tables.Clear();
@@ -114,16 +114,17 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
             if (!tableName.SequenceEqual(_lastName.Utf8)) _lastName = (tableName.ToArray(), Encoding.UTF8.GetString(tableName));
             string name = _lastName.Name;
             if (!_tables.TryGetValue(name, out var table)) table = _tables[name] = Load(name);
-            if (table is null || _list.HasGivenUp)
+            if (table is not null && _list.HasGivenUp)
             {
-                _list.Unlist(name, table is null ? FlushCause.Unlisted : FlushCause.TooLarge);
+                _list.Add(table, ChangeCode.Change);
                 return;
             }
 
-            _old.Clear();
-            _new.Clear();
-            if (operation != SQLITE_INSERT) RowImages.AppendChanging(_old, db, table, isNew: false);
-            if (operation != SQLITE_DELETE) RowImages.AppendChanging(_new, db, table, isNew: true);
+            if (table is null || !TryTakeImages(db, operation, table))
+            {
+                _list.Unlist(name, FlushCause.Unlisted);
+                return;
+            }
 
             // SQLite writes no page for such an update, so it may have no commit.
             if (!_old.Span.SequenceEqual(_new.Span)) _list.Add(table, ChangeCode.Change, _old.Span, _new.Span);
@@ -133,6 +134,14 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
             // An exception that passed through SQLite would end the process. The consumers get a copy instead.
             _list.UnlistAll(FlushCause.Unlisted);
         }
+    }
+
+    private bool TryTakeImages(nint db, int operation, RowTable table)
+    {
+        _old.Clear();
+        _new.Clear();
+        return (operation == SQLITE_INSERT || RowImages.TryAppendChanging(_old, db, table, isNew: false))
+            && (operation == SQLITE_DELETE || RowImages.TryAppendChanging(_new, db, table, isNew: true));
     }
 
     private RowTable? Load(string name)
@@ -145,7 +154,7 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
     private void Follow(SqlStatement? statement, SchemaChange? schema)
     {
         if (schema is not null)
-            Read(db => schema.AddTo(_list, _wanted!, _connection!.SchemaTarget, sqlite3_sql(statement!.Handle).utf8_to_string()));
+            Read(db => schema.AddTo(_list, _connection!.SchemaTarget, sqlite3_sql(statement!.Handle).utf8_to_string()));
         if (statement is not { Keyword: "SAVEPOINT" or "RELEASE" or "ROLLBACK" } || _connection!.Savepoint is not { } given) return;
         string name = SlotSource.FoldAscii(given);
         if (statement.Keyword == "SAVEPOINT")

@@ -36,16 +36,25 @@ internal static unsafe class RowImages
     private static readonly delegate* unmanaged<nint, int> LengthOf =
         (delegate* unmanaged<nint, int>)SqliteConnection.Export("sqlite3_value_bytes");
 
-    /// <summary>Only inside the pre-update hook.</summary>
-    public static void AppendChanging(ByteBuffer to, nint db, RowTable table, bool isNew)
+    /// <summary>SQLite's one constant NULL, which it returns where it has no value.</summary>
+    private static readonly nint NoValue = ColumnValue(0, 0);
+
+    /// <summary>
+    /// Only inside the pre-update hook. False if the hook lacks a default. That happens when INSERT … SELECT * copies the stored bytes of
+    /// a row that is older than one of its columns.
+    /// </summary>
+    public static bool TryAppendChanging(ByteBuffer to, nint db, RowTable table, bool isNew)
     {
         foreach (var column in table.Columns)
         {
             nint value;
             int code = isNew ? NewValue(db, column.Index, &value) : OldValue(db, column.Index, &value);
             if (code != SQLITE_OK) throw new SqliteException(table.Name, code, $"the hook has no value for {column.Name}");
+            if (value == NoValue && column.HasDefault) return false;
             Append(to, value, column.IsReal);
         }
+
+        return true;
     }
 
     /// <param name="row">Of <see cref="RowTable.Select"/>.</param>

@@ -9,7 +9,7 @@ namespace Cluster.Server.Sqlite.Rows;
 /// <param name="Index">Among all columns of the table.</param>
 /// <param name="KeyPosition">In the primary key, from 1. 0 for any other column.</param>
 /// <param name="IsReal">It has REAL affinity, under which SQLite may store a whole number as an integer.</param>
-internal sealed record RowColumn(string Name, int Index, int KeyPosition, bool IsReal);
+internal sealed record RowColumn(string Name, int Index, int KeyPosition, bool IsReal, bool HasDefault);
 
 /// <summary>The columns that a feed has of a table: all but the virtual generated ones, which SQLite does not store.</summary>
 internal sealed class RowTable : ListedTable
@@ -33,7 +33,8 @@ internal sealed class RowTable : ListedTable
     [
         .. RowQueries.Run(db, $"PRAGMA main.table_xinfo({RowQueries.Quote(name)})")
             .Where(static row => sqlite3_column_int(row, 6) != VirtualColumn)
-            .Select(static row => new RowColumn(row.Text(1), sqlite3_column_int(row, 0), sqlite3_column_int(row, 5), IsReal(row.Text(2)))),
+            .Select(static row => new RowColumn(
+                row.Text(1), sqlite3_column_int(row, 0), sqlite3_column_int(row, 5), IsReal(row.Text(2)), HasDefault: row.Text(4) != "")),
     ]);
 
     /// <summary>Why no feed can have the table, as the end of a sentence. Null if one can.</summary>

@@ -30,7 +30,7 @@ internal sealed class SchemaChange(sqlite3 db, string keyword)
     private readonly HashSet<string>? _tables = keyword == "ALTER" ? [.. Tables(db).Select(static table => table.Table)] : null;
 
     /// <summary>Call after the statement has succeeded.</summary>
-    public void AddTo(ChangeList list, SlotSource source, SchemaTarget? target, string sql)
+    public void AddTo(ChangeList list, SchemaTarget? target, string sql)
     {
         if (RowQueries.SchemaVersion(db) == _version) return;
         if (target is not var (action, name))
@@ -41,9 +41,8 @@ internal sealed class SchemaChange(sqlite3 db, string keyword)
 
         foreach (var renamed in _tables is null ? [] : Tables(db).Where(table => !_tables.Contains(table.Table)))
         {
-            bool staysInFeed = !source.IsInternal(name) && !source.IsInternal(renamed.Table) && RowTable.Obstacle(db, renamed) is null;
-            foreach (string either in (string[])[name, renamed.Table])
-                list.Unlist(either, staysInFeed ? FlushCause.Renamed : FlushCause.Schema);
+            list.Unlist(name, FlushCause.Schema);
+            list.Unlist(renamed.Table, FlushCause.Schema);
         }
 
         // The copy that this causes refuses the table by its name.

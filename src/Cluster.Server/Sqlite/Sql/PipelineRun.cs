@@ -187,7 +187,7 @@ internal sealed class PipelineRun(
             if (movesKeys && writer.Keys.Seen.Highest.Count > 0) await UntilUnlockedAsync(TryRaiseKeys).ConfigureAwait(false);
             StatementResult? result = null;
             bool Run() => (result = stream.Connection.TryRun(statement, request.WantRows != false, budget, this)) is not null;
-            await UntilUnlockedAsync(() => InSnapshot(statement, Run)).ConfigureAwait(false);
+            await UntilUnlockedAsync(() => stream.Connection.AllowLongPatterns(() => InSnapshot(statement, Run))).ConfigureAwait(false);
             _hasReader |= result is { HasSnapshot: true };
             FollowKeys(statement, movesKeys && !isDryRun);
             stream.IsReadOnlyTransaction |= beginsReadOnly;

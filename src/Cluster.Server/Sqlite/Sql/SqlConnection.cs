@@ -179,12 +179,13 @@ internal sealed class SqlConnection : IDisposable
         }
     }
 
-    /// <summary>Null if the file is locked, and the statement can be run again.</summary>
-    public StatementResult? TryRun(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
+    /// <summary>Repeats a statement that SQLite has undone for the length of a pattern.</summary>
+    /// <param name="attempt">Includes all that must learn of the first failure, such as the list of changed rows.</param>
+    public bool AllowLongPatterns(Func<bool> attempt)
     {
         try
         {
-            return TryRunOnce(statement, wantsRows, budget, run);
+            return attempt();
         }
         catch (StatementException e) when (e is { ExtendedCode: SQLITE_ERROR, Message: "LIKE or GLOB pattern too complex" })
         {
@@ -192,7 +193,59 @@ internal sealed class SqlConnection : IDisposable
         }
 
         Snapshot.Suspend(() => _functions.ReplacePatterns(Setting(SqlRules.CaseSensitiveLike) == 1));
-        return TryRunOnce(statement, wantsRows, budget, run);
+        return attempt();
+    }
+
+    /// <summary>Null if the file is locked, and the statement can be run again.</summary>
+    public StatementResult? TryRun(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
+    {
+        var (before, start) = (budget.Bytes, budget.Rows.Length);
+        int changesBefore = sqlite3_total_changes(_db);
+        _authorizer.BeginRunning();
+        _committer = run;
+
+        // It commits without the hook.
+        if (statement.Keyword == "VACUUM" && !run.MayCommit()) throw new StatementException(SQLITE_READONLY, "VACUUM may not commit");
+        _counters.Follow(statement.ChangesRows && _authorizer.CountsInTrigger);
+        ClientZone.TryUse(run.Session.Zone);
+        Watch.Begin(run.Timeout, statement.IsUndoable);
+        try
+        {
+            // Counted first, because the statement may commit in its first step. That step may also find another schema.
+            var columns = statement.Columns(budget);
+            int code = sqlite3_step(statement.Handle);
+            if ((code & 0xff) == SQLITE_BUSY && sqlite3_extended_errcode(_db) != SQLITE_BUSY_SNAPSHOT)
+            {
+                budget.Bytes = before;
+                return null;
+            }
+
+            bool isReader = code == SQLITE_ROW && _authorizer.ReadsTable;
+            bool? holds = isReader && (Snapshot.IsReading || Snapshot.IsReadingTemporary) ? Snapshot.IsReading : null;
+            bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
+            for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
+                if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);
+            _counters.Follow(statement.ChangesRows);
+            if ((Watch.End() is not null && statement.IsUndoable) || code is not (SQLITE_DONE or SQLITE_OK)) throw Error();
+            if (statement.WasPreparedAgain) columns = statement.Columns(null);
+            long? rowid = statement.ChangesRows ? sqlite3_last_insert_rowid(_db) : null;
+            int changes = rowid is null ? 0 : sqlite3_changes(_db);
+            return new(columns, new(start, budget.Rows.Length), changes, rowid, statement.IsReadOnly, holds);
+        }
+        catch (StatementException e)
+        {
+            e.IsUndone = e.PrimaryCode == SQLITE_CONSTRAINT && sqlite3_total_changes(_db) == changesBefore;
+            budget.Bytes = before;
+            budget.Rows.Truncate(start);
+            throw;
+        }
+        finally
+        {
+            // Resetting an unfinished statement with RETURNING would commit it. Now the hook refuses that.
+            _committer = null;
+            Watch.End();
+            sqlite3_reset(statement.Handle);
+        }
     }
 
     /// <inheritdoc cref="SeenKeys.TryRaise"/>
@@ -329,57 +382,6 @@ internal sealed class SqlConnection : IDisposable
 
         // This makes SQLite compile a prepared statement again. Without the hook, it compiles a DELETE of all rows so that none is seen.
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_authorizer.Authorize, null);
-    }
-
-    private StatementResult? TryRunOnce(SqlStatement statement, bool wantsRows, ResultBudget budget, PipelineRun run)
-    {
-        var (before, start) = (budget.Bytes, budget.Rows.Length);
-        int changesBefore = sqlite3_total_changes(_db);
-        _authorizer.BeginRunning();
-        _committer = run;
-
-        // It commits without the hook.
-        if (statement.Keyword == "VACUUM" && !run.MayCommit()) throw new StatementException(SQLITE_READONLY, "VACUUM may not commit");
-        _counters.Follow(statement.ChangesRows && _authorizer.CountsInTrigger);
-        ClientZone.TryUse(run.Session.Zone);
-        Watch.Begin(run.Timeout, statement.IsUndoable);
-        try
-        {
-            // Counted first, because the statement may commit in its first step. That step may also find another schema.
-            var columns = statement.Columns(budget);
-            int code = sqlite3_step(statement.Handle);
-            if ((code & 0xff) == SQLITE_BUSY && sqlite3_extended_errcode(_db) != SQLITE_BUSY_SNAPSHOT)
-            {
-                budget.Bytes = before;
-                return null;
-            }
-
-            bool isReader = code == SQLITE_ROW && _authorizer.ReadsTable;
-            bool? holds = isReader && (Snapshot.IsReading || Snapshot.IsReadingTemporary) ? Snapshot.IsReading : null;
-            bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
-            for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
-                if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);
-            _counters.Follow(statement.ChangesRows);
-            if ((Watch.End() is not null && statement.IsUndoable) || code is not (SQLITE_DONE or SQLITE_OK)) throw Error();
-            if (statement.WasPreparedAgain) columns = statement.Columns(null);
-            long? rowid = statement.ChangesRows ? sqlite3_last_insert_rowid(_db) : null;
-            int changes = rowid is null ? 0 : sqlite3_changes(_db);
-            return new(columns, new(start, budget.Rows.Length), changes, rowid, statement.IsReadOnly, holds);
-        }
-        catch (StatementException e)
-        {
-            e.IsUndone = e.PrimaryCode == SQLITE_CONSTRAINT && sqlite3_total_changes(_db) == changesBefore;
-            budget.Bytes = before;
-            budget.Rows.Truncate(start);
-            throw;
-        }
-        finally
-        {
-            // Resetting an unfinished statement with RETURNING would commit it. Now the hook refuses that.
-            _committer = null;
-            Watch.End();
-            sqlite3_reset(statement.Handle);
-        }
     }
 
     private void ReadKeys(Action read)

@@ -2,6 +2,7 @@ using System.Linq.Expressions;
 using Cluster.Buckets;
 using Cluster.Buckets.Bson;
 using Cluster.Buckets.Collections;
+using Cluster.Client.Subscriptions;
 using MongoDB.Bson;
 
 namespace Cluster.Client;
@@ -22,6 +23,9 @@ public sealed class DocumentWriter
     /// <summary>The collections with writes whose documents are not known.</summary>
     private readonly HashSet<string> _changedByQuery = [];
 
+    /// <summary>What was deleted, with a null id for a whole collection. A later upsert must not keep its stored members.</summary>
+    private readonly HashSet<(string Collection, BsonValue? Id)> _deleted = [];
+
     internal DocumentWriter(DocumentStore store, CancellationToken cancellation)
     {
         _store = store;
@@ -34,13 +38,13 @@ public sealed class DocumentWriter
     /// <summary>
     /// The object as the earlier writes leave it, or null. If another writer changes it before the commit, the handler runs again.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The handler also uses UpdateAll or DeleteAll on this collection.</exception>
+    /// <exception cref="InvalidOperationException">An UpdateAll or DeleteAll of this collection precedes it in the commit.</exception>
     public async Task<T?> GetAsync<T>(object id, string? collection = null) where T : class
     {
         var documents = _store.Collection<T>(collection);
         var handle = documents.Handle;
         if (_changedByQuery.Contains(handle.Name))
-            throw new InvalidOperationException($"GetAsync cannot see what UpdateAll or DeleteAll do to {handle.Name}. Use only one way.");
+            throw new WriteConflictException($"GetAsync cannot see what UpdateAll or DeleteAll do to {handle.Name}. Use only one way.");
         var storedId = handle.Form.StoreId(id);
         if (!_known.TryGetValue((handle.Name, storedId), out var document))
         {
@@ -71,7 +75,8 @@ public sealed class DocumentWriter
         if (handle.Form.RequiredKey.IsUnset(document)) return Insert(document, collection);
         var written = handle.Form.Write(document);
         bool isAbsent = _known.TryGetValue((handle.Name, written[RawBson.IdName]), out var before) && before is null;
-        _writes.Add(isAbsent
+        bool wasDeleted = _deleted.Contains((handle.Name, written[RawBson.IdName])) || _deleted.Contains((handle.Name, null));
+        _writes.Add(isAbsent || wasDeleted
             ? handle.ReplaceWhole(handle.Form.AsNew(written), ifVersion: null)
             : Repeatable(handle.Upsert(document), handle, written));
         Remember(handle, written);
@@ -83,6 +88,7 @@ public sealed class DocumentWriter
         var handle = _store.Collection<T>(collection).Handle;
         _writes.Add(handle.Delete(id, ifVersion: null));
         _known[(handle.Name, handle.Form.StoreId(id))] = null;
+        _deleted.Add((handle.Name, handle.Form.StoreId(id)));
         return this;
     }
 
@@ -93,6 +99,7 @@ public sealed class DocumentWriter
     public DocumentWriter DeleteAll<T>(Expression<Func<T, bool>>? where = null, string? collection = null) where T : class
     {
         var documents = _store.Collection<T>(collection);
+        if (where is null) _deleted.Add((documents.Name, null));
         return AddByQuery((where is null ? documents : documents.Where(where)).Delete(expect: null));
     }
 

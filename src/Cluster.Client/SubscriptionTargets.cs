@@ -28,7 +28,9 @@ public sealed class SubscriptionTargets
         return new((services, name) => new ConnectionTarget(Builder.ClientIn(services).GetDatabase(database), name), reset);
     }
 
-    /// <summary>The keys with one hash tag, which share a hash slot.</summary>
+    /// <summary>
+    /// The keys with one hash tag, which share a hash slot. A policy that evicts keys without an expiry would remove results unnoticed.
+    /// </summary>
     /// <param name="hashTag">With <c>sales</c>, a key may be <c>{sales}:ada</c>.</param>
     public SubscriptionTarget<KeyWriter> Keys(string hashTag, Action<KeyWriter>? reset = null, int database = 0)
     {

@@ -22,6 +22,7 @@ public sealed class FeedClient : IDisposable
     private readonly bool _takesEdits;
     private readonly bool _advisesDevelopers;
     private readonly bool _keepsLines;
+    private readonly bool _spoolsCopies;
     private readonly FeedSource? _source;
 
     /// <param name="slot">One name for each consumer.</param>
@@ -38,6 +39,7 @@ public sealed class FeedClient : IDisposable
         _takesEdits = options.TakesEdits;
         _advisesDevelopers = options.AdvisesDevelopers;
         _keepsLines = options.KeepsLines;
+        _spoolsCopies = options.SpoolsCopies;
         _source = options.Source;
         _nodes.Moved += options.Moved;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
@@ -82,8 +84,9 @@ public sealed class FeedClient : IDisposable
                     FeedBatch? batch;
                     try
                     {
-                        response ??=
-                            new(await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false), _keepsLines);
+                        response ??= new(
+                            await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false), _keepsLines,
+                            _spoolsCopies);
                         batch = await response.ReadAsync(cancellationToken).ConfigureAwait(false);
                     }
                     catch (Exception e) when (IsPassing(e, cancellationToken))
@@ -103,7 +106,7 @@ public sealed class FeedClient : IDisposable
             }
             finally
             {
-                response?.Dispose();
+                if (response is not null) await response.DisposeAsync().ConfigureAwait(false);
             }
         }
     }

@@ -35,6 +35,9 @@ public sealed class FeedClientOptions
 
     /// <summary>For the command line: a change has only the line that the node has sent, with documents as JSON.</summary>
     internal bool KeepsLines { get; init; }
+
+    /// <summary>For subscriptions: a slow consumer gets the rest of a copy from a temporary file.</summary>
+    internal bool SpoolsCopies { get; init; }
 }
 
 /// <summary>Where a reading begins and ends.</summary>

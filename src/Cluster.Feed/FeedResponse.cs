@@ -9,17 +9,16 @@ namespace Cluster.Feed;
 /// repeats and splits nothing.
 /// </summary>
 /// <param name="keepsLines">A change has only its line.</param>
-internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines) : IDisposable
+/// <param name="spoolsCopies">See <see cref="CopySpool"/>.</param>
+internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines, bool spoolsCopies) : IAsyncDisposable
 {
-    private const int BufferBytes = 128 << 10;
-
-    /// <summary>A node sends a line at least every 5 s.</summary>
-    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(30);
-
     private readonly ChangeParser _parser = new();
-    private Stream? _body;
-    private byte[] _buffer = new byte[BufferBytes];
-    private int _start, _searched, _end;
+    private LineReader? _socket;
+
+    /// <summary>Null outside a copy.</summary>
+    private CopySpool? _spool;
+
+    public static bool IsChange(ReadOnlySpan<byte> line) => line.StartsWith("{\"op\":"u8);
 
     /// <summary>For a line or a reply that has an error and its code.</summary>
     public static FeedException ErrorOf(JsonElement line) => new(
@@ -36,18 +35,27 @@ internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines
     /// <summary>Null at the end that the request has asked for.</summary>
     public async Task<FeedBatch?> ReadAsync(CancellationToken cancellation)
     {
+        _socket ??= new(await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
+        var lines = _spool is null ? _socket : await _spool.ResumeAsync(cancellation).ConfigureAwait(false);
+        var batch = await ParseAsync(lines, cancellation).ConfigureAwait(false);
+        if (spoolsCopies && batch is { IsCopying: true }) (_spool ??= new(_socket)).Pause();
+        else await EndCopyAsync().ConfigureAwait(false);
+        return batch;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using (response) await EndCopyAsync().ConfigureAwait(false);
+    }
+
+    private ValueTask EndCopyAsync() => Interlocked.Exchange(ref _spool, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private async Task<FeedBatch?> ParseAsync(LineReader lines, CancellationToken cancellation)
+    {
         for (List<FeedChange> changes = []; ;)
         {
-            int length = _buffer.AsSpan(_searched.._end).IndexOf((byte)'\n');
-            if (length < 0)
-            {
-                await FillAsync(cancellation).ConfigureAwait(false);
-                continue;
-            }
-
-            var text = _buffer.AsMemory(_start..(_searched + length));
-            _start = _searched += length + 1;
-            if (text.Span.StartsWith("{\"op\":"u8))
+            var text = await lines.ReadAsync(cancellation).ConfigureAwait(false);
+            if (IsChange(text.Span))
             {
                 changes.Add(keepsLines ? new() { Operation = "", Line = Encoding.UTF8.GetString(text.Span) } : _parser.Parse(text.Span));
                 continue;
@@ -64,21 +72,5 @@ internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines
                 Behind = line.TryGetProperty("behind", out var behind) ? behind.GetInt64() : null,
             };
         }
-    }
-
-    public void Dispose() => response.Dispose();
-
-    private async Task FillAsync(CancellationToken cancellation)
-    {
-        int kept = _end - _start;
-        var target = kept == _buffer.Length ? new byte[2 * kept]
-            : kept == 0 && _buffer.Length > BufferBytes ? new byte[BufferBytes]
-            : _buffer;
-        if (_start > 0 || target != _buffer) _buffer.AsSpan(_start.._end).CopyTo(target);
-        (_buffer, _start, _searched, _end) = (target, 0, kept, kept);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(SilenceMax);
-        _body ??= await response.Content.ReadAsStreamAsync(limit.Token).ConfigureAwait(false);
-        _end += await _body.ReadAtLeastAsync(_buffer.AsMemory(_end), minimumBytes: 1, cancellationToken: limit.Token).ConfigureAwait(false);
     }
 }

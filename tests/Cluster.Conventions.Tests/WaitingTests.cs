@@ -19,6 +19,7 @@ public class WaitingTests
         "RedisShop.cs", // the window in which no key event may come again
         "ManyShardsScenarios.cs", // the window in which idle nodes are measured
         "WriteLockTests.cs", // a transaction outlasts the writer's idle limit
+        "MigrationAndHandlerTests.cs", // a handler outlasts the node's limit for a consumer that reads nothing
         "ClockPromises.cs", // the wall clock passes the moment of a restore
         "ClusterNodes.cs", "DownedNodeTests.cs", "BrokenAssociationTests.cs", // a time in which Akka must do nothing
     ];

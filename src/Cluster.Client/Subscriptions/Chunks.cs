@@ -9,10 +9,10 @@ internal static class Chunks
     private const int ChangesUsual = 250;
 
     /// <summary>A larger transaction of the source takes several commits.</summary>
-    private const int ChangesMax = 2000, BytesMax = 4 << 20;
+    public const int ChangesMax = 2000, BytesMax = 4 << 20;
 
     /// <summary>The index after the last change of the chunk.</summary>
-    public static int EndOf(List<FeedChange> changes, int start)
+    public static int EndOf(List<FeedChange> changes, int start, int changesMax)
     {
         long bytes = 0;
         int lastWhole = start;
@@ -22,7 +22,7 @@ internal static class Chunks
             bytes += last.OldDocument.Length + last.NewDocument.Length + BytesOf(last.OldRow) + BytesOf(last.NewRow);
             if (!last.HasMore) lastWhole = end;
             if (lastWhole - start >= ChangesUsual) return lastWhole;
-            if (end - start >= ChangesMax || bytes >= BytesMax) return lastWhole > start ? lastWhole : end;
+            if (end - start >= changesMax || bytes >= BytesMax) return lastWhole > start ? lastWhole : end;
         }
 
         return changes.Count;

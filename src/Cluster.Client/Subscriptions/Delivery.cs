@@ -20,6 +20,10 @@ internal sealed class Delivery<TChange, TWriter>(
 
     private readonly Source<TChange> _source = definition.Source;
 
+    /// <summary>Null unless the source has one order, and the subscription may take a new copy.</summary>
+    private readonly Lookahead<TChange>? _ahead =
+        definition is { CanRebuild: true, Source.Feed: not null } ? new(feed, definition.Source) : null;
+
     /// <summary>What the target has.</summary>
     private Progress _stored = new(definition.SourceText);
 
@@ -66,6 +70,7 @@ internal sealed class Delivery<TChange, TWriter>(
         // The slot may be lost, or have another source. The old results stay until there is a new one.
         await feed.DropAsync(held).ConfigureAwait(false);
         await feed.CreateAsync(held).ConfigureAwait(false);
+        if (_ahead is not null) await _ahead.BeginNowAsync(held).ConfigureAwait(false);
         _hasNoResults = !definition.IsFromNow;
         if (definition.Reset is not { } reset) return true;
         return await keeper.TryCommitAsync(_stored, _ => Task.FromResult<IReadOnlyList<Func<TWriter, Task>>>([reset]), isReset: true, held)
@@ -98,6 +103,9 @@ internal sealed class Delivery<TChange, TWriter>(
 
     private async Task<bool> TryDeliverAsync(FeedBatch batch, CancellationToken held)
     {
+        // The batches before the copy's flush are empty. They must not replace the cursor by null, which would allow a new start.
+        if (batch.IsCopying && _read.Cursor is not null) throw StartOverException.ForAnotherCopy();
+        if (!batch.IsCopying && _ahead is not null) _ahead.Cursor = batch.Cursor;
         var (changes, reason) = Select(batch);
         bool hasOneOrder = _source.Feed is not null;
         if (reason is not null && (definition.CanRebuild || !hasOneOrder)) throw new StartOverException(reason);
@@ -105,13 +113,24 @@ internal sealed class Delivery<TChange, TWriter>(
         // D2: the cursors of a copy are not stored, because no copy can be continued.
         var end = new Progress(definition.SourceText, batch.IsCopying ? null : batch.Cursor, Math.Max(0, _read.Done - changes.Count));
         bool hasNews = _read.Done < changes.Count;
-        for (int start = _read.Done, next; start < changes.Count; start = next)
+        bool canSplit = hasOneOrder || _read.Cursor is null;
+        for (int start = _read.Done, changesMax = Chunks.ChangesMax; start < changes.Count;)
         {
-            next = hasOneOrder || _read.Cursor is null ? Chunks.EndOf(changes, start) : changes.Count;
+            int next = canSplit ? Chunks.EndOf(changes, start, changesMax) : changes.Count;
             bool isLast = next == changes.Count && reason is null;
             var progress = isLast ? end : _read with { Done = _read.Cursor is null ? 0 : next };
-            if (!await TryCommitAsync(changes[start..next], progress, held).ConfigureAwait(false)) return false;
+            try
+            {
+                if (!await TryCommitAsync(changes[start..next], progress, canSplit, held).ConfigureAwait(false)) return false;
+            }
+            catch (WriteConflictException) when (canSplit && next - start > 1)
+            {
+                changesMax = (next - start) / 2;
+                continue;
+            }
+
             status.Advance(next - start, isCopying: progress.Cursor is null, isCurrent: isLast && batch.Behind == 0);
+            start = next;
         }
 
         if (reason is not null) throw new StartOverException(reason);
@@ -128,7 +147,7 @@ internal sealed class Delivery<TChange, TWriter>(
             if (_source.ReasonToStartOver(change, definition.CanRebuild) is { } reason)
             {
                 // Each copy of a database or a bucket begins with a flush, which has nothing to remove then.
-                if (!_hasNoResults) return (changes, reason);
+                if (!_hasNoResults || change.Operation != "flush") return (changes, reason);
             }
             else if (_source.Selects(change))
             {
@@ -141,15 +160,18 @@ internal sealed class Delivery<TChange, TWriter>(
         return (changes, null);
     }
 
-    private async Task<bool> TryCommitAsync(List<FeedChange> changes, Progress progress, CancellationToken held)
+    private async Task<bool> TryCommitAsync(List<FeedChange> changes, Progress progress, bool canSplit, CancellationToken held)
     {
         status.Handle(changes[0].Time);
-        if (!await keeper.TryCommitAsync(progress, PrepareAsync, isReset: false, held).ConfigureAwait(false)) return false;
+        int attempts = 0;
+        if (!await keeper.TryCommitAsync(progress, PrepareAsync, isReset: false, held, canSplit && changes.Count > 1).ConfigureAwait(false))
+            return false;
         Note(progress);
         return true;
 
         async Task<IReadOnlyList<Func<TWriter, Task>>> PrepareAsync(SubscriptionContext context)
         {
+            if (attempts++ > 0 && _ahead is not null) await _ahead.CheckAsync(held).ConfigureAwait(false);
             var typed = await _source.TranslateAsync(changes, context).ConfigureAwait(false);
             return typed.ConvertAll<Func<TWriter, Task>>(change => writer => definition.Handle(change, writer, context));
         }

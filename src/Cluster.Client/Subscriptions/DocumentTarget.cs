@@ -40,6 +40,11 @@ internal sealed class DocumentTarget(DocumentStore store, string name) : ITarget
         {
             return false;
         }
+        catch (BucketException e) when (e is { CommandIndex: > 0, Error: BucketError.InvalidInput })
+        {
+            // Among these is a write whose document an earlier write of the batch changes.
+            throw new WriteConflictException(e.Message, e);
+        }
     }
 
     private sealed class Entry

@@ -14,6 +14,9 @@ internal interface ITarget<TWriter>
     Task<bool> TryCommitAsync(Commit<TWriter> commit, SubscriptionContext context);
 }
 
+/// <summary>The attempt has not committed. The writes of its changes may be possible in separate commits.</summary>
+internal sealed class WriteConflictException(string message, Exception? cause = null) : InvalidOperationException(message, cause);
+
 /// <param name="Expected">Null if no progress is stored.</param>
 /// <param name="IsReset">Its writes may take effect in parts, because no cursor is stored.</param>
 internal sealed record Commit<TWriter>(string? Expected, string Next, IReadOnlyList<Func<TWriter, Task>> Steps, bool IsReset = false)

@@ -5,11 +5,20 @@ internal sealed class NoTarget(ClusterClient client, string name) : ITarget<Subs
 {
     private readonly DocumentTarget _progress = new(client.GetDocuments(Progress.Place), name);
 
+    /// <summary>The steps that have succeeded in the attempts of one commit. The next attempt leaves them out.</summary>
+    private (string? Next, int Count) _done;
+
     public Task<string?> ReadAsync(CancellationToken cancellation) => _progress.ReadAsync(cancellation);
 
     public async Task<bool> TryCommitAsync(Commit<SubscriptionContext> commit, SubscriptionContext context)
     {
-        await commit.RunStepsAsync(context, context.CancellationToken).ConfigureAwait(false);
+        for (int step = _done.Next == commit.Next ? _done.Count : 0; step < commit.Steps.Count; step++)
+        {
+            context.CancellationToken.ThrowIfCancellationRequested();
+            await commit.Steps[step](context).ConfigureAwait(false);
+            _done = (commit.Next, step + 1);
+        }
+
         return await _progress.TryCommitAsync(new(commit.Expected, commit.Next, []), context).ConfigureAwait(false);
     }
 }

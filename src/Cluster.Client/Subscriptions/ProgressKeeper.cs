@@ -22,9 +22,10 @@ internal sealed class ProgressKeeper<TWriter>(ITarget<TWriter> target, IServiceP
 
     /// <summary>Repeats the steps until they have taken effect once. False if another has written meanwhile.</summary>
     /// <param name="prepare">Makes the steps of one attempt.</param>
+    /// <param name="canSplit">A <see cref="WriteConflictException"/> ends the attempts.</param>
     public async Task<bool> TryCommitAsync(
         Progress progress, Func<SubscriptionContext, Task<IReadOnlyList<Func<TWriter, Task>>>> prepare, bool isReset,
-        CancellationToken cancellation)
+        CancellationToken cancellation, bool canSplit = false)
     {
         string next = progress.ToNewText();
         for (bool hasFailed = false; ; hasFailed = true)
@@ -38,7 +39,8 @@ internal sealed class ProgressKeeper<TWriter>(ITarget<TWriter> target, IServiceP
                 Text = next;
                 return true;
             }
-            catch (Exception failure) when (failure is not StartOverException && !cancellation.IsCancellationRequested)
+            catch (Exception failure) when (failure is not StartOverException && !(canSplit && failure is WriteConflictException)
+                && !cancellation.IsCancellationRequested)
             {
                 await Task.Delay(status.Fail(failure), cancellation).ConfigureAwait(false);
             }

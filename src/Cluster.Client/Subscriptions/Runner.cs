@@ -34,11 +34,14 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
     /// <summary>The requests for the lease that were refused in a row.</summary>
     private int _refusals;
 
+    /// <summary>The progress had a cursor when this instance last compared it.</summary>
+    private bool _hasCursor;
+
     public Runner(Definition<TChange, TWriter> definition, ClusterClient client, IServiceProvider services)
     {
         _definition = definition;
         _services = services;
-        _feed = client.CreateFeed(definition.Slot, takesEdits: false, definition.Source.Feed);
+        _feed = client.CreateFeed(definition.Slot, takesEdits: false, definition.Source.Feed, spoolsCopies: true);
         _lease = new(client, definition.Name);
         _clock = services.GetService<TimeProvider>() ?? TimeProvider.System;
         _log = client.Log;
@@ -94,10 +97,14 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
     /// <summary>Two services that have chosen the same name would otherwise leave one of them idle and healthy.</summary>
     private async Task StandByAsync(CancellationToken stopping)
     {
-        if (_refusals + 1 >= RequestsPerComparison)
+        bool compares = _refusals + 1 >= RequestsPerComparison;
+        if (compares || (_definition.IsFromNow && !_hasCursor))
         {
-            string? stored = await _definition.Target.ReadAsync(stopping).ConfigureAwait(false);
-            if (stored is null || Progress.Parse(stored).Source != _definition.SourceText)
+            string? text = await _definition.Target.ReadAsync(stopping).ConfigureAwait(false);
+            var stored = text is null ? null : Progress.Parse(text);
+            bool isOwn = stored?.Source == _definition.SourceText;
+            _hasCursor = isOwn && stored?.Cursor is not null;
+            if (compares && !isOwn)
             {
                 throw new InvalidOperationException("Another instance has its lease, but has stored no progress for this source and "
                     + "target. That instance fails, or has another subscription with the same name.");
@@ -105,7 +112,10 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
         }
 
         _refusals = (_refusals + 1) % RequestsPerComparison;
-        Status.StandBy();
+
+        // Without a copy, the changes before the first cursor are left out.
+        if (_definition.IsFromNow && !_hasCursor) Status.AwaitStart();
+        else Status.StandBy();
     }
 
     private async Task RunAsync(CancellationToken stopping)

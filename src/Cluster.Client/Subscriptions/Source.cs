@@ -36,4 +36,9 @@ internal abstract class Source<TChange>
 }
 
 /// <summary>The subscription cannot go on from its cursor. The message is the reason.</summary>
-internal sealed class StartOverException(string reason) : Exception(reason);
+internal sealed class StartOverException(string reason) : Exception(reason)
+{
+    /// <summary>The exact cause comes only with the copy's flush, after a node has stored the whole copy.</summary>
+    public static StartOverException ForAnotherCopy() =>
+        new("the feed has begun another copy, as after an import, a migration that rebuilds the table, or a very large transaction");
+}

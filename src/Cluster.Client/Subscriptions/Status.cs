@@ -68,6 +68,8 @@ internal sealed class Status : IHealthCheck, IDisposable
 
     public void StandBy() => Recover("Another instance runs it.");
 
+    public void AwaitStart() => Degrade("Another instance has its lease, but has not begun yet.", cause: null);
+
     /// <summary>The feed has sent a batch, and has more.</summary>
     public void Live()
     {

@@ -99,7 +99,8 @@ public sealed partial class Bucket
 
     private QueryCursor Query(PageSnapshot snapshot, CompiledQuery query, CancellationToken cancellation)
     {
-        var catalog = _options.UncountedForms!.Complete(snapshot, CatalogOf(snapshot).Select(snapshot, query.Collection), cancellation);
+        var stored = CatalogOf(snapshot).Select(snapshot, query.Collection);
+        var catalog = _options.UncountedForms!.Complete(snapshot, stored, query, cancellation);
         return new QueryCursor(snapshot, catalog, query, ExpiredDocuments.Of(catalog, _expiryTime), cancellation);
     }
 

@@ -53,6 +53,8 @@ internal static partial class FixedWording
     public static bool IsExistingLibrary(string error) =>
         error.StartsWith("ERR Library", StringComparison.Ordinal) && error.Contains("already exists", StringComparison.Ordinal);
 
+    public static bool IsMissingDatabase(string error) => error.StartsWith("ERR DB index is out of range", StringComparison.Ordinal);
+
     public static bool IsMissingLibrary(string error) => error.StartsWith("ERR Library not found", StringComparison.Ordinal);
 
     /// <summary>A script has reached beyond its shard. Redis Cluster gives that the code ERR.</summary>

@@ -34,9 +34,14 @@ internal readonly partial record struct FileStatus(ulong Inode, int Type)
     }
 
     /// <summary>
-    /// Tells a new file from the deleted one whose inode it got, and is only compared for equality. It is the time of the file's
-    /// creation in Unix nanoseconds, or else the hash of its handle. It is 0 for a missing file, and if the file system has neither.
+    /// Tells a new file from the deleted one whose inode it got, and is only compared for equality. It is the file's birth time, or else
+    /// the hash of its handle. It is 0 for a missing file, and if the file system has neither.
     /// </summary>
+    public static long IdentityOf(string path) => BirthOf(path) is var birth && birth == 0 && OperatingSystem.IsLinux()
+        ? HashOfHandle(path)
+        : birth;
+
+    /// <summary>When a file was created, in Unix nanoseconds. 0 for a missing file, and if the file system does not record it.</summary>
     public static long BirthOf(string path)
     {
         const int SecondsAt = 80, NanosecondsAt = 88;
@@ -45,7 +50,7 @@ internal readonly partial record struct FileStatus(ulong Inode, int Type)
         Span<byte> status = stackalloc byte[256];
         if (statx(AT_FDCWD, path, 0, STATX_BTIME, status) != 0)
             return Marshal.GetLastPInvokeError() == Libc.ENOENT ? 0 : throw FileErrors.Last("look up", path);
-        if ((BitConverter.ToUInt32(status) & STATX_BTIME) == 0) return HashOfHandle(path);
+        if ((BitConverter.ToUInt32(status) & STATX_BTIME) == 0) return 0;
         return (BitConverter.ToInt64(status[SecondsAt..]) * 1_000_000_000) + BitConverter.ToUInt32(status[NanosecondsAt..]);
     }
 

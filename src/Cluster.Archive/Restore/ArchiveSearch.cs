@@ -67,6 +67,9 @@ internal sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, 
     /// <summary>The database of the key, and of the flushes and swaps that are reported. Null for all.</summary>
     public int? Database { get; init; } = 0;
 
+    /// <summary>A search of all databases leaves out those from this number on.</summary>
+    internal int DatabaseCount { get; init; } = int.MaxValue;
+
     /// <summary>If given, each record that changes names which it accepts is reported once. It gets system keys too.</summary>
     internal Func<ReadOnlySpan<byte>, bool>? Keys { get; init; }
 
@@ -240,7 +243,8 @@ internal sealed class ArchiveSearch(IObjectStore store, ArchiveCatalog catalog, 
             changes.Add(new(shard, record.Lsn, record.Timestamp, ArchivedChangeKind.Operations, 0, 0) { Operations = accepted });
     }
 
-    private bool Covers(int database) => Database is { } only ? database == only : database != DatabaseTable.None;
+    private bool Covers(int database) =>
+        Database is { } only ? database == only : database != DatabaseTable.None && database < DatabaseCount;
 
     private ArchivedOperation? Accepted(in KeyOperationView operation)
     {

@@ -65,7 +65,7 @@ internal sealed class DocumentWriter
     public DocumentWriter For(Catalog collection) => new(_pages, collection, _options, _cancellation);
 
     /// <inheritdoc cref="UncountedForms.Complete"/>
-    public Catalog WithForms(Catalog collection) => _options.UncountedForms!.Complete(_pages, collection, _cancellation);
+    public Catalog WithForms(Catalog collection) => _options.UncountedForms!.Complete(_pages, collection, query: null, _cancellation);
 
     public QueryCursor Query(CompiledQuery query)
     {

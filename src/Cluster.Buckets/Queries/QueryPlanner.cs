@@ -27,6 +27,10 @@ internal static class QueryPlanner
         return Plan(pages, query, filter, indexes) with { Filter = filter };
     }
 
+    /// <summary>Whether the plan depends on the <see cref="FormCounts"/> of that index.</summary>
+    public static bool NeedsForms(StoredIndex index, CompiledQuery query) => index.Definition?.Covers(query.Source) != false
+        && FormChecksIn(query.Filter).Any(check => Array.Exists(index.Fields, field => field.Path.Names[0] == check.Path.Text));
+
     /// <summary>The candidates include the documents that would fail a check of forms, because the query must meet them.</summary>
     private static bool HasAllCandidates(StoredIndex index, CompiledQuery query) => index.Definition?.Covers(query.Source) != false
         && (index.Forms is not { } forms || FormChecksIn(query.Filter).All(check => forms.Pass(index.Fields, check)));

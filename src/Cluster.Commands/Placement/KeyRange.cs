@@ -72,7 +72,7 @@ internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First,
         return false;
     }
 
-    /// <summary>For people: "slots 0-5461 of database 0, and databases 1-15".</summary>
+    /// <summary>For people: "slots 0-5461 of database 0, and databases 1 and higher".</summary>
     public override string ToString() => Spread == 0 ? TextOf(Whole)
         : string.Create(CultureInfo.InvariantCulture, $"slots {First}-{Last} of {TextOf(Spread)}")
             + (Whole == 0 ? "" : ", and " + TextOf(Whole));
@@ -83,10 +83,12 @@ internal readonly record struct KeyRange(ushort Whole, ushort Spread, int First,
         for (int first = 0, last; first < Databases.Usual; first = last + 1)
         {
             for (last = first; (databases >> last & 3) == 3;) last++;
-            if ((databases >> first & 1) != 0)
-                runs.Add(string.Create(CultureInfo.InvariantCulture, $"{first}{(last > first ? -last : null)}"));
+            if ((databases >> first & 1) == 0) continue;
+            if (last == Databases.Usual - 1) runs.Add(string.Create(CultureInfo.InvariantCulture, $"{first} and higher"));
+            else runs.Add(string.Create(CultureInfo.InvariantCulture, $"{first}{(last > first ? -last : null)}"));
         }
 
-        return (int.PopCount(databases) == 1 ? "database " : "databases ") + string.Join(",", runs);
+        bool isOne = int.PopCount(databases) == 1 && databases != Databases.BitOf(Databases.Usual);
+        return (isOne ? "database " : "databases ") + string.Join(",", runs);
     }
 }

@@ -134,7 +134,8 @@ internal sealed class ExportTarget : IDisposable
     public bool Has(int database)
     {
         if (database <= _lastDatabase) return true;
-        if (_channel.Ask("SELECT", database).IsError) return false;
+        if (_channel.Ask("SELECT", database) is { IsError: true } refusal)
+            return FixedWording.IsMissingDatabase(refusal.Text) ? false : throw Failed("SELECT", refusal.Text);
         Call("SELECT", 0);
         _lastDatabase = database;
         return true;
@@ -241,9 +242,11 @@ internal sealed class ExportTarget : IDisposable
         else Queue(0, words);
     }
 
-    private RespReply Call(params ReadOnlySpan<object> words) => _channel.Ask(words) is var reply && reply.IsError
-        ? throw WhileLoading(reply.Text) ?? new ImportException($"{_name} answers {words[0]} with: {reply.Text}")
-        : reply;
+    private RespReply Call(params ReadOnlySpan<object> words) =>
+        _channel.Ask(words) is var reply && reply.IsError ? throw Failed(words[0], reply.Text) : reply;
+
+    private Exception Failed(object command, string error) =>
+        WhileLoading(error) ?? new ImportException($"{_name} answers {command} with: {error}");
 
     private static Exception? WhileLoading(string error) => RedisError.CodeOf(error) == RedisCode.Loading ? new IOException(error) : null;
 

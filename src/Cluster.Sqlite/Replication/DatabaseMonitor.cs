@@ -126,7 +126,7 @@ internal sealed class DatabaseMonitor(
             staging.Checksums.CopyFrom(checksums, pages);
             MoveTo(new LocalPosition(txId, txId, millis, BeforeWal(pages), checksums.Digest)
             {
-                BornAt = FileStatus.BirthOf(path),
+                BornAt = FileStatus.IdentityOf(path),
                 Level1End = txId.Next,
             });
         }
@@ -139,7 +139,7 @@ internal sealed class DatabaseMonitor(
         lock (_lock)
         {
             staging.Update(now => capturedPages is { } pages
-                ? now with { IsFileForeign = false, Wal = BeforeWal(pages), BornAt = FileStatus.BirthOf(path) }
+                ? now with { IsFileForeign = false, Wal = BeforeWal(pages), BornAt = FileStatus.IdentityOf(path) }
                 : now with { IsFileForeign = false, Wal = null, Digest = 0, Level1End = now.ReplicatedTxId });
             staging.Sync();
             _isCaptureAwaited = true;
@@ -208,7 +208,7 @@ internal sealed class DatabaseMonitor(
     /// <summary>A file that was copied together with its WAL still counts, because that WAL has the captured commit.</summary>
     private bool IsCapturedFile(CapturePosition last, long bornAt)
     {
-        long now = FileStatus.BirthOf(path);
+        long now = FileStatus.IdentityOf(path);
         bool isSame = FileStatus.Of(path).Inode == last.Inode && (bornAt == 0 || now == 0 || now == bornAt);
         return isSame || OrphanedWal.HasCommit(SqliteRestore.FullPath(path) + "-wal", last);
     }
@@ -250,7 +250,7 @@ internal sealed class DatabaseMonitor(
         var resume = position.Digest != 0 && staging.Checksums.Digest == position.Digest ? position.Wal : null;
         try
         {
-            _bornAt = FileStatus.BirthOf(path);
+            _bornAt = FileStatus.IdentityOf(path);
             _capture = DatabaseCapture.Open(path, options.BusyTimeout, staging.Checksums, resume, _time);
             _capture.RejectsOverwrites = true;
             return _capture;

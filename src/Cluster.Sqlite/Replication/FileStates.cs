@@ -17,7 +17,7 @@ internal sealed record FileStates(ulong Inode, long BornAt, IReadOnlyList<Databa
     /// <param name="isWalUnknown">False if the WAL may have uploaded commits. The file alone is then a state that was left behind.</param>
     public static FileStates Read(string path, bool isWalUnknown, SqliteReplicatorOptions options, CancellationToken cancellation)
     {
-        var (inode, bornAt) = (FileStatus.Of(path).Inode, FileStatus.BirthOf(path));
+        var (inode, bornAt) = (FileStatus.Of(path).Inode, FileStatus.IdentityOf(path));
         using var checksums = PageChecksums.CreateTemporary(options.MetaPathOf(path));
         using var capture = DatabaseCapture.Open(path, options.BusyTimeout, checksums);
         CapturePosition position = default;
@@ -61,5 +61,5 @@ internal sealed record FileStates(ulong Inode, long BornAt, IReadOnlyList<Databa
         return new DatabaseState(checksums.Digest, pages, pageSize);
     }
 
-    public bool AreOf(string path) => (Inode, BornAt) == (FileStatus.Of(path).Inode, FileStatus.BirthOf(path));
+    public bool AreOf(string path) => (Inode, BornAt) == (FileStatus.Of(path).Inode, FileStatus.IdentityOf(path));
 }

@@ -2,6 +2,7 @@ using System.Linq.Expressions;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Cluster.Buckets.Documents;
+using Cluster.Buckets.Queries;
 using Cluster.Buckets.Trees;
 
 namespace Cluster.Buckets.Tests.Collections;
@@ -54,6 +55,24 @@ public sealed class OlderValueTests : StoreTest
         foreach (var query in new[] { boxes.Where(box => box.Id > 0), boxes.Where(box => box.Value.Id > 0) })
             await FailsAsync(BucketError.InvalidInput, () => query.OrderBy(box => box.Value.Value).Take(1).DeleteAllAsync());
         Assert.Equal(1, await boxes.Where(box => box.Value.Id > 0).CountAsync());
+    }
+
+    [Fact]
+    public async Task A_query_counts_the_forms_of_no_index_that_its_plan_does_not_depend_on()
+    {
+        await Of<int>().EnsureIndexAsync(box => box.Value);
+        await Of<int>().EnsureIndexAsync(box => new { box.Value, box.Id });
+        await Of<int>().InsertManyAsync([new(1, 7), new(2, 8)]);
+        File.Write(open =>
+        {
+            var stored = open.Writer.Collections.Find(open.Pages, "box");
+            var bare = stored with { Indexes = [.. stored.Indexes.Select(index => index with { Forms = null })] };
+            var forms = new UncountedForms();
+            Assert.Same(bare, forms.Complete(open.Pages, bare, new CompiledQuery(BucketQuery.ById(1)), default));
+            var counted = forms.Complete(open.Pages, bare, query: null, default);
+            Assert.All([1, 2], i => Assert.Equal(stored.Indexes[i].Forms!.Bytes.ToArray(), counted.Indexes[i].Forms!.Bytes.ToArray()));
+            return 0;
+        });
     }
 
     [Fact]

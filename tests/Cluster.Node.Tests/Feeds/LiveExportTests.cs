@@ -186,6 +186,31 @@ public sealed class LiveExportTests(RunningNode node) : MoveFixture(node)
     }
 
     [Fact, Trait("Tier", "2")]
+    public async Task A_refused_SELECT_is_not_taken_for_a_missing_database()
+    {
+        using var valkey = await RedisServer.StartAsync("valkey-9");
+        using var target = new ExportTarget(new SourceAddress(valkey.Url, isTarget: true), mustExist: false);
+        Assert.False(target.Has(16));
+        await valkey.RunAsync("ACL SETUSER default -select");
+        Assert.Contains("NOPERM", Assert.Throws<ImportException>(() => target.Has(3)).Message);
+    }
+
+    [Fact, Trait("Tier", "2")]
+    public async Task Released_entries_that_a_claim_has_found_deleted_stay_pending_and_can_return()
+    {
+        await RunAsync(
+        [
+            .. Enumerable.Range(1, 4).Select(id => $"XADD s {id} f v"), "XGROUP CREATE s g $", "XNACK s g FAIL IDS 3 2 3 4 FORCE",
+            "XTRIM s MAXLEN 0", "XREADGROUP GROUP g c CLAIM 9000000 STREAMS s >", "XACK s g 4", "COPY s copy",
+        ]);
+        Assert.StartsWith("[2, 2-0, 3-0", await RunAsync("XPENDING copy g"));
+        await RunAsync("XADD s 5 f later", "XGROUP SETID s g $", "XNACK s g FAIL IDS 1 5 FORCE");
+        Assert.Contains("later", await RunAsync("XREADGROUP GROUP g c CLAIM 9000000 STREAMS s >"));
+        await RunAsync("XTRIM s MAXLEN 0", "XSETID s 0", "XADD s 3 f again");
+        Assert.Contains("again", await RunAsync("XREADGROUP GROUP g c CLAIM 9000000 STREAMS s >"));
+    }
+
+    [Fact, Trait("Tier", "2")]
     public async Task A_trim_behind_a_pending_entry_leaves_the_target_the_lag_of_its_group()
     {
         using var valkey = await RedisServer.StartAsync("valkey-9");

@@ -51,7 +51,10 @@ internal static class ArchiveFindVerb
                 var missing = await ChangeSearch.RunAsync(
                     planning,
                     listed => new(archive.Store, listed, archive.Identities, archive.Retries)
-                        { From = from, Through = lastRecord, Ends = ends, Database = finder.Database, Keys = finder.Keys },
+                    {
+                        From = from, Through = lastRecord, Ends = ends, Keys = finder.Keys,
+                        Database = finder.Database, DatabaseCount = finder.DatabaseCount,
+                    },
                     finder.ShardsIn(catalog), finder.Key, change => finder.TakeAsync(change, token), token).ConfigureAwait(false);
 
                 var changes = finder.Finish().FindAll(one => one.First.Time >= from && (one.First.Earliest ?? one.First.Time) <= through);

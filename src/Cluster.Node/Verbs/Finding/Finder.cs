@@ -6,6 +6,9 @@ namespace Cluster.Node.Verbs.Finding;
 /// <summary>Turns the archived records of one kind of data into lines. It gets each shard in turn, in the log's order.</summary>
 internal abstract class Finder : IDisposable
 {
+    /// <inheritdoc cref="ArchiveSearch.DatabaseCount"/>
+    public virtual int DatabaseCount => int.MaxValue;
+
     /// <inheritdoc cref="ArchiveSearch.Database"/>
     public virtual int? Database => 0;
 

@@ -123,6 +123,8 @@ internal sealed class PatternFinder(NamedData.Keys named) : KeyFinder
 
     public override int? Database => named.Database;
 
+    public override int DatabaseCount => named.DatabaseCount;
+
     public override Func<ReadOnlySpan<byte>, bool> Keys =>
         name => !SystemKeys.Contains(name) && !KeyWriter.IsTemporary(name) && GlobPattern.Matches(_pattern, name);
 

@@ -7,9 +7,10 @@ namespace Cluster.Node.Verbs.Recovery;
 internal abstract record NamedData
 {
     /// <param name="Database">Null for all.</param>
-    public sealed record Keys(string Pattern, int? Database) : NamedData
+    /// <param name="DatabaseCount">How many are all.</param>
+    public sealed record Keys(string Pattern, int? Database, int DatabaseCount = Databases.CountMax) : NamedData
     {
-        public IReadOnlyList<int> InDatabases => Database is { } only ? [only] : [.. Enumerable.Range(0, Databases.CountMax)];
+        public IReadOnlyList<int> InDatabases => Database is { } only ? [only] : [.. Enumerable.Range(0, DatabaseCount)];
     }
 
     /// <param name="Collection">Null for all.</param>
@@ -33,6 +34,10 @@ internal sealed class DataOptions
         HelpName = "PATTERN",
     };
     private readonly Option<int?> _database = SharedOptions.Database("With --keys: only this database.");
+
+    /// <summary>The console passes the number of databases on which it has checked its caller's rights.</summary>
+    private readonly Option<int> _databaseCount = new("--database-count") { Hidden = true, DefaultValueFactory = _ => Databases.CountMax };
+
     private readonly Option<string?> _bucket = Name("--bucket", "The documents of this bucket.");
     private readonly Option<string?> _collection = Name("--collection", "With --bucket: only this collection.");
     private readonly Option<string?> _sqlite = Name("--sqlite", "The rows of this SQLite database.");
@@ -52,6 +57,7 @@ internal sealed class DataOptions
     public void AddTo(Command command)
     {
         foreach (var option in (Option[])[_keys, _database, _bucket, _collection, _sqlite, _tables, _journal, _actor]) command.Add(option);
+        command.Add(_databaseCount);
     }
 
     /// <summary>Returns null if the options name no data.</summary>
@@ -59,7 +65,8 @@ internal sealed class DataOptions
     public NamedData? Read(ParseResult parsed)
     {
         List<NamedData> named = [];
-        if (parsed.GetValue(_keys) is { } pattern) named.Add(new NamedData.Keys(pattern, parsed.GetValue(_database)));
+        int count = Math.Clamp(parsed.GetValue(_databaseCount), 1, Databases.CountMax);
+        if (parsed.GetValue(_keys) is { } pattern) named.Add(new NamedData.Keys(pattern, parsed.GetValue(_database), count));
         else if (parsed.GetValue(_database) is not null) throw new NodeRefusedException("--db requires --keys");
         if (parsed.GetValue(_bucket) is { } bucket) named.Add(new NamedData.Documents(bucket, parsed.GetValue(_collection)));
         else if (parsed.GetValue(_collection) is not null) throw new NodeRefusedException("--collection requires --bucket");

@@ -52,7 +52,7 @@ internal sealed class ConsoleApi(
 
     private KeyHistory History => new(port, self.NodeName, Archive);
 
-    private MistakeEndpoint Mistakes => new(Archive, StartVerb);
+    private MistakeEndpoint Mistakes => new(Archive, StartVerb, self.Databases);
 
     public HttpRoute[] Routes()
     {

@@ -1,5 +1,4 @@
 using System.Text;
-using Cluster.Commands.Keys;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Api.Journals;
@@ -32,13 +31,13 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
     public string[] MissingRules { get; private init; } = [];
 
     /// <exception cref="RequestRefusedException">It names none, or the caller may not read it.</exception>
-    public static ArchivedData Of(ConsoleRequest request)
+    public static ArchivedData Of(ConsoleRequest request, int databases)
     {
         var query = request.Context.Request.Query;
         if (Array.FindAll(Kinds, query.ContainsKey) is not [var kind] || query[kind] is not [{ } name])
             throw Invalid("expected one of the parameters keys, bucket, sqlite and journal");
         string[] options = [.. Parts.Prepend(kind).SelectMany(part => query[part].Select(value => VerbRun.Option(part, value!)))];
-        if (kind == "keys") return OfKeys(request, options, Encoding.UTF8.GetBytes(name));
+        if (kind == "keys") return OfKeys(request, [.. options, $"--database-count={databases}"], Encoding.UTF8.GetBytes(name), databases);
         return new(options, kind switch
         {
             "bucket" => CheckNamed(request, name, Right.ReadBucket, Right.WriteBucket),
@@ -47,12 +46,12 @@ internal sealed record ArchivedData(string[] Options, bool MayWrite)
         });
     }
 
-    private static ArchivedData OfKeys(ConsoleRequest request, string[] options, byte[] pattern)
+    private static ArchivedData OfKeys(ConsoleRequest request, string[] options, byte[] pattern, int count)
     {
         var caller = request.Caller;
         int[] databases = request.Context.Query("db") switch
         {
-            null => [.. Enumerable.Range(0, Databases.CountMax)],
+            null => [.. Enumerable.Range(0, count)],
             _ => [request.Database],
         };
         if (!databases.All(database => caller.MayReadAllMatches(database, pattern)))

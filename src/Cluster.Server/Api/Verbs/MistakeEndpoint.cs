@@ -24,7 +24,7 @@ internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lin
 }
 
 /// <summary>`archive find` and `archive undo` for callers on HTTP.</summary>
-internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
+internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int databases)
 {
     public const string FindPath = "/api/archive/find", UndoPath = "/api/archive/undo";
 
@@ -33,7 +33,7 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
 
     public async Task<MistakesDocument> FindAsync(ConsoleRequest request)
     {
-        var data = ArchivedData.Of(request);
+        var data = ArchivedData.Of(request, databases);
         var output = new StringBuilder();
         int characters = 0;
         var order = new VerbOrder(["archive", "find", "--json", .. data.Options, .. Time(request, "since"), .. Time(request, "until")]);
@@ -57,7 +57,7 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start)
 
     public async Task<UndoDocument> UndoAsync(ConsoleRequest request, bool isDryRun)
     {
-        var data = ArchivedData.Of(request);
+        var data = ArchivedData.Of(request, databases);
         List<string> words = ["archive", "undo", "--json", .. data.Options];
         request.Require("TIME");
         foreach (string name in (string[])["since", "until"])

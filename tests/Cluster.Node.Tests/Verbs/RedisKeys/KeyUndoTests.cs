@@ -173,6 +173,22 @@ public sealed class KeyUndoTests
         Assert.Contains("idmp-maxsize, 100,", await node.RunAsync("XINFO STREAM s"));
     }
 
+    [Fact]
+    public async Task A_search_and_an_undo_keep_to_the_databases_that_the_console_has_checked()
+    {
+        using var node = await ArchivingNode.StartAsync();
+        string since = await node.MomentAsync();
+        await node.RunAsync("SET allowed 1", "SELECT 2", "SET secret 1");
+        string[] options = ["--since", since, "--until", await node.MomentAsync(), "--keys", "*", "--database-count=2"];
+
+        string undone = await node.ExpectAsync(0, "undo", options);
+        var (_, found) = await ArchivingNode.TryAsync([.. node.Verb("find")[..4], .. options]);
+
+        Assert.Equal("1 removed\n", undone);
+        Assert.Equal((true, false), (found.Contains("allowed"), found.Contains("secret")));
+        Assert.Equal("1", await node.RunAsync("SELECT 2", "GET secret"));
+    }
+
     private static IEnumerable<string> Differences(Dictionary<string, string> one, Dictionary<string, string> other) =>
         one.Keys.Union(other.Keys).Where(item => one.GetValueOrDefault(item) != other.GetValueOrDefault(item));
 }

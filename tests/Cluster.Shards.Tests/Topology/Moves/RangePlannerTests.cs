@@ -21,15 +21,16 @@ public sealed class RangePlannerTests
     }
 
     [Theory]
-    [InlineData("Split 1", "slots 0-8191 of database 0, and databases 1-15|slots 8192-12287 of database 0|slots 12288-16383 of database 0")]
-    [InlineData("Whole 0", "databases 0-15")]
-    [InlineData("Separate 0", "database 0|databases 1-15")]
-    [InlineData("Separate 0;Count 2", "databases 1-15|slots 0-8191 of database 0|slots 8192-16383 of database 0")]
-    [InlineData("Separate 3;Count 1", "database 3|databases 0-2,4-15")]
-    [InlineData("Separate 3;Count 1;Whole 3", "database 3|databases 0-2,4-15")]
-    [InlineData("Separate 3;Count 1;Join 3", "databases 0-15")]
-    [InlineData("Spread 1;Whole 0", "slots 0-8191 of database 1, and databases 0,2-15|slots 8192-16383 of database 1")]
-    [InlineData("Count 1;Split 2", "slots 0-8191 of database 0, and databases 1-15|slots 8192-16383 of database 0")]
+    [InlineData("Split 1", "slots 0-8191 of database 0, and databases 1 and higher|"
+        + "slots 8192-12287 of database 0|slots 12288-16383 of database 0")]
+    [InlineData("Whole 0", "databases 0 and higher")]
+    [InlineData("Separate 0", "database 0|databases 1 and higher")]
+    [InlineData("Separate 0;Count 2", "databases 1 and higher|slots 0-8191 of database 0|slots 8192-16383 of database 0")]
+    [InlineData("Separate 3;Count 1", "database 3|databases 0-2,4 and higher")]
+    [InlineData("Separate 3;Count 1;Whole 3", "database 3|databases 0-2,4 and higher")]
+    [InlineData("Separate 3;Count 1;Join 3", "databases 0 and higher")]
+    [InlineData("Spread 1;Whole 0", "slots 0-8191 of database 1, and databases 0,2 and higher|slots 8192-16383 of database 1")]
+    [InlineData("Count 1;Split 2", "slots 0-8191 of database 0, and databases 1 and higher|slots 8192-16383 of database 0")]
     public void Wishes_lead_from_two_shards_to_the_described_keys(string wishes, string keys)
     {
         var map = wishes.Split(';').Select(wish => wish.Split(' '))

@@ -151,7 +151,7 @@ internal sealed class BatchAppender
             return new(batch.Count, dependency, cold);
         }
 
-        if (from == 0 && batch.Attempt.AppliedThrough < 0) Limiter.Begin(batch);
+        if (from == 0 && batch.Attempt.AppliedThrough < 0) Limiter.Begin(batch, held is { IsThrottled: true });
         for (int i = from; impossible is not null && i < batch.Count; i++)
         {
             if (batch[i].IsWrite && !batch.Replies.IsAnswered(i) && PageLogWrites.PurposeOf(batch, i) == WritePurpose.Data)
@@ -315,7 +315,7 @@ internal sealed class BatchAppender
     private static bool MustWaitForTurn(CommandBatch batch, int index) =>
         batch[index].Kind is CommandKind.Transaction or CommandKind.Call && !batch.Replies.IsAnswered(index);
 
-    /// <summary>The keys of one DEL are separate commands, and must stay together.</summary>
+    /// <summary>A DEL of one key adds no data. One of several keys is a transaction (C2).</summary>
     private bool MustWaitForRoom(CommandBatch batch, int index) =>
         batch[index] is { IsWrite: true, Kind: not CommandKind.Delete } && !batch.Replies.IsAnswered(index) && !MayWrite();
 

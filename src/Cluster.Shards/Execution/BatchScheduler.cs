@@ -330,12 +330,11 @@ internal sealed class BatchScheduler(
     {
         while (!RunsAlone && !IsTurnSpent && _held.FirstReady(lane) is { } held && !move.Holds(held.Batch))
         {
-            bool isThrottled = throttle.Holds(held.Batch);
-            if (isThrottled && !held.IsRetryOfPipeline) return;
+            held.IsThrottled = throttle.Holds(held.Batch);
+            if (held is { IsThrottled: true, IsRetryOfPipeline: false }) return;
 
             // C9: the evaluation then only finds what an earlier attempt has applied, and defers a batch of which it finds nothing.
-            if (isThrottled) appender.Limiter.EndChain(held.Batch);
-            if (isThrottled && held is { Next: > 0, IsPastApplied: true }) DeferRest(held);
+            if (held is { IsThrottled: true, Next: > 0, IsPastApplied: true }) DeferRest(held);
             else if (Resume(held) == Need.Log) return;
         }
     }

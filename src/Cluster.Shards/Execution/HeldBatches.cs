@@ -62,6 +62,9 @@ internal sealed class HeldBatch(CommandBatch batch)
     /// <summary>No earlier attempt has applied any of the remaining commands.</summary>
     public bool IsPastApplied => Next > batch.Attempt.AppliedThrough;
 
+    /// <summary>The throttle held its writes when its lane was last resumed.</summary>
+    public bool IsThrottled { get; set; }
+
     /// <summary>Its timeout would leave all its writes unknown, and its connection can submit them again.</summary>
     public bool IsRetryOfPipeline => batch is { Attempt.MayBeAppended: true, Attempt.IsExplicit: false, Allowance.IsPresent: true };
 

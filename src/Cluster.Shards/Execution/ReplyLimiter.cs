@@ -40,8 +40,10 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     private readonly record struct Chain(object? Lane, int Number, bool ReadOnly);
 
     /// <summary>Before the first command of a batch.</summary>
-    public void Begin(CommandBatch batch)
+    /// <param name="isThrottled">It is a retry of which nothing is applied, and the shard takes no writes now.</param>
+    public void Begin(CommandBatch batch, bool isThrottled = false)
     {
+        if (isThrottled) EndChain(batch);
         if (batch.Attempt.FollowsDeferred || (_ended.Count > 0 && batch.Allowance.IsPresent && _ended.Contains(ChainOf(batch))))
             batch.Deferral.Begin(0);
     }
@@ -112,7 +114,7 @@ internal sealed class ReplyLimiter(ShardStore store, ReplyMemory memory)
     }
 
     /// <summary>From now on, the batches of its chain are deferred instead of being begun.</summary>
-    public void EndChain(CommandBatch batch)
+    private void EndChain(CommandBatch batch)
     {
         if (!_ended.Add(ChainOf(batch))) return;
         _endedInOrder.Enqueue(ChainOf(batch));

@@ -44,6 +44,9 @@ internal sealed class SessionLine(ConnectionSession connection, ShardQueue queue
     /// <summary>The batch that returned last did not end with a refusal or an unknown outcome.</summary>
     private bool _wasServed = true;
 
+    /// <summary>The last batch with writes has returned a refusal or an unknown outcome for one of them.</summary>
+    private bool _hasUnservedWrite;
+
     /// <summary>The session's sequences through this one have returned.</summary>
     public long AnsweredThrough { get; private set; }
 
@@ -129,6 +132,13 @@ internal sealed class SessionLine(ConnectionSession connection, ShardQueue queue
         return false;
     }
 
+    private static bool HasUnservedWrite(CommandBatch batch)
+    {
+        for (int i = 0; i < batch.Count; i++)
+            if (batch[i].IsWrite && batch.IsRefused(i)) return true;
+        return false;
+    }
+
     /// <param name="answered">A batch that has just got its replies.</param>
     private bool TryTakeFirst(CommandBatch? answered, out CommandBatch first, out bool hasMore)
     {
@@ -163,6 +173,7 @@ internal sealed class SessionLine(ConnectionSession connection, ShardQueue queue
         if (first.Stamp.IsPresent && first.Stamp.Id == _id)
         {
             AnsweredThrough = Math.Max(AnsweredThrough, first.Stamp.Sequence);
+            _hasUnservedWrite = HasUnservedWrite(first);
             if (HasLeftRecord(first)) _usedAt = Math.Max(_usedAt, first.Progress.SubmittedAt);
         }
 
@@ -200,7 +211,8 @@ internal sealed class SessionLine(ConnectionSession connection, ShardQueue queue
     }
 
     /// <summary>After an unknown outcome the session goes on, so that the lost write cannot be applied after later ones.</summary>
-    private bool IsRenewalDue(CommandBatch batch) => _wasServed && _sequence > 0 && batch.Progress.SubmittedAt - _usedAt > RenewalMicros;
+    private bool IsRenewalDue(CommandBatch batch) =>
+        _wasServed && !_hasUnservedWrite && _sequence > 0 && batch.Progress.SubmittedAt - _usedAt > RenewalMicros;
 
     private SessionStamp NextStamp(CommandBatch batch, HybridClock clock)
     {

@@ -108,6 +108,45 @@ public sealed class SessionLineTests : IBatchOwner
         Assert.All(ids, id => Assert.True(_session.Is(0, id)));
     }
 
+    [Fact]
+    public void A_session_goes_on_after_an_unknown_write_although_a_read_was_served_since()
+    {
+        var (lost, read, next) = (Batch("set a"), Batch("get a"), Batch("set a"));
+        Assert.True(Admit(lost));
+        lost.Replies.SetUnknown(0, 0, 0, 0);
+        lost.Complete();
+        Assert.True(Admit(read));
+        Answer(read);
+
+        next.Progress.SubmittedAt = SessionLimits.IdleMicros;
+        Assert.True(Admit(next));
+
+        Assert.Equal(lost.Stamp with { Sequence = 2 }, next.Stamp);
+    }
+
+    [Theory]
+    [InlineData("get a", "set b", true)]
+    [InlineData("get a; sinter c d", "get e; set b", true)]
+    [InlineData("get a", "set a", false)]
+    [InlineData("get a", "get a; set b", false)]
+    [InlineData("get a; set c", "set b", false)]
+    [InlineData("count", "set b", false)]
+    [InlineData("get a", "flush", false)]
+    [Trait("Guarantee", "G18")]
+    public void Deferred_commands_that_a_write_has_passed_run_again_only_if_they_read_other_keys(string first, string second, bool runs)
+    {
+        var (deferred, writer, read) = (Batch(first), Batch(second), Batch("get a"));
+        deferred.Deferral.Begin(0);
+        Answer(writer);
+        Answer(read);
+
+        var order = new DeferralOrder();
+        foreach (var batch in (CommandBatch[])[deferred, writer, read]) order.Visit(batch);
+
+        Assert.Equal((runs, !runs), (deferred.Replies.HasDeferred, deferred.IsRefused(0)));
+        Assert.Equal((false, runs), (writer.Replies.HasDeferred, read.Replies.HasDeferred));
+    }
+
     void IBatchOwner.Completed(CommandBatch batch) => _returned.Add(batch);
 
     private static void Answer(CommandBatch batch)

@@ -82,6 +82,36 @@ public sealed class ThrottledWriteTests() : PartTestKit(new ShardSettings { Back
     }
 
     [Fact]
+    [Trait("Guarantee", "G18")]
+    public void A_read_between_throttled_retries_that_were_applied_is_answered()
+    {
+        Lead();
+        var session = SessionId.Create(Node.Services.Hybrid.Now, 7);
+        Scheduler.Execute(Append(sequence: 1, isRetry: false));
+        Commit();
+        Scheduler.Execute(Append(sequence: 2, isRetry: false));
+        Scheduler.Execute(Batch(CommandKind.Set, "uncommitted"u8, new byte[8000]));
+        CommandBatch[] retries =
+            [Append(1, isRetry: true), Batch(CommandKind.Get, "other"u8), Append(2, isRetry: true), Append(3, isRetry: true)];
+        foreach (var retry in retries)
+        {
+            retry.Allowance = ReplyAllowance.Of(chain: 1, ReplyAllowance.BytesMax);
+            Scheduler.Execute(retry);
+        }
+
+        Scheduler.Advance(Now);
+
+        Assert.Equal(["1", "nil", "2", "deferred"], retries.Select(static retry => TestClient.Text(retry, 0)));
+
+        CommandBatch Append(int sequence, bool isRetry)
+        {
+            var batch = Batch(CommandKind.Append, "key"u8, "x"u8);
+            (batch.Stamp, batch.Attempt.MayBeAppended) = (new SessionStamp(session, sequence), isRetry);
+            return batch;
+        }
+    }
+
+    [Fact]
     public void Forwarded_writes_that_a_link_cannot_take_are_rejected_definitely()
     {
         var sender = new ForwardSender(0, Self, Node, Node.Services.Settings, firstStream: 1, Node.Services.Time);

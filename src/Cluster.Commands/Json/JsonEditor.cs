@@ -46,7 +46,9 @@ internal readonly struct JsonEditor(StoredJson document)
             Cut(parent, start - place.Name.Length - "\"\":".Length, start + place.Stored.Length);
         }
 
-        Note(NoteCode.JsonDel, place);
+        // Some servers delete the key if JSON.DEL empties the root, and others keep it.
+        if (place.Depth > 1 || !document.Collection.Notes.IsOn || !IsEmpty(document.Root)) Note(NoteCode.JsonDel, place);
+        else if (Note(NoteCode.JsonSet, document.Root) is { } note) EndSet(note, document.Root, place.IsMember ? "{}"u8 : "[]"u8);
     }
 
     /// <param name="index">From 0 to the array's length.</param>

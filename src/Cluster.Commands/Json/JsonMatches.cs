@@ -135,7 +135,9 @@ internal readonly record struct JsonMatches(StoredJson Document, JsonPath Path, 
         {
             var around = place.Parent;
             while (around is not null && !taken.Contains(PathOf(around))) around = around.Parent;
-            if (around is null && taken.Add(PathOf(place))) outermost.Add(place);
+            if (around is not null || !taken.Add(PathOf(place))) continue;
+            keys.NoteEntry(sizeof(char) * (long)text.Length);
+            outermost.Add(place);
         }
 
         return [.. outermost.OrderByDescending(static place => (place.Depth, place.Index))];

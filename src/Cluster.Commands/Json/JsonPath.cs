@@ -29,6 +29,9 @@ internal sealed class JsonPath(List<PathStep> steps, bool isLegacy)
     /// <summary>The memory of more matches is counted, at about this many bytes each besides their text.</summary>
     private const int UncountedMax = 64, PlaceBytes = 96;
 
+    /// <summary>A match with more name and text is always counted.</summary>
+    private const int UncountedBytesMax = 4096;
+
     public bool IsLegacy => isLegacy;
 
     public bool IsRoot => steps.Count == 0;
@@ -38,6 +41,8 @@ internal sealed class JsonPath(List<PathStep> steps, bool isLegacy)
 
     /// <summary>A step has several selectors.</summary>
     public bool HasUnion => steps.Exists(static step => step.Selectors.Length > 1);
+
+    public bool HasFilter => steps.Exists(static step => step.Selectors.Any(static one => one is Selector.Where { Filter: not null }));
 
     /// <summary>For a static path other than the root.</summary>
     public Selector Last => steps[^1].Selectors[0];
@@ -108,7 +113,8 @@ internal sealed class JsonPath(List<PathStep> steps, bool isLegacy)
     private static void Add(StoredJson document, JsonPlace? place, List<JsonPlace> found)
     {
         if (place is null) return;
-        if (found.Count >= UncountedMax) document.Keys.NoteEntry(PlaceBytes + place.Stored.Length);
+        int bytes = place.Name.Length + place.Stored.Length;
+        if (found.Count >= UncountedMax || bytes > UncountedBytesMax) document.Keys.NoteEntry(PlaceBytes + bytes);
         found.Add(place);
     }
 }

@@ -5,6 +5,9 @@ namespace Cluster.Commands.Json;
 /// <summary>The commands that set or remove values of any type.</summary>
 internal static class JsonWrites
 {
+    /// <summary>An option of JSON.DEL in the steps of an import, for a source that keeps an emptied document.</summary>
+    public const string KeepsKey = "KEEPKEY";
+
     private enum Mode
     {
         Set,
@@ -37,7 +40,7 @@ internal static class JsonWrites
 
     public static void Merge(ref CommandCall call) => WriteOne(ref call, Mode.Merge, "json.merge"u8);
 
-    /// <summary>It checks all its arguments and keys first. A path that then names no place is skipped.</summary>
+    /// <summary>It checks all its arguments and keys first. A path that then names no place drops all its writes.</summary>
     public static void SetMany(ref CommandCall call)
     {
         if (call.Count % 3 != 1)
@@ -61,18 +64,23 @@ internal static class JsonWrites
         {
             var key = call[1 + 3 * i];
             if (writes[i].Path.IsRoot) Replace(call.Keys, key, writes[i].Value);
-            else if (!TryWriteWithin(call.Keys, key, writes[i].Path, writes[i].Value, Mode.Set, out _)) continue;
+            else if (!TryWriteWithin(call.Keys, key, writes[i].Path, writes[i].Value, Mode.Set, out string? error))
+                throw new CommandLimitException(error ?? JsonMatches.NoPath(call[2 + 3 * i]));
             call.Keys.Notify(KeyEvent.Module, "json.mset"u8, key);
         }
 
         call.Reply.Ok();
     }
 
+    /// <summary>If it leaves the root empty, it deletes the key.</summary>
     public static void Delete(ref CommandCall call)
     {
-        if (!JsonCommands.TryAtMost(ref call, 3) || !JsonMatches.TryFind(ref call, MissingKey.Zero, out var matches)) return;
+        bool keepsKey = call.Keys.HoldsExpiry && call.Count == 4 && call.Arguments.Text(3) == KeepsKey;
+        if (!JsonCommands.TryAtMost(ref call, keepsKey ? 4 : 3) || !JsonMatches.TryFind(ref call, MissingKey.Zero, out var matches)) return;
         var places = matches.Outermost();
-        if (matches.Path.IsRoot) call.Keys.Delete(call[1]);
+        int inRoot = places.Count(static place => place.Depth == 1);
+        bool empties = inRoot > 0 && inRoot == matches.Document.LengthOf(matches.Document.Root);
+        if (matches.Path.IsRoot || (empties && !keepsKey)) call.Keys.Delete(call[1]);
         else foreach (var place in places) matches.Editor.Remove(matches.Document.Refresh(place)!);
         if (places.Count > 0) call.Keys.Notify(KeyEvent.Module, "json.del"u8, call[1]);
         call.Reply.Integer(places.Count);

@@ -45,7 +45,13 @@ internal abstract record PathFilter
     {
         public const int PatternBytesMax = 1024;
 
-        /// <summary>The search takes linear time, but building its automaton is not counted in steps.</summary>
+        /// <summary>What an automaton with counted repetitions can have, and the characters that cost as much as building one.</summary>
+        private const int StatesMax = 10_000, BuildingChars = 64;
+
+        /// <summary>Far more than a shard's actor takes.</summary>
+        private const int SearchStepsMax = 1 << 24;
+
+        /// <summary>The search takes linear time, but cannot be interrupted.</summary>
         private static readonly TimeSpan PatternTimeMax = TimeSpan.FromSeconds(1);
 
         /// <summary>It finds no back references or look-arounds, like the engine of RedisJSON.</summary>
@@ -96,6 +102,9 @@ internal abstract record PathFilter
             try
             {
                 string input = Encoding.UTF8.GetString(StringOf(document, text));
+                // The worst case is counted first, so that a long search runs on a worker.
+                long states = expression.Contains((byte)'{') ? StatesMax : expression.Length;
+                document.Keys.Spend(Math.Min((BuildingChars + input.Length) * states / 4, SearchStepsMax));
                 return Regex.IsMatch(input, Encoding.UTF8.GetString(expression), Options, PatternTimeMax);
             }
             catch (RegexParseException)

@@ -1,10 +1,17 @@
+using Cluster.Commands.Execution;
 using Cluster.Commands.Placement;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Node.Import;
 
 /// <summary>What the user has asked of `cluster import`, and where it reports.</summary>
 internal sealed record ImportOptions(DatabaseMap Map, ImportLog Log, CancellationToken Stop)
 {
+    public static readonly string NoJson = $"JSON needs {Features.Lacking(Feature.JsonDocuments)}";
+
+    /// <summary>The cluster's feature level is too low for documents.</summary>
+    public bool LacksJson { get; init; }
+
     public bool Replaces { get; init; }
 
     public bool Flushes { get; init; }
@@ -21,4 +28,7 @@ internal sealed record ImportOptions(DatabaseMap Map, ImportLog Log, Cancellatio
 
     /// <summary>Those of the cluster. A dry run without --into assumes the most.</summary>
     public ShardMap Shards { get => field ??= ShardMap.Initial(HashSlot.Count); init; }
+
+    /// <summary>Null if this cluster takes keys of that type.</summary>
+    public string? Refusal(DumpType type) => LacksJson && DumpTypes.KeyTypeOf(type) == KeyType.Json ? NoJson : null;
 }

@@ -186,6 +186,7 @@ internal sealed class ImportVerb
         string into = parsed.GetValue(_into) ?? throw new NodeRefusedException("--into HOST:PORT must name a node of the cluster");
         var cluster = new TargetCluster(into, "--into", options.Log, options.Stop);
         options.Map.Count = cluster.DatabaseCount;
+        options = options with { LacksJson = cluster.LacksJson };
         if (follows || !verifies) options = options with { Shards = TargetShard.MapOf(TargetShard.FindAll(cluster)) };
         if (parsed.GetValue(_dryRun)) return DryRun(source!, servers, options);
         bool objects = false;

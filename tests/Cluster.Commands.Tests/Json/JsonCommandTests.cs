@@ -117,7 +117,7 @@ public sealed class JsonCommandTests
         _keys.Run("JSON.MSET k $ [] k $ {} k $.a [1]");
         _keys.Run("EXPIRE k 100");
         string[] writes =
-            ["SET k $ {\"a\":[true]} FPHA FP32", "TOGGLE k $..*", "DEL k $.none", "ARRPOP k .a", "FORGET k $.a", "MERGE k $ 1"];
+            ["SET k $ {\"a\":[true],\"b\":1} FPHA FP32", "TOGGLE k $..*", "DEL k $.none", "ARRPOP k .a", "FORGET k $.a", "MERGE k $ 1"];
         foreach (string write in writes) _keys.Run($"JSON.{write}");
         Assert.Equal(":100", _keys.Run("TTL k"));
         Assert.Equal(["json.set k", "json.toggle k", "json.arrpop k", "json.del k", "json.merge k"], _keys.Events[4..]);

@@ -41,7 +41,7 @@ public sealed class JsonModelTests
         byte[] note = new byte[keys.Keyspace.Note.Length];
         keys.Keyspace.Note.WriteTo(note, table: 0, static (_, _) => 0);
         keys.Keyspace.Note.Clear();
-        if (command is ["COPY", ..] or ["JSON.DEL" or "JSON.FORGET", _, "$" or "."]) mirror.Run(command);
+        if (command[0] == "COPY" || (command[0] is "JSON.DEL" or "JSON.FORGET" && TextOf(keys, command[1]) is null)) mirror.Run(command);
         List<ReadOnlyMemory<byte>> arguments = [];
         for (var reader = new NoteReader(note[1..]); reader.TryNext(out var code, arguments); arguments.Clear())
         {

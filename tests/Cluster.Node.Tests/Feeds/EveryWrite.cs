@@ -52,6 +52,10 @@ internal static class EveryWrite
         JSON.ARRINSERT @j7 $ 5 "{{new string('x', 5000)}}" | JSON.STRAPPEND @j7 $[5] "y" | COPY @j7 @j8 | JSON.DEL @j8 $[3:400:2]
         JSON.SET @j9 $ {"s":"a","on":true,"list":[1,2,3],"all":[1]} | JSON.CLEAR @j9 s | JSON.CLEAR @j9 $.on | JSON.ARRTRIM @j9 list -2 1
         JSON.ARRTRIM @j9 $.all 0 -1 | JSON.MERGE @j9 $.new {"a":null,"b":1}
+        JSON.SET @j10 $ [1] | PEXPIREAT @j10 {{Millis}} | JSON.ARRPOP @j10 | JSON.ARRAPPEND @j10 $ 2
+        JSON.SET @j11 $ {"a":1} | PEXPIREAT @j11 {{Millis}} | JSON.MERGE @j11 $ {"a":null,"b":1}
+        JSON.SET @j12 $ {"a":1} | PEXPIREAT @j12 {{Millis}} | JSON.DEL @j12 $.a | JSON.SET @j12 $ [1] NX
+        JSON.SET @j13 $ [1.5,2.5,0] | JSON.NUMINCRBY @j13 $[0] 0.5 | JSON.NUMMULTBY @j13 [1] 2 | JSON.NUMMULTBY @j13 $[2] -1.5
         """);
 
     public static readonly string[] OnKeys = Lines($$"""

@@ -27,7 +27,7 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
         await RunAsync("JSON.SET s1 $.n 0");
         await ImportAsync(1, "'s1' has other content", Exported, "--verify");
 
-        await ImportAsync(0, "imported", AppendOnlyFile(commands), "--flush");
+        await ImportAsync(0, "imported", FileOf("redis-ver 8.0.0", commands), "--flush");
         Contents.AssertEqual(expected, await ContentsAsync());
         Assert.Equal("[[2], (nil), [3], [4], [5]]", await RunAsync("JSON.MGET s1 none s2 s3 s4 $.n"));
 
@@ -73,6 +73,49 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
         Contents.AssertEqual(expected, await ContentsAsync());
     }
 
+    [Theory]
+    [InlineData("redis-ver 8.0.0", "JSON.DEL k $.a|JSON.SET k $ [1] NX", "[1]", false)]
+    [InlineData("valkey-ver 9.0.0", "JSON.DEL k $.a", "{}", true)]
+    [InlineData("valkey-ver 9.0.0", "JSON.NUMINCRBY k $.a 0.5|JSON.NUMMULTBY k .a 2", """{"a":3}""", true)]
+    [InlineData("valkey-ver 9.0.0", "JSON.SET k $.a 9007199254740993|JSON.NUMINCRBY k a 2", """{"a":9007199254740995}""", true)]
+    [InlineData("redis-ver 7.4.0", "JSON.SET k $.b 2|JSON.DEL k $.a", """{"b":2}""", true)]
+    [InlineData("", "JSON.SET k $.a 2", """{"a":2}""", true)]
+    public async Task A_replayed_write_has_the_effect_that_it_had_at_the_source(string server, string writes, string text, bool expires)
+    {
+        await ImportAsync(0, "imported", FileOf(server, [.. Expiring, .. writes.Split('|')]));
+        Assert.Equal(text, await RunAsync("JSON.GET k"));
+        Assert.Equal(expires, await RunAsync("TTL k") != "-1");
+    }
+
+    [Theory]
+    [InlineData("redis-ver 7.4.0", "JSON.DEL k $.a", "kept or deleted this emptied document")]
+    [InlineData("", "JSON.SET k $ 1", "kept or removed the expiry time")]
+    [InlineData("", "JSON.CLEAR k $.a", "the file names neither")]
+    [InlineData("valkey-ver 9.0.0", "JSON.DEL k $.*[?(@.a==1)]", "valkey-json reads the path")]
+    [InlineData("valkey-ver 9.0.0", "JSON.NUMMULTBY k $.a 9007199254740993", "may round this number")]
+    public Task A_write_whose_effect_at_the_source_is_uncertain_ends_the_import(string server, string write, string cause) =>
+        ImportAsync(1, cause, FileOf(server, [.. Expiring, write]));
+
+    [Theory, InlineData("$.a[9]"), InlineData("$.*.x"), InlineData("$.none.x")]
+    public async Task A_path_of_MSET_that_names_no_place_drops_all_its_writes(string path)
+    {
+        await RunAsync("""JSON.SET {a}k $ {"a":[1]}""");
+        using var client = new RawConnection(Port);
+        Assert.StartsWith("-ERR", client.Call(["JSON.MSET", "{a}j", "$", "2", "{a}k", path, "1"]));
+        Assert.Equal("0", await RunAsync("EXISTS {a}j"));
+    }
+
+    [Fact]
+    public void The_names_of_matches_count_as_memory()
+    {
+        using var client = new RawConnection(Port);
+        Assert.StartsWith("+OK", client.Call(["JSON.SET", "k", "$", $"{{\"{new string('n', 500_000)}\":[{Repeated("0")}]}}"]));
+        Assert.Matches("^-.*memory", client.Call(["JSON.TYPE", "k", $"$[{Repeated("*")}]"]));
+        Assert.Matches("^-.*memory", client.Call(["JSON.DEL", "k", "$.*[*]"]));
+
+        static string Repeated(string item) => string.Join(',', Enumerable.Repeat(item, 900));
+    }
+
     [Fact, Trait("Needs", "valkey")]
     public async Task An_export_says_that_its_target_needs_a_module()
     {
@@ -85,4 +128,16 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
     /// <summary>Their keys lie in several shards.</summary>
     internal static string[] SpreadKeys =>
         ["""JSON.MSET s1 $ {"n":1} s2 $ {} s3 $ {} s4 $ {}""", "JSON.MSET s1 $.n 2 s2 $.n 3 s3 $.n 4 s4 $.n 5"];
+
+    private static string[] Expiring => ["""JSON.SET k $ {"a":1}""", "PEXPIREAT k 4000000000000"];
+
+    /// <param name="server">The name and value of the only field of an empty snapshot without a checksum. Empty for no snapshot.</param>
+    private string FileOf(string server, string[] commands)
+    {
+        string file = AppendOnlyFile(commands);
+        if (server == "") return file;
+        byte[] field = [.. server.Split(' ').SelectMany(text => Encoding.ASCII.GetBytes(text).Prepend((byte)text.Length))];
+        File.WriteAllBytes(file, [.. "REDIS0011"u8, 0xFA, .. field, 0xFF, .. new byte[8], .. File.ReadAllBytes(file)]);
+        return file;
+    }
 }

@@ -110,6 +110,8 @@ public sealed class JsonPeerTests(RunningNode node, ITestOutputHelper output) : 
         ["JSON.RESP", ..] when expected.Contains('{') => "RESP puts each member into an array",
         _ when expected == "-" && path.HasMissed => "a step that finds nothing is an error",
         ["JSON.SET" or "JSON.MERGE", ..] when path is { Matches: [], Parent: null } && actual is "-" or "$-1" => "setting no match is OK",
+        ["JSON.DEL" or "JSON.FORGET", ..] when expected == actual
+            && path.Matches.Exists(match => match.Parent is { Parent: null, Children: [] }) => "an emptied document keeps its key",
         ["JSON.NUMMULTBY", ..] when expected.Replace("-0", "0") == actual.Replace("-0", "0") => "the integer 0 has a sign",
         ["JSON.ARRINSERT", ..] when actual == "-" && expected.Contains(":2") => "an empty array has every index",
         ["JSON.ARRINDEX", ..] when path.Matches.Exists(array => int.Parse(command[4]) >= array.Children.Count) || command[4][0] == '-'

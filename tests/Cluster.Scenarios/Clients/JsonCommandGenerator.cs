@@ -170,7 +170,7 @@ internal sealed class JsonCommandGenerator(Random random, int protocol, int long
     {
         var removed = Path.Outermost;
         foreach (var match in removed) match.Parent?.Children.Remove(match);
-        if (removed.Contains(root)) _documents.Remove(key);
+        if (removed.Contains(root) || (removed.Count > 0 && root.Children.Count == 0)) _documents.Remove(key);
         return $":{removed.Count}";
     }
 

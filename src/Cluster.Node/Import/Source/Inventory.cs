@@ -28,8 +28,7 @@ internal sealed class Inventory(bool isStrict = false)
     /// <summary>What may be missing, where the importer cannot find out.</summary>
     public string? Doubt { get; set; }
 
-    /// <summary>The source's JSON module is then taken to be valkey-json.</summary>
-    public bool IsOfValkey { get; set; }
+    public JsonModule Json { get; set; }
 
     public bool LacksLibraries { get; set; }
 

@@ -27,6 +27,10 @@ internal static class Snapshot
                     if (slots is null) LeaveOut(item, "its hash slot was still arriving from another master, whose file has it", found);
                     reader.TryReadValue(item.Type, KeySink.Nowhere);
                     break;
+                case RdbItemKind.Key when options.Refusal(item.Type) is { } cause:
+                    LeaveOut(item, cause, found);
+                    reader.TryReadValue(item.Type, KeySink.Nowhere);
+                    break;
                 case RdbItemKind.Key:
                     ReadKey(reader, item, sink, found, options.Map);
                     break;
@@ -42,7 +46,10 @@ internal static class Snapshot
                     found.ModuleData = Encoding.ASCII.GetString(item.Text);
                     break;
                 case RdbItemKind.Property when item.Name.SequenceEqual("valkey-ver"u8):
-                    found.IsOfValkey = true;
+                    found.Json = JsonModule.Valkey;
+                    break;
+                case RdbItemKind.Property when item.Name.SequenceEqual("redis-ver"u8) && found.Json == JsonModule.Unknown:
+                    found.Json = JsonReplay.ModuleOfRedis(Encoding.ASCII.GetString(item.Text));
                     break;
                 case RdbItemKind.Property when item.Name.SequenceEqual("repl-stream-db"u8):
                     DumpFormatException.ThrowUnless(StrictInteger.TryParse(item.Text, out selected));

@@ -195,6 +195,7 @@ internal sealed class SourceScan(SourceAddress source, ImportOptions options) : 
         else if (!DumpFormat.HasValidFooter(keys: null, payload)) found.Refuse("its DUMP has a wrong checksum", name);
         else if (DumpTypes.OfPayload(payload) is var type && DumpTypes.KeyTypeOf(type) is null)
             found.Refuse(DumpFormat.Unsupported(type, DumpFormat.VersionOf(payload)), name);
+        else if (options.Refusal(type) is { } cause) found.Refuse(cause, name);
         else return new ScannedKey(target, name, type, expiresAt, ValueDigest.Hash(0, payload));
         return null;
     }

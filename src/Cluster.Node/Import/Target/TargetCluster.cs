@@ -26,12 +26,16 @@ internal sealed class TargetCluster
             _nodes.AddRange(nodes.Select(fields => (_scheme + fields[1], (string?)fields[0])));
         }
 
+        LacksJson = link.Try("MODULE", "LIST") is { IsError: false, Items: [] };
         StartMillis = 1000 * link.Call("TIME")[0].Number;
     }
 
     public ImportLog Log { get; }
 
     public CancellationToken Stop { get; }
+
+    /// <summary>A node lists that module only if the cluster's feature level allows documents.</summary>
+    public bool LacksJson { get; }
 
     /// <summary>By the cluster's clock, in ms since 1970.</summary>
     public long StartMillis { get; }

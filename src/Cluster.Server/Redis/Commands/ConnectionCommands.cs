@@ -153,7 +153,7 @@ internal static class ConnectionCommands
         output.Bulk("role"u8);
         output.Bulk(RoleReplies.OwnReader(router.Services) is null ? "master"u8 : "replica"u8);
         output.Bulk("modules"u8);
-        ServerCommands.WriteModules(ref output);
+        ServerCommands.WriteModules(ref output, router);
         output.Flush();
         router.Round.Plan.EndLocal(from);
     }

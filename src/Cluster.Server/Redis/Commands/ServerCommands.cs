@@ -1,5 +1,6 @@
 using Cluster.Commands.Json;
 using Cluster.Commands.Protocol;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Server.Redis.Commands;
 
@@ -14,9 +15,12 @@ internal static class ServerCommands
         output.Bulk(micros % 1_000_000);
     }
 
-    public static void WriteModules(ref RespOutput output)
+    /// <summary>Libraries and the importer learn from it whether they can write documents.</summary>
+    public static void WriteModules(ref RespOutput output, CommandRouter router)
     {
-        output.ArrayHeader(1);
+        bool hasJson = router.Services.Topology.Features.Allows(Feature.JsonDocuments);
+        output.ArrayHeader(hasJson ? 1 : 0);
+        if (!hasJson) return;
         output.MapHeader(4);
         output.Bulk("name"u8);
         output.Bulk(JsonCommands.ModuleName);
@@ -30,7 +34,7 @@ internal static class ServerCommands
 
     public static void Module(ref RespOutput output, CommandRouter router, CommandArguments arguments)
     {
-        if (arguments.Is(1, "LIST"u8)) WriteModules(ref output);
+        if (arguments.Is(1, "LIST"u8)) WriteModules(ref output, router);
         else Subcommands.HelpOrRefuse(ref output, "module", arguments);
     }
 }

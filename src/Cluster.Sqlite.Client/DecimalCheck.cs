@@ -101,6 +101,15 @@ internal sealed class DecimalCheck
         }
     }
 
+    /// <summary>Of the statement that was prepared last. The authorizer must allow everything meanwhile.</summary>
+    public bool UsesRuledTable(sqlite3 db)
+    {
+        int usedCount = _used.Count;
+        bool followsRules = _ruled.ContainAny(db, [.. _tables]);
+        _used.RemoveRange(usedCount, _used.Count - usedCount);
+        return followsRules;
+    }
+
     /// <summary>A hash of the text, the kinds of its arguments, and the version of the schema that this connection has parsed.</summary>
     private static UInt128 FingerprintOf(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
@@ -173,11 +182,7 @@ internal sealed class DecimalCheck
         // Parameters and JSON have no column that shows the rules, and other databases keep SQLite's arithmetic.
         bool hasDecimal = false;
         for (int number = sqlite3_bind_parameter_count(statement); number > 0; number--) hasDecimal |= argument(number) is decimal;
-        if (!hasDecimal && !_readsJson) return false;
-        int usedCount = _used.Count;
-        bool followsRules = _ruled.ContainAny(db, [.. _tables]);
-        _used.RemoveRange(usedCount, _used.Count - usedCount);
-        return followsRules;
+        return (hasDecimal || _readsJson) && UsesRuledTable(db);
     }
 
     private string? Follow(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)

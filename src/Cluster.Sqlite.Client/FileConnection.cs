@@ -174,7 +174,7 @@ internal sealed class FileConnection : IDisposable
                 // A new stream's settings come first, and SQLite ignores some while a statement is unfinished.
                 if (fields.Holds && _held is null && statement.Kind != StatementKind.Setting) Hold(fields.Snapshot);
                 bool changesRows = writes && statement.Verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH";
-                bool movesKeys = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase;
+                bool movesKeys = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase && KeepsKeys();
                 var result = movesKeys || (_keys.AwaitsCommit && statement.Kind is StatementKind.Commit or StatementKind.Release)
                     ? TryWithKeys(statement, movesKeys, () => Step(handle, changesRows, stopsAtRow: false, rows))
                     : Step(handle, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
@@ -238,6 +238,24 @@ internal sealed class FileConnection : IDisposable
         {
             if (_rules.Decimals.Refusal(_db, handle, statement.DeclaredValueOf) is { } refusal)
                 throw ClusterSqliteException.OfStatement(SQLITE_AUTH, refusal);
+        }
+        finally
+        {
+            _rules.IsOwnSql = false;
+        }
+    }
+
+    /// <summary>A database gets its key file with the first write to a table that has rules.</summary>
+    private bool KeepsKeys()
+    {
+        _rules.IsOwnSql = true;
+        try
+        {
+            return File.Exists(Path + KeyFile.Suffix) || _rules.Decimals.UsesRuledTable(_db);
+        }
+        catch (SqliteException error)
+        {
+            throw ClusterSqliteException.OfStatement(error.SqliteExtendedErrorCode, error.Message);
         }
         finally
         {

@@ -41,6 +41,9 @@ internal sealed class QueryWriter(QuerySqlGeneratorDependencies dependencies, Da
     protected override Expression VisitProjection(ProjectionExpression projectionExpression)
     {
         base.VisitProjection(projectionExpression.Update(WithDecimalCollation(projectionExpression.Expression)));
+
+        // EF Core leaves out an alias that repeats the column's name, which a cast or a function around the column hides.
+        if (projectionExpression is { Alias: "value", Expression: ColumnExpression { Name: "value" } }) Sql.Append(" AS \"value\"");
         return projectionExpression;
     }
 

@@ -270,13 +270,15 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
     public void Queries_of_a_context_compute_with_the_other_numbers_in_JSON()
     {
         using var db = new Ledger(File, DatabaseServer.PostgreSql)
-            .With(new() { Receipt = new() { Pages = 3, Weight = 0.5, IsPaid = true, Marks = [4, 6], Zip = "12345" } }, new());
+            .With(new() { Parts = [2], Receipt = new() { Pages = 3, Weight = 0.5, IsPaid = true, Marks = [4, 6], Zip = "12345" } }, new());
         var (ids, zip, fee) = (new[] { 1, 5 }, "12345", 1m);
         IQueryable<Payment>[] queries =
         [
             db.Payments.Where(p => p.Receipt!.Pages * p.Receipt.Weight > 1), db.Payments.Where(p => p.Receipt!.IsPaid == (p.Count == 0)),
             db.Payments.Where(p => p.Receipt!.Marks.Sum() == 10), db.Payments.Where(p => p.Receipt!.Marks.Any(mark => mark + 1 > 6)),
             db.Payments.Where(p => p.Receipt!.Marks[1] > 5 && p.Receipt.Fee < fee), db.Payments.Where(p => p.Receipt!.Zip == zip),
+            db.Payments.Where(p => p.Receipt!.Marks.Distinct().Sum() == 10), db.Payments.Where(p => p.Parts.Distinct().Sum() > 1),
+            db.Payments.Where(p => p.Receipt!.Marks.Take(1).Any(mark => mark > 3)),
             db.Payments.Where(p => EF.Parameter(ids).Contains(p.Count + p.Id)),
             db.Payments.FromSql($"SELECT * FROM Payments WHERE Receipt ->> 'Zip' = {zip}"),
         ];

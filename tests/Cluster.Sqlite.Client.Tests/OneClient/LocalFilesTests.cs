@@ -35,7 +35,7 @@ public sealed class LocalFilesTests(TestNode node)
         using (var client = new ClusterClient($"Data Source={folder.Path}"))
         using (var db = client.GetDatabase("shop").OpenConnection())
             Assert.Equal(1, db.Execute("INSERT INTO t SELECT * FROM t"));
-        Assert.Equal(["shop.db", "shop.db-keys"], Directory.GetFiles(folder.Path).Select(Path.GetFileName).Order());
+        Assert.Equal(["shop.db"], Directory.GetFiles(folder.Path).Select(Path.GetFileName));
 
         var memory = new ClusterClient("Data Source=:memory:");
         using var open = memory.GetDatabase("shop").OpenConnection();

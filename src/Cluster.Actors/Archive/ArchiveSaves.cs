@@ -40,6 +40,13 @@ internal sealed class ArchiveSaves(ArchiveContext archive)
         _ => archive.TestRestoreFailure,
     };
 
+    /// <summary>How far the last check could restore that shard.</summary>
+    public long SavedLsn(int shard)
+    {
+        var ends = archive.Archiver.LastCheck?.Ends.Where(end => end.Key.Shard == shard).OrderBy(end => end.Key.Branch);
+        return ends?.LastOrDefault().Value.Value ?? 0;
+    }
+
     /// <summary>Has the archive checked soon, unless that was done or asked for just now.</summary>
     public void Refresh()
     {

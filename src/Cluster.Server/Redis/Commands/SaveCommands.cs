@@ -25,7 +25,9 @@ internal static class SaveCommands
                 : arguments.Is(0, "BGSAVE"u8) ? "+Background saving started" : "+Background append only file rewriting started";
             router.Round.EndWithReplyOf(async () =>
             {
-                string? problem = await archive.Saves.SaveAsync(backend.Router.LatestTimeOfDay).ConfigureAwait(false);
+                // LASTSAVE has whole seconds, and a restore to it must have all writes before this command.
+                long nextSecond = (backend.Router.LatestTimeOfDay / TimeSpan.MicrosecondsPerSecond) + 1;
+                string? problem = await archive.Saves.SaveAsync(nextSecond * TimeSpan.MicrosecondsPerSecond).ConfigureAwait(false);
                 string reply = problem is null ? done : $"-ERR the archive cannot restore this moment: {problem.ReplaceLineEndings(" ")}";
                 return Encoding.UTF8.GetBytes(reply + "\r\n");
             });
@@ -45,10 +47,10 @@ internal static class SaveCommands
         var (backend, archive) = (services.Backend, services.Backend?.Archive);
         string? problem = backend is null ? "the node is starting" : archive is null ? NoArchive : archive.Saves.Problem;
         string status = problem is null ? "ok" : "err";
-        long unsaved = archive?.Report.Shards.Sum(static shard => shard.GapRecords)
-            ?? Math.Max(1, backend?.Directory.Counted.Sum(static cell => cell.CommitLsn) ?? 0);
+        var shards = backend?.Directory.Counted;
+        long unsaved = shards?.Sum(cell => Math.Max(0, cell.CommitLsn - (archive?.Saves.SavedLsn(cell.Shard) ?? 0))) ?? 0;
         line("loading", backend is null ? 1 : 0);
-        line("rdb_changes_since_last_save", unsaved);
+        line("rdb_changes_since_last_save", archive is null ? Math.Max(1, unsaved) : unsaved);
         line("rdb_bgsave_in_progress", archive?.Saves.IsRunning == true ? 1 : 0);
         line("rdb_last_save_time", (archive?.Saves.SavedTime ?? 0) / TimeSpan.MicrosecondsPerSecond);
         line("rdb_last_bgsave_status", status);

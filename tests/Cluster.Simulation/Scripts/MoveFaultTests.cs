@@ -19,7 +19,7 @@ public sealed class MoveFaultTests
         var (isSent, isRefused) = (false, false);
         world.Network.Drops = packet =>
         {
-            isSent |= packet.Kind == PeerItemKind.ForwardRequest && packet.Shard == leader.Shard.Index;
+            isSent |= packet.Kind is PeerItemKind.ForwardRequest or PeerItemKind.PlacedWrite && packet.Shard == leader.Shard.Index;
             isRefused |= packet.Body.AsSpan().IndexOf(ShardErrors.Failed) >= 0;
             return false;
         };

@@ -132,7 +132,7 @@ public sealed class ReplicaFaultTests
         foreach (var node in world.Nodes)
             node.Disk.HangsUntil = world.Loop.Now + 1_000_000;
         // Each stream has a gap, and the next one repeats every batch.
-        world.Network.Drops = packet => packet.Kind == PeerItemKind.ForwardRequest && ++forwards % 7 == 0;
+        world.Network.Drops = packet => packet.Kind is PeerItemKind.ForwardRequest or PeerItemKind.PlacedWrite && ++forwards % 7 == 0;
 
         for (int i = 0; i < Batches; i++)
             script.SendWrite(script.Followers[0].Node, bytes: 8);

@@ -53,7 +53,7 @@ public class KeyOperationTests
     [InlineData(KeyOperationFormat.KindOffset, 0)]
     [InlineData(KeyOperationFormat.KindOffset, 3)]
     [InlineData(KeyOperationFormat.FlagsOffset, 2)]
-    [InlineData(KeyOperationFormat.DatabaseOffset, 16)]
+    [InlineData(KeyOperationFormat.DatabaseOffset, 128)]
     [InlineData(KeyOperationFormat.KeyLengthOffset + 3, 1)]
     [InlineData(KeyOperationFormat.ValueLengthOffset + 3, 128)]
     public void An_operation_with_an_invalid_header_is_rejected(int offset, byte value)

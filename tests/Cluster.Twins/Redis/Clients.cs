@@ -31,13 +31,17 @@ internal sealed class Clients : IDisposable
     {
         Peer[client].Send(pipeline);
         Here[client].Send(pipeline);
-        return [.. pipeline.Select(command => (command, Peer[client].Receive(), Here[client].Receive()))];
+        return [.. pipeline.Select(command => (command, Reply(Peer[client]), Reply(Here[client])))];
     }
 
     public void Dispose()
     {
         foreach (var connection in Peer.Concat(Here)) connection.Dispose();
     }
+
+    /// <summary>Each server names its own limit of a string.</summary>
+    private static string Reply(RawConnection connection) =>
+        connection.Receive().Replace("size (64 MiB, or 536870912 bits)", "size (proto-max-bulk-len)", StringComparison.Ordinal);
 
     private static RawConnection LogIn(RawConnection connection, Run run)
     {

@@ -6,14 +6,15 @@ namespace Subscriptions;
 internal static class Views
 {
     public static ClusterClientBuilder AddViews(this ClusterClientBuilder client) => client
-        .AddSubscription("customers", from => from.Table<Order>("orders"),
+        .AddSubscription("customers", from => from.Table<Order>(database: "orders"),
             into => into.Documents("views", reset: views => views.DeleteAll<CustomerView>()),
             async (change, views) =>
             {
                 if (change.Old is { } old) await EditAsync(views, old.Customer, orders => orders.Remove(old.Id));
                 if (change.New is { } order) await EditAsync(views, order.Customer, orders => orders.Add(order.Id));
             })
-        .AddSubscription("sales", from => from.Table<Order>("orders"), into => into.Keys("sales", reset: keys => keys.KeyDelete("{sales}")),
+        .AddSubscription("sales", from => from.Table<Order>(database: "orders"),
+            into => into.Keys("sales", reset: keys => keys.KeyDelete("{sales}")),
             (change, keys) =>
             {
                 if (change.Old is { } old) keys.HashIncrement("{sales}", old.Customer, -old.Cents);

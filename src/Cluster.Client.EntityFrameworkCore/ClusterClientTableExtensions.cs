@@ -11,6 +11,7 @@ public static class ClusterClientTableExtensions
     /// The entities of one type and its subtypes, as a query without tracking and filters would load them. They have their owned types,
     /// but no related entities. A type whose values lie in several tables ends the application's start.
     /// </summary>
+    /// <param name="database">The name that AddDbContext got. The entity type gives the table.</param>
     public static SubscriptionSource<Change<TEntity>> Table<TEntity>(this SubscriptionSources from, string database) where TEntity : class
     {
         ArgumentNullException.ThrowIfNull(from);
@@ -22,9 +23,12 @@ public static class ClusterClientTableExtensions
                 .Select(one => (DbContext)scope.ServiceProvider.GetRequiredService(one.Type))
                 .FirstOrDefault(one => one.Model.FindEntityType(typeof(TEntity)) is not null)
                 ?? throw new InvalidOperationException(
-                    $"No context of the database {database} has the entity {typeof(TEntity).Name}. Register one with AddDbContext.");
+                    $"No context of the database {database} has the entity {typeof(TEntity).Name}. The argument of Table is the "
+                    + $"database's name, as given to AddDbContext, and not the table's. Databases with a context: {Databases()}.");
             return new TableSource<TEntity>(database, from.Builder.ClientIn(services).GetDatabase(database), context);
         });
+
+        string Databases() => string.Join(", ", from.Builder.Contexts.Select(one => one.Database).Distinct().DefaultIfEmpty("none"));
     }
 
     /// <summary>
@@ -40,7 +44,7 @@ public static class ClusterClientTableExtensions
         {
             string database = into.Builder.Contexts.Find(one => one.Type == typeof(TContext)).Database
                 ?? throw new InvalidOperationException($"Register {typeof(TContext).Name} with the client's AddDbContext.");
-            return new ContextTarget<TContext>(into.Builder.ClientIn(services).GetDatabase(database), name);
+            return new ContextTarget<TContext>(into.Builder.ClientIn(services), database, name);
         }, reset);
     }
 }

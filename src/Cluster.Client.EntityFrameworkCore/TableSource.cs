@@ -31,6 +31,11 @@ internal sealed class TableSource<TEntity> : Source<Change<TEntity>> where TEnti
 
     public override FeedSource Feed { get; }
 
+    public override string Rules => $"sqlite-read:{Feed.Name}";
+
+    public override bool Delivers(Written written) => written is Written.Table table && table.Database == Feed.Name
+        && string.Equals(table.Name, _table.Name, StringComparison.OrdinalIgnoreCase);
+
     public override bool Selects(FeedChange change) => change.Operation is "insert" or "update" or "delete";
 
     public override async Task<List<Change<TEntity>>> TranslateAsync(IEnumerable<FeedChange> changes, SubscriptionContext context)

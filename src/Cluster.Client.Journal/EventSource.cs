@@ -38,6 +38,8 @@ internal sealed class EventSource<T> : Source<JournalEvent<T>>
     /// <summary>It names no class, so that renaming one causes no rebuild.</summary>
     public override string Description => _tag is null ? $"events of {_journal}" : $"events of {_journal} with the tag {_tag}";
 
+    public override string Rules => OwnRedis.RulesToRead(KeyPrefix);
+
     private string KeyPrefix => $"journal:{_journal}:";
 
     public override Task CheckRightsAsync() => OwnRedis.RequireReadableAsync(_client, database: 0, KeyPrefix);

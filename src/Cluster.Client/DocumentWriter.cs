@@ -35,6 +35,8 @@ public sealed class DocumentWriter
     /// <summary>The checks come first, where only another writer can fail them.</summary>
     internal IEnumerable<CollectionWrite> Writes => _checks.Concat(_writes);
 
+    internal IEnumerable<string?> WrittenCollections => _writes.Select(write => write.Collection).Distinct();
+
     /// <summary>
     /// The object as the earlier writes leave it, or null. If another writer changes it before the commit, the handler runs again.
     /// </summary>

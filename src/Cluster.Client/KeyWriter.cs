@@ -21,6 +21,8 @@ public sealed class KeyWriter
     /// <summary>Each command is the number of its words, and then those.</summary>
     internal List<RedisValue> Commands { get; } = [];
 
+    internal List<byte[]> Keys { get; } = [];
+
     internal List<string> DeletedPrefixes { get; } = [];
 
     public KeyWriter StringSet(RedisKey key, RedisValue value, TimeSpan? expiry = null) => expiry is { } time
@@ -45,6 +47,7 @@ public sealed class KeyWriter
         RequireHashTag(name, nameof(key));
         foreach (var argument in arguments)
             if (argument.IsNull) throw new ArgumentException($"An argument of {command} is null.", nameof(arguments));
+        Keys.Add(name);
         Commands.AddRange([2 + arguments.Length, command, name, .. arguments]);
         return this;
     }

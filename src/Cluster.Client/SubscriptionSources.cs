@@ -15,7 +15,11 @@ public sealed class SubscriptionSources
     public SubscriptionSource<Change<T>> Collection<T>(string store, string? name = null) where T : class
     {
         StoreName.Check(store);
-        return new(services => new CollectionSource<T>(store, Builder.ClientIn(services).GetDocuments(store).Collection<T>(name)));
+        return new(services =>
+        {
+            var documents = Builder.ClientIn(services).GetDocuments(store);
+            return new CollectionSource<T>(store, documents, documents.Collection<T>(name));
+        });
     }
 
     /// <summary>

@@ -6,7 +6,8 @@ namespace Cluster.Client;
 
 /// <summary>
 /// Where a subscription writes exactly once. Each target has a reset, which runs before every copy and must remove all that the handler
-/// has written. Only a source with FromNow needs none. The package for EF Core adds <c>Context</c>.
+/// has written. Only a source with FromNow needs none. A handler must not write to its own source. The package for EF Core
+/// adds <c>Context</c>.
 /// </summary>
 public sealed class SubscriptionTargets
 {
@@ -18,14 +19,14 @@ public sealed class SubscriptionTargets
     public SubscriptionTarget<DocumentWriter> Documents(string store, Action<DocumentWriter>? reset = null)
     {
         StoreName.Check(store);
-        return new((services, name) => new DocumentTarget(Builder.ClientIn(services).GetDocuments(store), name), AsTask(reset));
+        return new((services, name) => new DocumentTarget(Builder.ClientIn(services), store, name), AsTask(reset));
     }
 
     /// <summary>A SQL database. The handler gets a connection with an open transaction, which it must not end.</summary>
     public SubscriptionTarget<DbConnection> Database(string database, Func<DbConnection, Task>? reset = null)
     {
         StoreName.Check(database);
-        return new((services, name) => new ConnectionTarget(Builder.ClientIn(services).GetDatabase(database), name), reset);
+        return new((services, name) => new ConnectionTarget(Builder.ClientIn(services), database, name), reset);
     }
 
     /// <summary>

@@ -12,4 +12,13 @@ internal sealed record Definition<TChange, TWriter>(
 
     /// <summary>A new copy gives the results that the changes would have given, so the subscription may take one unasked.</summary>
     public bool CanRebuild => Reset is not null && !IsFromNow;
+
+    public string Rules => $"{Rights.Common} feed:{Slot} {Source.Rules} {Target.Rules}";
+
+    public void RefuseOwnSource(Written written)
+    {
+        if (!Source.Delivers(written)) return;
+        throw new InvalidOperationException(
+            $"The handler writes to its own source, the {Source.Description}, so each write could cause another. Write elsewhere.");
+    }
 }

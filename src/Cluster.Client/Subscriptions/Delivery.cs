@@ -35,6 +35,9 @@ internal sealed class Delivery<TChange, TWriter>(
 
     private long _storedAt, _lookedAt, _confirmedAt;
 
+    /// <summary>Null until the first search for the source. Its absence is null once it exists.</summary>
+    private (long At, string? Absence)? _search;
+
     /// <summary>Ends when the progress is no longer this delivery's. Returns the pause before the next one.</summary>
     public async Task<TimeSpan> RunAsync(CancellationToken held)
     {
@@ -167,6 +170,7 @@ internal sealed class Delivery<TChange, TWriter>(
         if (!await keeper.TryCommitAsync(progress, PrepareAsync, isReset: false, held, canSplit && changes.Count > 1).ConfigureAwait(false))
             return false;
         Note(progress);
+        _search = (_storedAt, null);
         return true;
 
         async Task<IReadOnlyList<Func<TWriter, Task>>> PrepareAsync(SubscriptionContext context)
@@ -191,10 +195,19 @@ internal sealed class Delivery<TChange, TWriter>(
             _lookedAt = clock.GetTimestamp();
         }
 
+        if (batch.Behind == 0) await SearchSourceAsync(held).ConfigureAwait(false);
+
         // Any node sends a first batch. It shows nothing of the changes after it, which may be the ones that fail.
-        if (batch.Behind == 0) status.Advance(changes: 0, isCopying: false, isCurrent: true);
+        if (batch.Behind == 0) status.Advance(changes: 0, isCopying: false, isCurrent: true, _search?.Absence);
         else status.Live();
         return true;
+    }
+
+    /// <summary>A mistyped name would otherwise look like a source without changes.</summary>
+    private async Task SearchSourceAsync(CancellationToken held)
+    {
+        if (_search is { } last && (last.Absence is null || clock.GetElapsedTime(last.At) < LookInterval)) return;
+        _search = (clock.GetTimestamp(), await _source.DescribeAbsenceAsync(held).ConfigureAwait(false));
     }
 
     private void Note(Progress stored)

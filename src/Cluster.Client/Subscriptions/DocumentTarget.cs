@@ -4,9 +4,11 @@ using Cluster.Buckets.Collections;
 namespace Cluster.Client.Subscriptions;
 
 /// <summary>Keeps the progress in a document, whose write is the first of each transaction.</summary>
-internal sealed class DocumentTarget(DocumentStore store, string name) : ITarget<DocumentWriter>
+internal sealed class DocumentTarget(ClusterClient client, string store, string name) : ITarget<DocumentWriter>
 {
-    private readonly DocumentCollection<Entry> _entries = store.Collection<Entry>(Progress.Place);
+    private readonly DocumentCollection<Entry> _entries = client.GetDocuments(store).Collection<Entry>(Progress.Place);
+
+    public string Rules => $"bucket:{store}";
 
     public async Task<string?> ReadAsync(CancellationToken cancellation)
     {
@@ -23,8 +25,9 @@ internal sealed class DocumentTarget(DocumentStore store, string name) : ITarget
 
     public async Task<bool> TryCommitAsync(Commit<DocumentWriter> commit, SubscriptionContext context)
     {
-        var writer = new DocumentWriter(store, context.CancellationToken);
+        var writer = new DocumentWriter(client.GetDocuments(store), context.CancellationToken);
         await commit.RunStepsAsync(writer, context.CancellationToken).ConfigureAwait(false);
+        foreach (string? collection in writer.WrittenCollections) commit.Check(new Written.Collection(store, collection));
         var (id, expected) = (name, commit.Expected);
         var progress = expected is null
             ? _entries.Handle.Insert([new Entry { Id = id, Progress = commit.Next }])

@@ -3,6 +3,9 @@ namespace Cluster.Client.Subscriptions;
 /// <summary>Stores the progress of one subscription, together with its results.</summary>
 internal interface ITarget<TWriter>
 {
+    /// <summary>The ACL rules that it needs.</summary>
+    string Rules { get; }
+
     /// <summary>The stored progress, with every commit that was acknowledged before the call. Null if there is none.</summary>
     Task<string?> ReadAsync(CancellationToken cancellation);
 
@@ -21,6 +24,9 @@ internal sealed class WriteConflictException(string message, Exception? cause = 
 /// <param name="IsReset">Its writes may take effect in parts, because no cursor is stored.</param>
 internal sealed record Commit<TWriter>(string? Expected, string Next, IReadOnlyList<Func<TWriter, Task>> Steps, bool IsReset = false)
 {
+    /// <summary>Throws if the steps must not write there.</summary>
+    public Action<Written> Check { get; init; } = static _ => { };
+
     public async Task RunStepsAsync(TWriter writer, CancellationToken cancellation)
     {
         foreach (var step in Steps)

@@ -11,6 +11,10 @@ internal sealed class KeySource(ClusterClient client, string prefix, int databas
 
     public override string Description => $"keys {prefix}* of database {database}";
 
+    public override string Rules => OwnRedis.RulesToRead(prefix);
+
+    public override bool Delivers(Written written) => written is Written.Key key && Follows(key.Database, key.Name);
+
     public override Task CheckRightsAsync() => OwnRedis.RequireReadableAsync(client, database, prefix);
 
     public override string? ReasonToStartOver(FeedChange change, bool canRebuild) => base.ReasonToStartOver(change, canRebuild)

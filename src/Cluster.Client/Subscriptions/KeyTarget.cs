@@ -1,10 +1,9 @@
-using System.Text.RegularExpressions;
 using StackExchange.Redis;
 
 namespace Cluster.Client.Subscriptions;
 
 /// <summary>Keeps the progress in a key of the same hash slot. One script commits, because MULTI would go on after an error.</summary>
-internal sealed partial class KeyTarget(ClusterClient client, int database, string hashTag, string name) : ITarget<KeyWriter>
+internal sealed class KeyTarget(ClusterClient client, int database, string hashTag, string name) : ITarget<KeyWriter>
 {
     private const int KeysPerScan = 1000;
 
@@ -12,8 +11,21 @@ internal sealed partial class KeyTarget(ClusterClient client, int database, stri
     private const string Script = """
         if not redis.abort then return redis.error_reply('ERR a subscription into keys needs newer nodes: finish the upgrade') end
         if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
-        redis.call('SET', KEYS[1], ARGV[2])
+        local function denied(...)
+          local known, allowed = pcall(redis.acl_check_cmd, ...)
+          return known and not allowed
+        end
+        local function refuse(command, key)
+          return redis.error_reply('NOPERM the user needs the rule +' .. command:lower() .. ' and the right to write ' .. key)
+        end
+        if denied('SET', KEYS[1], ARGV[2]) then return refuse('SET', KEYS[1]) end
         local at = 3
+        while at <= #ARGV do
+          if denied(unpack(ARGV, at + 1, at + ARGV[at])) then return refuse(ARGV[at + 1], ARGV[at + 2]) end
+          at = at + ARGV[at] + 1
+        end
+        redis.call('SET', KEYS[1], ARGV[2])
+        at = 3
         local ok, failure = pcall(function()
           while at <= #ARGV do
             redis.call(unpack(ARGV, at + 1, at + ARGV[at]))
@@ -25,10 +37,12 @@ internal sealed partial class KeyTarget(ClusterClient client, int database, stri
         """;
 
     private readonly RedisKey _key = $"{OwnRedis.KeyPrefix}{name}:{{{hashTag}}}";
-    private readonly string _rules = $"+eval +get +set +scan +del ~{OwnRedis.KeyPrefix}*";
+
+    /// <summary>With the commands of <see cref="KeyWriter"/>. The script names any other that a handler may not run.</summary>
+    public string Rules => $"+eval +get +set +scan +del +incrby +hset +hincrby +hdel ~*{{{Rights.PatternOf(hashTag)}}}*";
 
     public async Task<string?> ReadAsync(CancellationToken cancellation) =>
-        await OwnRedis.CallAsync(client, database, _rules, keys => keys.StringGetAsync(_key, CommandFlags.DemandMaster))
+        await OwnRedis.CallAsync(client, database, keys => keys.StringGetAsync(_key, CommandFlags.DemandMaster))
             .WaitAsync(cancellation).ConfigureAwait(false);
 
     public async Task<bool> TryCommitAsync(Commit<KeyWriter> commit, SubscriptionContext context)
@@ -36,22 +50,20 @@ internal sealed partial class KeyTarget(ClusterClient client, int database, stri
         var cancellation = context.CancellationToken;
         var writer = new KeyWriter(hashTag, commit.IsReset);
         await commit.RunStepsAsync(writer, cancellation).ConfigureAwait(false);
+        foreach (byte[] key in writer.Keys) commit.Check(new Written.Key(database, key));
         foreach (string prefix in writer.DeletedPrefixes)
             if (!await TryDeleteAllAsync(prefix, commit.Expected!, cancellation).ConfigureAwait(false)) return false;
         return await TryRunAsync(commit.Expected, commit.Next, writer, cancellation).ConfigureAwait(false);
     }
 
-    [GeneratedRegex(@"[*?\[\]\\]")]
-    private static partial Regex GlobCharacter();
-
     /// <summary>Each step compares the progress, so that a deposed instance deletes nothing of its successor.</summary>
     private async Task<bool> TryDeleteAllAsync(string prefix, string progress, CancellationToken cancellation)
     {
-        string pattern = GlobCharacter().Replace(prefix, @"\$0") + "*", cursor = "0";
+        string pattern = Rights.Escape(prefix) + "*", cursor = "0";
         do
         {
             var page = await OwnRedis.CallAsync(
-                client, database, _rules, keys => keys.ExecuteAsync("SCAN", cursor, "MATCH", pattern, "COUNT", KeysPerScan))
+                client, database, keys => keys.ExecuteAsync("SCAN", cursor, "MATCH", pattern, "COUNT", KeysPerScan))
                 .WaitAsync(cancellation).ConfigureAwait(false);
             cursor = (string)page[0]!;
             var writer = new KeyWriter(hashTag, isReset: true);
@@ -68,7 +80,7 @@ internal sealed partial class KeyTarget(ClusterClient client, int database, stri
         cancellation.ThrowIfCancellationRequested();
         RedisValue[] arguments = [expected ?? "", next, .. writer.Commands];
         var running = OwnRedis.CallAsync(
-            client, database, _rules, keys => keys.ScriptEvaluateAsync(Script, [_key], arguments, CommandFlags.NoScriptCache));
+            client, database, keys => keys.ScriptEvaluateAsync(Script, [_key], arguments, CommandFlags.NoScriptCache));
         return (long)await running.WaitAsync(cancellation).ConfigureAwait(false) == 1;
     }
 }

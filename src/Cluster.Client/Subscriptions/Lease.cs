@@ -55,7 +55,7 @@ internal sealed class Lease(ClusterClient client, string name)
     private async Task<bool> AskAsync(TimeSpan duration)
     {
         var reply = await OwnRedis.CallAsync(
-            client, database: 0, $"+journal.lease ~{OwnRedis.KeyPrefix}*",
+            client, database: 0,
             keys => keys.ExecuteAsync("JOURNAL.LEASE", _key, "runner", _holder, (long)duration.TotalMilliseconds)).ConfigureAwait(false);
         return (long)reply == 1;
     }

@@ -3,27 +3,38 @@ using StackExchange.Redis;
 
 namespace Cluster.Client.Subscriptions;
 
-/// <summary>The Redis commands of subscriptions. A node's refusal names no rule, so these add it.</summary>
+/// <summary>The Redis commands of subscriptions. What a missing right may have caused is a <see cref="RedisRefusedException"/>.</summary>
 internal static class OwnRedis
 {
     /// <summary>Begins the key of the lease, and that of the progress in keys.</summary>
     public const string KeyPrefix = ReservedNames.Prefix + "subscription:";
 
-    /// <param name="rules">The ACL rules that the call needs.</param>
-    public static async Task<T> CallAsync<T>(ClusterClient client, int database, string rules, Func<IDatabase, Task<T>> call)
+    public static async Task<T> CallAsync<T>(ClusterClient client, int database, Func<IDatabase, Task<T>> call)
     {
-        var redis = await client.GetOwnRedisAsync().ConfigureAwait(false);
         try
         {
+            var redis = await client.GetOwnRedisAsync().ConfigureAwait(false);
             return await call(redis.GetDatabase(database)).ConfigureAwait(false);
         }
         catch (RedisServerException refusal) when (RedisError.CodeOf(refusal.Message) == RedisCode.NoPerm)
         {
-            throw new UnauthorizedAccessException($"The user needs the ACL rules {rules}: {refusal.Message}", refusal);
+            throw new RedisRefusedException(refusal.Message, refusal);
+        }
+        catch (RedisConnectionException failure)
+            when (failure.FailureType is ConnectionFailureType.ProtocolFailure or ConnectionFailureType.UnableToConnect)
+        {
+            // A handshake that lacks +@connection ends in either way, so it looks like a node that is down.
+            string cause = failure.GetBaseException().Message;
+            throw new RedisRefusedException(
+                $"It cannot open a Redis connection. No node answers, or the user lacks +@connection: {cause}", failure);
         }
     }
 
     /// <summary>The key is one that no pattern matches by chance, unless it matches all keys with the prefix.</summary>
     public static Task RequireReadableAsync(ClusterClient client, int database, string prefix) =>
-        CallAsync(client, database, $"+exists ~{prefix}*", keys => keys.KeyExistsAsync(prefix + "\u0001any"));
+        CallAsync(client, database, keys => keys.KeyExistsAsync(prefix + "\u0001any"));
+
+    public static string RulesToRead(string prefix) => $"+exists ~{Rights.PatternOf(prefix)}*";
 }
+
+internal sealed class RedisRefusedException(string message, Exception cause) : UnauthorizedAccessException(message, cause);

@@ -11,6 +11,9 @@ internal sealed class ProgressKeeper<TWriter>(ITarget<TWriter> target, IServiceP
     /// <summary>Null if the target has none.</summary>
     public string? Text { get; private set; }
 
+    /// <summary>Throws if a handler must not write there. A reset may write anywhere, because the feed begins after it.</summary>
+    public Action<Written>? Check { get; init; }
+
     public async Task LoadAsync(CancellationToken cancellation) => Text = await target.ReadAsync(cancellation).ConfigureAwait(false);
 
     public async Task<bool> IsUnchangedAsync(CancellationToken cancellation) =>
@@ -56,7 +59,9 @@ internal sealed class ProgressKeeper<TWriter>(ITarget<TWriter> target, IServiceP
         await using var disposing = scope.ConfigureAwait(false);
         var context = new SubscriptionContext(scope.ServiceProvider, cancellation);
         var steps = await prepare(context).ConfigureAwait(false);
-        if (!await target.TryCommitAsync(new(Text, next, steps, isReset), context).ConfigureAwait(false)) return false;
+        var commit = new Commit<TWriter>(Text, next, steps, isReset);
+        if (!isReset && Check is not null) commit = commit with { Check = Check };
+        if (!await target.TryCommitAsync(commit, context).ConfigureAwait(false)) return false;
         Text = next;
         return true;
     }

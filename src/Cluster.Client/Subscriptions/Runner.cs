@@ -45,7 +45,7 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
         _lease = new(client, definition.Name);
         _clock = services.GetService<TimeProvider>() ?? TimeProvider.System;
         _log = client.Log;
-        Status = new(definition.Name, _log, _clock);
+        Status = new(definition.Name, _log, _clock) { Rules = definition.Rules };
     }
 
     public Status Status { get; }
@@ -126,7 +126,7 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
         Status.Begin();
         while (!held.IsCancellationRequested)
         {
-            var keeper = new ProgressKeeper<TWriter>(_definition.Target, _services, Status);
+            var keeper = new ProgressKeeper<TWriter>(_definition.Target, _services, Status) { Check = _definition.RefuseOwnSource };
             var delivery = new Delivery<TChange, TWriter>(_definition, _feed, keeper, Status, _clock);
             await TryAsync(() => delivery.RunAsync(held.Token), held.Token).ConfigureAwait(false);
         }

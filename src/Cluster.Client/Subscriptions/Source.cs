@@ -11,6 +11,15 @@ internal abstract class Source<TChange>
     /// <summary>Null for keys and events. A database or a bucket has one order of changes, which each reading repeats.</summary>
     public virtual FeedSource? Feed => null;
 
+    /// <summary>The ACL rules that it needs, besides that of the slot.</summary>
+    public abstract string Rules { get; }
+
+    /// <summary>True if such a write would come back as a change.</summary>
+    public virtual bool Delivers(Written written) => false;
+
+    /// <summary>A sentence if the source does not exist, although a slot can follow it. Otherwise null.</summary>
+    public virtual Task<string?> DescribeAbsenceAsync(CancellationToken cancellation) => Task.FromResult<string?>(null);
+
     /// <summary>A feed of keys leaves out what the user may not read. This fails instead.</summary>
     public virtual Task CheckRightsAsync() => Task.CompletedTask;
 

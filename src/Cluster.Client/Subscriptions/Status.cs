@@ -41,6 +41,9 @@ internal sealed class Status : IHealthCheck, IDisposable
             "cluster.subscription.lag", Lag, "s", "The age of the oldest change that a subscription has not committed.");
     }
 
+    /// <summary>The ACL rules that a refusal names.</summary>
+    public string Rules { get; init; } = "";
+
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         lock (_lock)
@@ -83,16 +86,18 @@ internal sealed class Status : IHealthCheck, IDisposable
     }
 
     /// <summary>After a commit, or when the feed has nothing more.</summary>
-    public void Advance(int changes, bool isCopying, bool isCurrent)
+    /// <param name="absence">Says that the source does not exist yet.</param>
+    public void Advance(int changes, bool isCopying, bool isCurrent, string? absence = null)
     {
         if (changes > 0) _changes.Add(changes, _tag);
-        Recover(isCopying ? "It copies its source on this instance." : "It runs on this instance.");
+        Recover(isCopying ? "It copies its source on this instance." : $"It runs on this instance. {absence}".TrimEnd());
         lock (_lock) _behindSince = isCurrent ? null : _behindSince ?? _clock.GetUtcNow();
     }
 
     /// <summary>Returns the pause before the next attempt.</summary>
-    public TimeSpan Fail(Exception cause)
+    public TimeSpan Fail(Exception failure)
     {
+        var cause = Rights.Explain(failure, Rules);
         _log.Failed(_name, cause);
         return Degrade(cause.Message, cause);
     }

@@ -90,7 +90,8 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
             {
                 var (status, code) = KindOf(e);
                 string error = code == HttpErrorCode.NoSlot
-                    ? $"not every shard has the slot '{_slot}': create it with `cluster slot create {_slot}`"
+                    ? $"not every shard has the slot '{_slot}': create it with `cluster slot create {_slot}` for keys and events. "
+                        + "Add `--sqlite NAME` for rows, or `--bucket NAME` for documents"
                     : e.Message;
                 _lines.Write(FeedJson.LineOf(new { error, code }));
                 if (_hasSent) await SendAsync().ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cluster.Client;
 using Microsoft.EntityFrameworkCore;
 
@@ -7,26 +8,23 @@ namespace Cluster.Sqlite.Client.Tests.OneClient.Subscriptions;
 public sealed class RightsTests(SecuredNode node)
 {
     [Fact]
-    public async Task The_health_check_names_each_missing_rule_and_those_rules_are_enough()
+    public async Task The_health_check_names_all_rules_at_once_and_those_rules_are_enough()
     {
-        await node.GrantAsync("clerk", "+@connection +info");
-        await using var instance = await Subscriber.StartAsync(node.ConnectionOf("clerk"), client => client.AddSubscription(
+        await node.GrantAsync("clerk", "sqlite:shop");
+        string impatient = Regex.Replace(node.ConnectionOf("clerk"), @"Timeout=\d+", "Timeout=3");
+        await using var instance = await Subscriber.StartAsync(impatient, client => client.AddSubscription(
             "jobs", from => from.Keys("job:"), into => into.Keys("done", keys => keys.DeleteAll("{done}")),
             (_, keys) => keys.StringIncrement("{done}")));
         await using var admin = new ClusterClient(node.ConnectionOf("admin"));
         var keys = (await admin.GetOwnRedisAsync()).GetDatabase();
         for (int job = 0; job < 20; job++) await keys.StringSetAsync($"job:{job}", 1);
 
-        string[] named =
-            ["+journal.lease ~_cluster_subscription:*", "+exists ~job:*", "+eval +get +set +scan +del", "feed:subscription-jobs"];
-        foreach (string rules in named)
-        {
-            await instance.ReportsAsync(rules);
-            await node.GrantAsync("clerk", rules);
-        }
-
-        await instance.ReportsAsync("INCRBY: ");
-        await node.GrantAsync("clerk", "+incrby ~{done}*");
+        await instance.ReportsAsync("open a Redis connection");
+        string rules = await RulesAsync(instance);
+        await node.GrantAsync("clerk", rules.Replace(" ~*{done}*", ""));
+        await instance.ReportsAsync("the right to write {done}");
+        Assert.Equal(rules, await RulesAsync(instance));
+        await node.GrantAsync("clerk", rules);
         await instance.ReachesAsync(20, async () => (long)await keys.StringGetAsync("{done}"));
     }
 
@@ -43,10 +41,31 @@ public sealed class RightsTests(SecuredNode node)
         await using var instance = await Subscriber.StartAsync(node.ConnectionOf("mailer"), client => client.AddDbContext<Notebook>("notes")
             .AddSubscription("mail", from => from.Table<Note>("notes"), (change, _) => Task.FromResult(mailed = change.New!.Text)));
 
-        await instance.ReportsAsync(":_cluster_subscriptions");
-        await node.GrantAsync("mailer", "bucket:_cluster_subscriptions");
-        await instance.ReportsAsync("sqlite-read:notes");
-        await node.GrantAsync("mailer", "sqlite-read:notes");
+        string rules = await RulesAsync(instance);
+        Assert.EndsWith(" feed:subscription-mail sqlite-read:notes bucket:_cluster_subscriptions", rules);
+        await node.GrantAsync("mailer", rules);
         await instance.ReachesAsync("hello", () => Task.FromResult(mailed));
+    }
+
+    [Fact]
+    public async Task A_collection_that_does_not_exist_yet_is_named_with_only_the_right_to_read()
+    {
+        await node.GrantAsync("viewer", "+@connection +info");
+        await using var instance = await Subscriber.StartAsync(node.ConnectionOf("viewer"), client => client.AddSubscription(
+            "typo", from => from.Collection<Note>("papers", "note"), (_, _) => Task.CompletedTask));
+        await node.GrantAsync("viewer", await RulesAsync(instance));
+        await instance.ReportsAsync("Healthy: It runs on this instance. The bucket papers does not exist yet");
+        await using var admin = new ClusterClient(node.ConnectionOf("admin"));
+        await admin.GetDocuments("papers").Collection<Note>().InsertAsync(new());
+        await instance.ReportsAsync("The bucket papers has no collection note yet");
+        await admin.GetDocuments("papers").Collection<Note>("note").InsertAsync(new());
+        await instance.ReachesAsync("Healthy: It runs on this instance.", instance.HealthAsync);
+    }
+
+    private static async Task<string> RulesAsync(Subscriber instance)
+    {
+        string[] parts = [];
+        await instance.ReachesAsync(2, async () => (parts = (await instance.HealthAsync()).Split("ACL rules: ")).Length);
+        return parts[1];
     }
 }

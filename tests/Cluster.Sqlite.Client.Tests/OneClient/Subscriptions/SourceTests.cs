@@ -121,6 +121,27 @@ public sealed class SourceTests(TestNode node) : IClassFixture<TestNode>
         await instance.ReachesAsync(new(1, 2, "kept"), () => tagged.GetAsync(1));
     }
 
+    [Theory, InlineData("keys"), InlineData("documents"), InlineData("context")]
+    public async Task A_write_to_the_own_source_is_refused(string kind)
+    {
+        var counter = Counter.In(kind, _name);
+        await using var client = new ClusterClient(Connection);
+        if (kind == "keys") await (await client.GetOwnRedisAsync()).GetDatabase().StringSetAsync($"{{{_name}}}", 1);
+        await using var db = client.GetDatabase(_name).CreateConnection();
+        if (kind == "context") await db.ExecuteAsync("CREATE TABLE [All] (Id INTEGER PRIMARY KEY, Value)");
+        await using var instance = await Subscriber.StartAsync(Connection, builder =>
+        {
+            if (kind == "keys") counter.Subscribe(builder, from => from.Keys($"{{{_name}}}"), _ => Task.FromResult(1L));
+            else if (kind == "context") counter.Subscribe(builder, from => from.Table<Counter.Sum>(_name), _ => Task.FromResult(1L));
+            else counter.Subscribe(builder, from => from.Collection<Counter.Sum>(_name), _ => Task.FromResult(1L));
+        });
+        if (kind != "keys") await instance.RunsAsync();
+        if (kind == "context") await db.ExecuteAsync("INSERT INTO [All] VALUES (1, 0)");
+        if (kind == "documents") await client.GetDocuments(_name).Collection<Counter.Sum>().InsertAsync(new() { Id = 1 });
+        await instance.ReportsAsync("Degraded: The handler writes to its own source");
+        Assert.Equal(0, await counter.ReadAsync(client));
+    }
+
     private static string TextOf(Cat? cat) => JsonSerializer.Serialize<object?>(cat) + cat?.GetType().Name;
 
     private async Task CompareAsync<TZoo>() where TZoo : Zoo

@@ -32,6 +32,7 @@ public sealed class StartTests
     public async Task An_entity_that_one_row_cannot_give_is_refused_by_name()
     {
         Assert.Contains("No context of the database shop has the entity String", await RefusalAsync<string>());
+        Assert.Contains("not the table's. Databases with a context: shop.", await RefusalAsync<string>());
         Assert.Contains("follow Basket, which lies in the tables", await RefusalAsync<Basket>());
         Assert.Contains("follow Doubled, which has the computed column Twice", await RefusalAsync<Doubled>());
         Assert.Contains("follow Keyless, which has no key", await RefusalAsync<Keyless>());

@@ -43,7 +43,7 @@ internal sealed class Subscriber(Service service) : IAsyncDisposable
         service.Dispose();
     }
 
-    private async Task<string> HealthAsync()
+    public async Task<string> HealthAsync()
     {
         var report = await service.Get<HealthCheckService>().CheckHealthAsync(check => check.Name.Contains(":subscription:"));
         return string.Join("; ", report.Entries.Values.Select(check => $"{check.Status}: {check.Description}"));

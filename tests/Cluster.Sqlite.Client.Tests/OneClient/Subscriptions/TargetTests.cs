@@ -79,8 +79,8 @@ public sealed class TargetTests(TestNode node) : IClassFixture<TestNode>, IAsync
     {
         var sum = new Counter.Sum { Id = 1 };
         await DeposeAsync(new KeyTarget(_client, 0, _name, _name), keys => keys.StringIncrement($"{{{_name}}}:sum"));
-        await DeposeAsync(new DocumentTarget(_client.GetDocuments(_name), _name), sums => sums.Upsert(sum));
-        await DeposeAsync(new ConnectionTarget(_client.GetDatabase(_name), _name),
+        await DeposeAsync(new DocumentTarget(_client, _name, _name), sums => sums.Upsert(sum));
+        await DeposeAsync(new ConnectionTarget(_client, _name, _name),
             db => db.Execute("CREATE TABLE [All] AS SELECT 1 Value"));
         foreach (string kind in (string[])["keys", "database"]) Assert.Equal(0, await Counter.In(kind, _name).ReadAsync(_client));
         Assert.Null(await _client.GetDocuments(_name).Collection<Counter.Sum>().GetAsync(1));

@@ -8,6 +8,8 @@ import { confirmAction, field, input, previewed, scroller } from './parts.js';
 
 const charactersMax = 200_000;
 
+const dateHint = () => h('p', 'muted', 'A $date is stored in UTC, to the millisecond.');
+
 /** The body is text, because parsing would round numbers. @param {Place} place @param {string} command @param {string} body */
 const send = async ({ bucket, collection }, command, body) =>
   (await request(`buckets/${encodeURIComponent(bucket)}/${command}`, { collection }, { method: 'POST', body })).text();
@@ -41,7 +43,7 @@ export const editDocument = (place, listed, changed) => previewed('Edit the docu
   const next = documentField(json);
   return {
     title: 'Edit the document',
-    preview: [next.part, h('p', 'muted', 'It is saved only if nobody has changed the document meanwhile.')],
+    preview: [next.part, dateHint(), h('p', 'muted', 'It is saved only if nobody has changed the document meanwhile.')],
     verb: 'Save',
     async run() {
       await send(place, 'replace', `{"id":${id},"ifVersion":${version},"document":${next.text()}}`).finally(changed);
@@ -70,7 +72,10 @@ export function insertDocument(place, inserted) {
   const [name, next] = [input({ autofocus: true }), documentField('{\n  \n}')];
   confirmAction({
     title: place ? `Insert into ${place.collection ?? place.bucket}` : 'Create a bucket with its first document',
-    preview: [!place && field('Name', name), next.part, h('p', 'muted', 'One without an _id gets a new one. An existing _id is refused.')],
+    preview: [
+      !place && field('Name', name), next.part, dateHint(),
+      h('p', 'muted', 'One without an _id gets a new one. An existing _id is refused.'),
+    ],
     verb: 'Insert',
     async run() {
       const target = place ?? { bucket: name.value.trim() };

@@ -129,11 +129,11 @@ export function keysPage(parameters, signal) {
 
   /** @param {string} key @param {string} find */
   function elementSearch(key, find) {
-    const text = input({ type: 'search', placeholder: 'text in a name or a value', value: find });
+    const text = input({ type: 'search', placeholder: 'part of a name or value, no pattern', value: find });
     return form('Search', () => {
       remember('keys', { ...address(), key, find: text.value || undefined });
       showValue(key, [], text.value);
-    }, field('Find elements', text));
+    }, field('Find elements by plain text', text));
   }
 
   /** @param {string} key @param {string[]} trail @param {string} find Only the elements with this text. */

@@ -12,7 +12,7 @@ import { loadPage } from './load.js';
 import { nodePage } from './node.js';
 import { overviewPage } from './overview.js';
 import { button, empty, field, form, heading, input, link, notice, problem, prose, waiting } from './parts.js';
-import { learnRights, may } from './rights.js';
+import { learnRights, may, ruleFor } from './rights.js';
 import { settingsPage } from './settings.js';
 import { shardsPage } from './shards.js';
 import { sqlPage } from './sql.js';
@@ -66,7 +66,7 @@ function showPage() {
   if (!route) return fill(main, heading('There is no such page', 'Choose a section above.'));
   if (!offered.includes(route)) {
     if (route.path === '' && offered[0]) return location.replace(`#/${offered[0].path}`);
-    return fill(main, empty('Your user may not see this', 'Ask for an ACL rule such as `http:view`, `sqlite:NAME` or `bucket:NAME`.'));
+    return fill(main, empty('Your user may not see this', `Ask for the ACL rule ${route.right.split(' ').map(ruleFor).join(' or ')}.`));
   }
   const tabs = offered.filter(other => other.section === route.section).map(other => tabLink(other.path, other.tab, other === route));
   fill(main,

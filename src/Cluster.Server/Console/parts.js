@@ -167,6 +167,8 @@ export function confirmAction({ title, preview, verb, isDangerous, run, next }) 
     // What is typed from now on would not be saved.
     confirm.disabled = fields.disabled = true;
     if (run) cancel.textContent = 'Close';
+    // Closing would not stop the write, and would hide its outcome.
+    cancel.disabled = Boolean(run);
     cancel.focus();
     fill(outcome, waiting('Working…'));
     try {
@@ -179,6 +181,8 @@ export function confirmAction({ title, preview, verb, isDangerous, run, next }) 
       else confirm.disabled = fields.disabled = false;
       if (!dialog.open) document.body.appendChild(dialog).showModal();
     }
+    cancel.disabled = false;
+    cancel.focus();
   }, { class: isDangerous ? 'primary danger' : 'primary' });
   const footer = h('footer', '', cancel, (run || next) && confirm);
   const dialog = h('dialog', { 'aria-label': title }, h('h2', '', title), fields, outcome, footer);
@@ -193,7 +197,12 @@ export function confirmAction({ title, preview, verb, isDangerous, run, next }) 
     event.preventDefault();
     confirm.click();
   };
+  dialog.oncancel = event => {
+    if (cancel.disabled) event.preventDefault();
+  };
   dialog.onclose = () => {
+    // A second Escape cannot be prevented, and the browser's Back closes it too.
+    if (cancel.disabled) return dialog.showModal();
     dialog.remove();
     // The action may have replaced the button that had the focus.
     if (document.activeElement === document.body) document.querySelector('main')?.focus({ preventScroll: true });

@@ -18,6 +18,14 @@ export let [selectable, databases] = [allDatabases(), allDatabases()];
 /** A right on HTTP, `scan`, or one of `needs`. @param {string} right */
 export const may = right => [...session.rights, ...session.namedRights ?? [], ...learned].includes(right);
 
+/** What the user lacks for the right of a page. @param {string} right */
+export function ruleFor(right) {
+  if (right === 'read-bucket') return '`bucket-read:NAME`';
+  if (right === 'read-database') return '`sqlite-read:NAME`';
+  if (!may('keys')) return '`http:view`';
+  return right === 'undo' ? '`+time`' : '`+scan`';
+}
+
 /** The node takes this many in a request. It is even, so that a SELECT stays with the command after it. */
 const commandsMax = 100;
 

@@ -149,8 +149,15 @@ function workbench(databases, writable, parameters, left) {
 }
 
 /** @type {Page} */
-export const sqlPage = (parameters, left) => new Outlet(left).load(async signal => {
-  const { databases, readable, writable } = await listDatabases(signal);
-  return readable.length > 0 ? workbench(databases.filter(({ name }) => readable.includes(name)), writable, parameters, left)
-    : card('SQL', createButton(), empty('No SQLite databases', 'There is none that your user may read.'));
-});
+export const sqlPage = (parameters, left) => {
+  const outlet = new Outlet(left);
+  function show() {
+    outlet.load(async signal => {
+      const { databases, readable, writable } = await listDatabases(signal);
+      return readable.length > 0 ? workbench(databases.filter(({ name }) => readable.includes(name)), writable, parameters, left)
+        : card('SQL', createButton(show), empty('No SQLite databases', 'There is none that your user may read.'));
+    });
+  }
+  show();
+  return outlet.element;
+};

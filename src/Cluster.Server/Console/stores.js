@@ -23,7 +23,8 @@ function refreshed(title, aside, produce, signal) {
 /** @param {AbortSignal} signal @returns {Promise<{ databases: Database[], readable: string[], writable: string[] }>} */
 export const listDatabases = signal => ask('sqlite', { rights: true }, { signal });
 
-export const createButton = () => may('write-database') && button('Create a database', () => {
+/** @param {() => unknown} [created] */
+export const createButton = created => may('write-database') && button('Create a database', () => {
   const name = input({ autofocus: true });
   confirmAction({
     title: 'Create a SQLite database',
@@ -33,6 +34,7 @@ export const createButton = () => may('write-database') && button('Create a data
       const database = name.value.trim();
       if (!/\w/.test(database)) throw new Error('Enter a name with letters or digits.');
       if (!(await ask(`sqlite/${encodeURIComponent(database)}`, {}, { method: 'PUT' })).created) throw new Error('It exists already.');
+      created?.();
       return ['It is created. ', link('sql', { database }, 'Open it')];
     },
   });

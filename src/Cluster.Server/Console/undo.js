@@ -38,6 +38,9 @@ const choices = [['', 'refuse'], ['earlier', 'earlier'], ['later', 'later'], ['s
 
 const writes = ['restored', 'reverted', 'removed'];
 
+const onlyConflicts = 'An undo would write nothing, so these items may still be wrong. Correct them by hand, or remove each obstacle and '
+  + 'preview again.';
+
 /** @param {Undo} undo */
 const totalsOf = ({ lines }) => lines.findLast(line => line.totals)?.totals ?? {};
 
@@ -183,8 +186,10 @@ export const undoPage = withArchive((parameters, signal) => {
         const undo = await ask('archive/undo', orderOf(data, span), { signal });
         if (!hasFinished(undo)) throw failureOf(undo.outcome);
         const hasWrites = writes.some(state => totalsOf(undo)[state]);
-        return [...warningsOf(undo), totalFacts(undo), ...[itemsOf(undo)].flat(), h('footer', '',
-          h('span', 'muted', !hasWrites ? 'There is nothing to take back.' : mayUndo ? 'Later writes stay.' : 'Your user may only look.'),
+        const whyNot = totalsOf(undo).conflict ? onlyConflicts : 'There is nothing to take back.';
+        const scope = data.table !== undefined && h('p', 'muted remark', 'To take all tables, search again with the field Table empty.');
+        return [...warningsOf(undo), scope, totalFacts(undo), ...[itemsOf(undo)].flat(), h('footer', '',
+          h('span', 'muted', !hasWrites ? whyNot : mayUndo ? 'Later writes stay.' : 'Your user may only look.'),
           hasWrites && mayUndo && button('Undo', () => confirmUndo(data, span, undo, showDone), { class: 'primary' }))];
       }, 'Comparing the past with the present…');
       return card('Undo', 'nothing is written yet', widen, effect.element);

@@ -70,7 +70,7 @@ function mendSteps(redis, http, archiveKey) {
       await visitor.sees(text);
       await visitor.enter('Pattern', `*${family}`);
       await visitor.click(new RegExp(`^${hash}`));
-      await visitor.enter('Find elements', `"it's" C:\\new ${family}`);
+      await visitor.enter('Find elements by plain text', `"it's" C:\\new ${family}`);
       await page.getByRole('cell', { name: text, exact: true }).waitFor();
       assert.equal((await rowsOf(visitor, 'Value')).length, 1);
       await visitor.sees('only the first 1 KiB of each element');

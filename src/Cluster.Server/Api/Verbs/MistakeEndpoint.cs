@@ -4,6 +4,7 @@ using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Http.Serving;
+using Cluster.Server.Users;
 
 namespace Cluster.Server.Api.Verbs;
 
@@ -64,9 +65,10 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int 
             words.Add(Time(request, name) is [var option] ? option : throw ConsoleRequest.Invalid($"the parameter {name} is missing"));
         if (request.Context.Query("if-uncertain") is { } choice) words.Add(VerbRun.Option("if-uncertain", choice));
         if (isDryRun) words.Add("--dry-run");
+        else request.Context.RequestAborted = CancellationToken.None; // A confirmed undo goes on if its client leaves.
         List<UndoDocument.Line> lines = [];
         long conflicts = 0, others = 0, omitted = 0;
-        var outcome = await RunAsync(request, new(words, "--into"), Take, () => null).ConfigureAwait(false);
+        var outcome = await RunAsync(request, new(words, "--into"), Take, WhyEnd).ConfigureAwait(false);
         if (isDryRun && data is { MayWrite: true, MissingRules: [_, ..] rules })
         {
             string warning = $"the user {request.Caller.Name} lacks the ACL rules `{string.Join(' ', rules)}`, which some types and large "
@@ -75,6 +77,9 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int 
         }
 
         return new(outcome, [.. lines], omitted);
+
+        // The guard ends a request by aborting it, which a confirmed undo does not notice.
+        string? WhyEnd() => request.Caller.IsValid() && request.Caller.Has(Right.Keys) ? null : "the caller is no longer admitted";
 
         void Take(string text)
         {

@@ -13,7 +13,7 @@ namespace Cluster.Server.Api.Verbs;
 /// <param name="Notes">Its errors and warnings, and why the node has ended it.</param>
 internal sealed record VerbOutcome(int? ExitCode, string[] Notes);
 
-/// <summary>Runs a verb in a process of its own, for one request and with its caller's credentials. It ends with the request.</summary>
+/// <summary>Runs a verb in a process of its own, for one request and with its caller's credentials. RequestAborted ends it.</summary>
 internal sealed class VerbRun(ConsoleRequest request, StartVerb? start)
 {
     private const int NotesMax = 50;

@@ -135,6 +135,22 @@ public sealed class VerbRunTests(VerbRunTests.ScriptedNode node) : IClassFixture
         Assert.Equal(0, (await ReadAsync(await node.Http.PostAsync(Undo, null))).Outcome.ExitCode);
     }
 
+    [Fact]
+    [Trait("Tier", "2")]
+    public async Task A_confirmed_undo_goes_on_when_its_client_leaves()
+    {
+        using var leaving = new CancellationTokenSource();
+        node.Script = Endless;
+        var undo = node.Http.PostAsync(Undo, null, leaving.Token);
+        var process = await node.EndlessAsync();
+        node.Script = "true";
+        await leaving.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => undo);
+        await Assert.ThrowsAsync<TimeoutException>(() => process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(1)));
+        process.StandardInput.Close();
+        Assert.Equal(0, (await ReadAsync(await node.Http.PostAsync(Undo, null))).Outcome.ExitCode);
+    }
+
     private static async Task<UndoDocument> ReadAsync(HttpResponseMessage response)
     {
         Assert.True(response.IsSuccessStatusCode, $"{response.StatusCode}: {await response.Content.ReadAsStringAsync()}");

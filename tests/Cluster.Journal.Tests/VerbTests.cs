@@ -65,7 +65,8 @@ public class VerbTests(SharedNode shared)
             $"ACL SETUSER shop on >secret ~journal:{app.Name}:* +@read +@write +@connection -@dangerous http:view"));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = shared.Node.HttpAddress };
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("shop:secret"u8));
-        Assert.Equal($$"""{"journals":[{"name":"{{app.Name}}","state":"open"}]}""", (await http.GetStringAsync("api/journals")).Trim());
+        string journals = await http.GetStringAsync("api/journals");
+        Assert.Equal($$"""{"journals":[{"name":"{{app.Name}}","state":"open","mayDrop":false}]}""", journals.Trim());
         Assert.Contains("\"highest\":1", await http.GetStringAsync($"api/journals/ids?journal={app.Name}"));
         Assert.Equal(HttpStatusCode.Forbidden, (await http.GetAsync($"api/journals/events?journal={other.Name}&id=a")).StatusCode);
         Assert.Equal(HttpStatusCode.Forbidden, (await http.DeleteAsync($"api/journals?journal={app.Name}")).StatusCode);

@@ -32,8 +32,8 @@ public sealed class SaveTests : IDisposable
             Assert.True(long.Parse(replies[2].Text) > long.Parse(replies[0].Items![0].Text));
             Assert.Contains("rdb_bgsave_in_progress:0", replies[3].Text);
             Assert.Contains("rdb_last_bgsave_status:ok", replies[3].Text);
-            var afterWrite = await Contents.RunAsync(port, "SET k0 v", "INFO persistence");
-            Assert.DoesNotContain("rdb_changes_since_last_save:0", afterWrite[1].Text);
+            await Contents.RunAsync(port, "SET k0 v");
+            Assert.DoesNotContain("rdb_changes_since_last_save:0", (await Contents.RunAsync(port, "INFO persistence"))[0].Text);
         }
 
         var restore = await ArchivingNode.TryAsync("archive", "restore", "--from", In("archive"), "--to", In("restored"));

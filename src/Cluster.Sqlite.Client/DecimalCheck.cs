@@ -50,6 +50,23 @@ internal sealed class DecimalCheck
         }
     }
 
+    /// <summary>One letter for each argument. Under one schema, a statement that has passed also passes with equal letters.</summary>
+    public static string KindsOf(sqlite3_stmt statement, Func<int, object?> argument) => string.Concat(
+        Enumerable.Range(1, sqlite3_bind_parameter_count(statement)).Select(number => OfArgument(argument(number), ""))
+            .Select(origin => origin.IsNumber ? 'n' : origin.Source is not null ? 'd' : origin.Suspect is not null ? 's' : '-'));
+
+    /// <summary>What the authorizer has told of the statement that was prepared last.</summary>
+    public Notes Save() => new([.. _used], [.. _tables], _callsExactFunction, _readsJson);
+
+    /// <summary>Takes the place of preparing that statement again.</summary>
+    public void Restore(Notes notes)
+    {
+        Begin();
+        _used.AddRange(notes.Used);
+        _tables.UnionWith(notes.Tables);
+        (_callsExactFunction, _readsJson) = (notes.CallsExactFunction, notes.ReadsJson);
+    }
+
     /// <summary>Call before a statement is prepared.</summary>
     public void Begin()
     {
@@ -113,9 +130,7 @@ internal sealed class DecimalCheck
     /// <summary>A hash of the text, the kinds of its arguments, and the version of the schema that this connection has parsed.</summary>
     private static UInt128 FingerprintOf(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
     {
-        var kinds = Enumerable.Range(1, sqlite3_bind_parameter_count(statement)).Select(number => OfArgument(argument(number), ""))
-            .Select(origin => origin.IsNumber ? 'n' : origin.Source is not null ? 'd' : origin.Suspect is not null ? 's' : '-');
-        string text = $"{RuledTables.SchemaOf(db)} {string.Concat(kinds)} {sqlite3_sql(statement).utf8_to_string()}";
+        string text = $"{RuledTables.SchemaOf(db)} {KindsOf(statement, argument)} {sqlite3_sql(statement).utf8_to_string()}";
         return BitConverter.ToUInt128(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
@@ -248,4 +263,7 @@ internal sealed class DecimalCheck
             var position => OfColumn(table, columns[position].Name, columns[position].Type),
         };
     }
+
+    internal sealed record Notes(
+        (string Database, string Table, string Column)[] Used, string[] Tables, bool CallsExactFunction, bool ReadsJson);
 }

@@ -18,6 +18,7 @@ internal sealed class FileConnection : IDisposable
     private readonly FileRules _rules = new();
     private readonly SqliteConnection _connection;
     private readonly sqlite3 _db;
+    private readonly OwnQueries _queries;
     private readonly SeenKeys _keys = new(new Dictionary<long, long>());
     private volatile bool _isClosed;
 
@@ -31,6 +32,7 @@ internal sealed class FileConnection : IDisposable
         Path = path;
         _connection = connection;
         _db = connection.Handle!;
+        _queries = new(_db);
         sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _);
         EntityFunctions.Register(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
@@ -113,6 +115,7 @@ internal sealed class FileConnection : IDisposable
         {
             ReleaseSnapshot();
             _isClosed = true;
+            _queries.Dispose();
             _connection.Dispose();
         }
     }
@@ -272,11 +275,11 @@ internal sealed class FileConnection : IDisposable
         {
             var stored = _keys.Highest = file.Read();
             _rules.IsOwnSql = true;
-            if (movesKeys && !_keys.TryRaise(_db, _hasLock)) return null;
+            if (movesKeys && !_keys.TryRaise(_queries, _hasLock)) return null;
             _rules.EndOwnCommit();
             var result = run();
             _rules.IsOwnSql = true;
-            if (movesKeys) _keys.Note(_db, SeenKeys.ChangesSchema(statement.Verb));
+            if (movesKeys) _keys.Note(_queries, SeenKeys.ChangesSchema(statement.Verb));
             if (!IsInTransaction) _keys.Commit();
             if (!_keys.Highest.SequenceEqual(stored)) file.Write(_keys.Highest);
             return result;

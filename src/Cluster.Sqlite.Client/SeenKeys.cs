@@ -42,8 +42,9 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     /// <summary>Call before a write. It raises the counters that a rollback has lowered. False if the file is locked.</summary>
     /// <param name="hasLock">False if the connection's transaction may still have to wait for the write lock.</param>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public bool TryRaise(sqlite3 db, bool hasLock)
+    public bool TryRaise(OwnQueries queries, bool hasLock)
     {
+        var db = queries.Db;
         var seen = _uncommitted ?? Highest;
         if (seen.Count == 0) return true;
         bool commits = sqlite3_get_autocommit(db) != 0;
@@ -51,7 +52,7 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
         // A transaction that has read cannot wait for the lock, so this takes it first. Other failures recur below.
         if (!commits && !hasLock)
         {
-            int code = sqlite3_exec(db, "DELETE FROM main.sqlite_sequence WHERE 0") & 0xff;
+            int code = queries.Run("DELETE FROM main.sqlite_sequence WHERE 0") & 0xff;
             if (code == SQLITE_BUSY && sqlite3_extended_errcode(db) != SQLITE_BUSY_SNAPSHOT) return false;
 
             // The table is missing, so no table has a counter to raise.
@@ -60,8 +61,8 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 
         try
         {
-            var tables = TablesOf(db);
-            var counters = CountersOf(db, tables);
+            var tables = TablesOf(queries);
+            var counters = CountersOf(queries, tables);
             string sql = string.Concat(
                 from table in tables
                 where seen.GetValueOrDefault(table.Value) > counters.GetValueOrDefault(table.Value)
@@ -81,11 +82,11 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 
     /// <summary>Call after a write that has succeeded, before its rows leave. A write that lowers a counter is obeyed.</summary>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public void Note(sqlite3 db, bool changesSchema)
+    public void Note(OwnQueries queries, bool changesSchema)
     {
         if (changesSchema) ForgetSchema();
-        if (sqlite3_get_autocommit(db) != 0) return;
-        var counters = CountersOf(db, TablesOf(db));
+        if (sqlite3_get_autocommit(queries.Db) != 0) return;
+        var counters = CountersOf(queries, TablesOf(queries));
         _uncommitted = counters;
         Highest = MergedWith(counters);
     }
@@ -102,7 +103,7 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
 
     /// <summary>Call before the content is replaced. The next write then raises the counters to what they are now.</summary>
     /// <exception cref="ClusterSqliteException">SQLite has failed.</exception>
-    public void Keep(sqlite3 db) => Highest = MergedWith(CountersOf(db, TablesOf(db)));
+    public void Keep(OwnQueries queries) => Highest = MergedWith(CountersOf(queries, TablesOf(queries)));
 
     /// <summary>After a rollback or an import, another schema can have the same version.</summary>
     public void ForgetSchema() => _tables = null;
@@ -118,26 +119,20 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
     /// <summary>It is stored in a page log (docs/formats/page-log.md).</summary>
     private static long IdOf(string table) => BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(table)));
 
-    private static IReadOnlyDictionary<long, long> CountersOf(sqlite3 db, Dictionary<string, long> tables)
+    private static IReadOnlyDictionary<long, long> CountersOf(OwnQueries queries, Dictionary<string, long> tables)
     {
         if (tables.Count == 0) return None;
         Dictionary<long, long> counters = [];
-        foreach (var (name, key) in Query(db, "SELECT name, seq FROM main.sqlite_sequence"))
+        foreach (var (name, key) in Query(queries, "SELECT name, seq FROM main.sqlite_sequence"))
             if (tables.TryGetValue(name, out long id)) counters.TryAdd(id, key);
         return counters;
     }
 
-    private static List<(string Text, long Number)> Query(sqlite3 db, string sql)
+    private static List<(string Text, long Number)> Query(OwnQueries queries, string sql)
     {
-        int code = sqlite3_prepare_v2(db, sql, out var statement);
-        using (statement)
-        {
-            if (code != SQLITE_OK) throw Error(db);
-            List<(string, long)> rows = [];
-            for (code = sqlite3_step(statement); code == SQLITE_ROW; code = sqlite3_step(statement))
-                rows.Add((sqlite3_column_text(statement, 0).utf8_to_string() ?? "", sqlite3_column_int64(statement, 1)));
-            return code == SQLITE_DONE ? rows : throw Error(db);
-        }
+        List<(string, long)> rows = [];
+        int code = queries.Run(sql, row => rows.Add((sqlite3_column_text(row, 0).utf8_to_string() ?? "", sqlite3_column_int64(row, 1))));
+        return code == SQLITE_DONE ? rows : throw Error(queries.Db);
     }
 
     private static ClusterSqliteException Error(sqlite3 db) =>
@@ -151,11 +146,12 @@ internal sealed class SeenKeys(IReadOnlyDictionary<long, long> highest)
         return merged;
     }
 
-    private Dictionary<string, long> TablesOf(sqlite3 db)
+    private Dictionary<string, long> TablesOf(OwnQueries queries)
     {
-        long version = SchemaChanges.VersionOf(db);
+        long version = 0;
+        if (queries.Run("PRAGMA schema_version", row => version = sqlite3_column_int64(row, 0)) != SQLITE_DONE) throw Error(queries.Db);
         if (_tables is { } known && known.SchemaVersion == version) return known.Ids;
-        var ids = Query(db, TablesSql).ToDictionary(row => row.Text, row => IdOf(row.Text));
+        var ids = Query(queries, TablesSql).ToDictionary(row => row.Text, row => IdOf(row.Text));
         _tables = new(version, ids);
         return ids;
     }

@@ -35,6 +35,7 @@ internal sealed class ChangeShipper : IDisposable
         (_path, _log, _folder) = (path, log, folder);
         if (log.Head.Position == 0) File.WriteAllBytes(path, []);
         _capture = DatabaseCapture.Open(path, BusyTimeout, checksums);
+        _capture.KeepsWalOpen = true;
         if (log.Head.Position == 0) return;
         try
         {
@@ -96,6 +97,9 @@ internal sealed class ChangeShipper : IDisposable
 
         Receipts.Forget(finished);
     }
+
+    /// <inheritdoc cref="DatabaseCapture.CloseWal"/>
+    public void CloseWal() => _capture.CloseWal();
 
     public void CheckpointIfDue()
     {

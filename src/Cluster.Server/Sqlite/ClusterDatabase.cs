@@ -15,6 +15,8 @@ namespace Cluster.Server.Sqlite;
 /// <summary>What a database needs to know of its node.</summary>
 internal sealed record DatabaseNode(Guid Id, Func<Guid, bool> CanReach, PageLogWatch Watch)
 {
+    public static readonly TimeSpan DefaultReplicaInterval = TimeSpan.FromMilliseconds(250);
+
     /// <summary>Every commit would wait for a reader that was the writer.</summary>
     public Func<bool> IsReader { get; init; } = static () => false;
 
@@ -27,6 +29,9 @@ internal sealed record DatabaseNode(Guid Id, Func<Guid, bool> CanReach, PageLogW
     /// No event tells of a file that was deleted or overwritten, so each database looks this often. That is one look a second at most.
     /// </summary>
     public long RoundMillis => Math.Max(60, DatabaseCount()) * 1000L;
+
+    /// <summary>The least time between two updates of a replica file for which no reader asks.</summary>
+    public TimeSpan ReplicaInterval { get; init; } = DefaultReplicaInterval;
 
     /// <summary>How long the last sync of a reachable writer may make no progress.</summary>
     public TimeSpan ReleaseTimeout { get; init; } = TimeSpan.FromSeconds(5);
@@ -65,6 +70,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private readonly DatabaseNode _node;
     private readonly CancellationTokenSource _stop = new();
     private readonly DatabaseFollower _replica;
+    private readonly ReplicaPace _pace;
     private readonly RepeatedStep _following;
     private readonly RepeatedStep _leasing;
     private readonly WokenStep _followStep, _leaseStep, _lookStep;
@@ -92,6 +98,7 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     {
         (_database, _node, _head) = (database, node, new LocalHead(database));
         _replica = new DatabaseFollower(database, database.Folder.Replica);
+        _pace = new ReplicaPace(node.ReplicaInterval);
         _following = new RepeatedStep("updating the replica file", database.Logger);
         _leasing = new RepeatedStep("preparing the writer", database.Logger);
         _followStep = new(() => _following.Run(FollowLog, StepInterval, _stop.Token));
@@ -145,7 +152,21 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>
     private bool Rests => _failedTakeovers.Count > 1 && Stopwatch.GetElapsedTime(_failedTakeovers.At) < RestAfterFailures;
 
-    public bool ReplicaHas(PageLogHead head) => _replica.Has(head);
+    /// <summary>For a reader that takes the replica file only while that is current.</summary>
+    public bool CheckReplica(PageLogHead head)
+    {
+        _pace.NoteWatcher();
+        if (_replica.Has(head)) return true;
+        _followStep.Wake();
+        return false;
+    }
+
+    /// <summary>Like <see cref="Wake"/>, and the replica file is updated without a pause.</summary>
+    public void Refresh()
+    {
+        _pace.EndPause();
+        Wake();
+    }
 
     /// <summary>The log, the shard's leader, the node's role or a file may have changed.</summary>
     public void Wake()
@@ -159,8 +180,18 @@ internal sealed class ClusterDatabase : IAsyncDisposable
 
     public async Task AwaitReplicaAsync(long position, CancellationToken cancellation)
     {
-        for (var updated = _replicaUpdated.Next; ReplicaPosition < position; updated = _replicaUpdated.Next)
-            await updated.WaitAsync(cancellation).ConfigureAwait(false);
+        if (ReplicaPosition >= position) return;
+        _pace.BeginWait();
+        try
+        {
+            Wake();
+            for (var updated = _replicaUpdated.Next; ReplicaPosition < position; updated = _replicaUpdated.Next)
+                await updated.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _pace.EndWait();
+        }
     }
 
     /// <summary>Learns of the slots that exist now. If this node is the writer, it then lists its commits for them.</summary>
@@ -212,8 +243,11 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     private TimeSpan? FollowLog()
     {
         AdoptOnce();
+        var head = _head.Refresh(_stop.Token);
+        if (_pace.Pause is { } pause) return pause;
         long before = _replica.Position;
-        _replica.Follow(_head.Refresh(_stop.Token), _stop.Token);
+        _replica.Follow(head, _stop.Token);
+        if (_replica.Position != before) _pace.NoteUpdate();
         _replicaUpdated.Raise();
         if (_replica.Position != before) return BackfillAfter;
         _replica.Backfill();

@@ -31,6 +31,7 @@ internal sealed class DatabaseWriter : IDisposable
     private readonly DatabaseContext _database;
     private readonly ILogger _log;
     private volatile bool _isFinishing;
+    private bool _closesWal;
 
     /// <summary>When a release stops waiting for an open transaction.</summary>
     private long _releaseBy = long.MaxValue;
@@ -114,6 +115,14 @@ internal sealed class DatabaseWriter : IDisposable
         return request;
     }
 
+    /// <summary>For a call that awaits the result next. Its thread then makes the sync, which saves waking another.</summary>
+    public Task<long?> SyncForCallAsync(bool isForWrite)
+    {
+        var request = _requests.RequestAsync(isForWrite);
+        if (!SqlThreads.TryLend(_syncing.RunHere)) _syncing.Wake();
+        return request;
+    }
+
     /// <summary>Returns when the commits that are not listed as the slots want are in the log, or after that time.</summary>
     public async Task AwaitUnlistedAsync(TimeSpan patience)
     {
@@ -127,8 +136,12 @@ internal sealed class DatabaseWriter : IDisposable
     /// <inheritdoc cref="PageLog.AwaitAdmissionAsync"/>
     public Task AwaitAdmissionAsync(CancellationToken cancellation) => _database.Log.AwaitAdmissionAsync(cancellation);
 
-    /// <summary>A sync notices files that were deleted or overwritten.</summary>
-    public void LookAtFiles() => _syncing.Wake();
+    /// <summary>A sync notices files that were deleted or overwritten. This one also frees a descriptor that only commits need.</summary>
+    public void LookAtFiles()
+    {
+        Volatile.Write(ref _closesWal, true);
+        _syncing.Wake();
+    }
 
     /// <param name="patience">For this long the writer serves on while a transaction holds the write lock.</param>
     public void BeginRelease(TimeSpan patience)
@@ -205,6 +218,7 @@ internal sealed class DatabaseWriter : IDisposable
 
         ReportProgress();
         _shipper.CheckpointIfDue();
+        if (Interlocked.Exchange(ref _closesWal, false)) _shipper.CloseWal();
     }
 
     /// <summary>The file is ahead of the log, so it can serve no read. The lease's end lets the notes show each call's outcome.</summary>

@@ -73,7 +73,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
     {
         bool isLatest = context.Query("txid") == "latest";
         var database = await FindAsync(confirm: isLatest).ConfigureAwait(false);
-        database.Wake(); // Whoever asks may have missed a file.
+        database.Refresh(); // Whoever asks may have missed a file.
         long wanted = isLatest
             ? (await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false)).Position
             : Number("txid", context.Query("txid") ?? "0");
@@ -96,7 +96,7 @@ internal sealed class SqliteEndpoint(NodeHandle self, PeerClient peers, ClusterD
         var database = await FindAsync(confirm: false).ConfigureAwait(false);
         var head = await database.Log.ReadHeadAsync(_timeout).ConfigureAwait(false);
         string state = context.Query("state") == "true" ? $" {FileStates.NameOf(head)}" : "";
-        string answer = database.ReplicaHas(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}{state}\n" : "behind\n";
+        string answer = database.CheckReplica(head) ? $"{database.ReplicaToken} {database.ReplicaOpening}{state}\n" : "behind\n";
         await context.ReplyAsync(Status200OK, answer).ConfigureAwait(false);
     }
 

@@ -44,6 +44,18 @@ internal sealed class WokenStep
         StartIfDue();
     }
 
+    /// <summary>Like <see cref="Wake"/>. If no run is under way, this thread makes the runs until none is due.</summary>
+    public void RunHere()
+    {
+        lock (_gate)
+        {
+            _dueAt = Environment.TickCount64;
+            if (_isRunning || !TryBegin()) return;
+        }
+
+        Run();
+    }
+
     /// <summary>Completes when a run under way has ended.</summary>
     public Task StopAsync()
     {

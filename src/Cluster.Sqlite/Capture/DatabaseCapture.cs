@@ -34,6 +34,7 @@ internal sealed class DatabaseCapture : IDisposable
     private SqliteConnection _pin;
     private SqliteConnection _spare;
     private SqliteConnection? _writer;
+    private FileStream? _wal;
     private CapturePosition? _position;
     private WalIndex _index;
     private DatabaseStamp? _stamp;
@@ -77,6 +78,9 @@ internal sealed class DatabaseCapture : IDisposable
 
     /// <summary>I6, for a file that other programs can reach. It costs one more read of each changed page.</summary>
     public bool RejectsOverwrites { get; set; }
+
+    /// <summary>For frequent captures. It costs a descriptor until <see cref="CloseWal"/>. SQLite has no lock on that file.</summary>
+    public bool KeepsWalOpen { get; set; }
 
     /// <summary>The database or its WAL was found deleted, replaced or overwritten, so captured commits may be gone.</summary>
     public bool HasOtherFiles =>
@@ -281,9 +285,13 @@ internal sealed class DatabaseCapture : IDisposable
         }
     }
 
+    /// <summary>The next change opens it again.</summary>
+    public void CloseWal() => Interlocked.Exchange(ref _wal, null)?.Dispose();
+
     /// <summary>Leaves the files as they are.</summary>
     public void Dispose()
     {
+        CloseWal();
         _writer?.Dispose();
         _spare.Dispose();
         _pin.Dispose();
@@ -424,6 +432,9 @@ internal sealed class DatabaseCapture : IDisposable
             FullCopyReason = fullCopyReason,
             Checksums = checkDigest is null ? _checksums : null,
             CheckDigest = checkDigest,
+
+            // Another thread reads a snapshot.
+            KeptWal = KeepsWalOpen && reader == _spare ? _wal ??= DatabaseChange.OpenWal(reader) : null,
         };
 
     private SqliteConnection Connect() => SqliteConnection.OpenWal(_path, _busyTimeout);

@@ -28,6 +28,9 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     /// <summary>Gets the sum of the checksums of the pages that were read, and throws to reject them.</summary>
     public Action<ulong>? CheckDigest { get; init; }
 
+    /// <summary>It stays open. Without it, each read opens the WAL.</summary>
+    public FileStream? KeptWal { get; init; }
+
     /// <summary>The size of the database in pages.</summary>
     public uint Commit => Position.Pages;
 
@@ -70,7 +73,7 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
             pieces.Add(new(reader, start.Frames, start.Pages)
             {
                 PageSize = PageSize, Position = end, FullCopyReason = null, Checksums = Checksums, HasSeveralCommits = transactions > 1,
-                Commits = counter,
+                Commits = counter, KeptWal = KeptWal,
             });
             start = end;
             transactions = 0;
@@ -81,7 +84,7 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     /// <param name="frames">Has <see cref="WalBytes"/>.</param>
     public void ReadFrames(Span<byte> frames)
     {
-        using var wal = OpenWal(reader);
+        using var opened = UseWal(out var wal);
         wal.Position = SqliteWalReader.OffsetAfter(afterFrame, PageSize);
         wal.ReadExactly(frames);
     }
@@ -90,7 +93,8 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
     /// <exception cref="InvalidDataException">The WAL does not hold the frames that SQLite published.</exception>
     public void ReadPages(Action<uint, ReadOnlySpan<byte>> page)
     {
-        using var wal = OpenWal(reader);
+        using var opened = UseWal(out var wal);
+        wal.Position = 0;
         var map = new WalPageMap(wal, PageSize, afterFrame, Position.Frames);
         if (!map.TryLoad(Position.Salt, Position.Checksum)) throw Overwritten(wal);
 
@@ -149,12 +153,19 @@ internal sealed class DatabaseChange(SqliteConnection reader, uint afterFrame, u
 
     private static InvalidDataException Overwritten(FileStream wal) => new($"{wal.Name} was overwritten or truncated");
 
+    /// <summary>Returns what the caller must dispose.</summary>
+    private FileStream? UseWal(out FileStream wal)
+    {
+        wal = KeptWal ?? OpenWal(reader);
+        return KeptWal is null ? wal : null;
+    }
+
     /// <summary>Reads only the frames' headers. The last commit is the one that the wal-index has published.</summary>
     private IEnumerable<CapturePosition> ReadCommits()
     {
         if (afterFrame + 1 < Position.Frames)
         {
-            using var wal = OpenWal(reader);
+            using var opened = UseWal(out var wal);
             byte[] header = new byte[SqliteWalReader.FrameHeaderBytes];
             for (uint frames = afterFrame + 1; frames < Position.Frames; frames++)
             {

@@ -30,6 +30,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
     private readonly sqlite3 _handle;
     private readonly string _path;
 
+    /// <summary>A capture runs these for each commit, so they stay compiled.</summary>
+    private sqlite3_stmt? _begin, _takeLock, _rollback;
+
     static SqliteConnection()
     {
         try
@@ -169,13 +172,13 @@ internal sealed unsafe class SqliteConnection : IDisposable
     public void BeginRead()
     {
         Rollback();
-        Execute("BEGIN");
-        Execute("PRAGMA schema_version");
+        ExecuteKept("BEGIN", ref _begin);
+        ExecuteKept("PRAGMA schema_version", ref _takeLock);
     }
 
     public void Rollback()
     {
-        if (raw.sqlite3_get_autocommit(_handle) == 0) Execute("ROLLBACK");
+        if (raw.sqlite3_get_autocommit(_handle) == 0) ExecuteKept("ROLLBACK", ref _rollback);
     }
 
     /// <summary>A passive checkpoint. False while another connection runs one.</summary>
@@ -185,12 +188,29 @@ internal sealed unsafe class SqliteConnection : IDisposable
         return code is raw.SQLITE_OK or raw.SQLITE_BUSY ? code == raw.SQLITE_OK : throw Error(code);
     }
 
-    public void Dispose() => _handle.Dispose();
+    /// <summary>SQLite closes the file only when its last statement has ended.</summary>
+    public void Dispose()
+    {
+        _begin?.Dispose();
+        _takeLock?.Dispose();
+        _rollback?.Dispose();
+        _handle.Dispose();
+    }
 
     /// <summary>From three pages on, a cache would allocate twenty at once.</summary>
     private void Shrink()
     {
         foreach (string pragma in (string[])["cache_size=2", "writable_schema=RESET", "shrink_memory"]) Execute("PRAGMA " + pragma);
+    }
+
+    private void ExecuteKept(string sql, ref sqlite3_stmt? kept)
+    {
+        if (kept is not { IsInvalid: false } && raw.sqlite3_prepare_v2(_handle, sql, out kept) is not raw.SQLITE_OK and var refusal)
+            throw Error(refusal);
+        int code = raw.sqlite3_step(kept);
+        var error = code is raw.SQLITE_ROW or raw.SQLITE_DONE ? null : Error(code);
+        raw.sqlite3_reset(kept);
+        if (error is not null) throw error;
     }
 
     private bool Run(string sql, out string? value)

@@ -1,6 +1,7 @@
 using Cluster.Server.Sqlite;
 using Cluster.Server.Tests.PageLogHosting;
 using Cluster.Shards.PageLogs;
+using Cluster.Shards.Sources;
 using Cluster.Shards.Status;
 using Cluster.Sqlite.Capture;
 using Cluster.TestSupport;
@@ -22,17 +23,22 @@ internal sealed class TestDatabase : IAsyncDisposable
 
     public TestDatabase(
         PageLog log, SqliteClusterSettings? settings = null, bool reachesOthers = false,
-        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null, TimeSpan leaderAge = default)
+        TimeSpan? transactionTimeout = null, TimeSpan? vacancyTimeout = null, string? root = null, TimeSpan leaderAge = default,
+        TimeSpan? replicaInterval = null, SourceDemand? demand = null)
     {
         Root = root ?? Path.Combine(_folder.Path, "app");
         var folder = new DatabaseFolder(Root, "app");
         folder.ResetWork();
         Database = new ClusterDatabase(
-            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance) { Id = CatalogEntry.ListedId },
+            new DatabaseContext("app", log, () => _cell, folder, settings ?? OnRequest, NullLogger.Instance)
+            {
+                Id = CatalogEntry.ListedId, Demand = demand ?? SourceDemand.None,
+            },
             new DatabaseNode(Guid.NewGuid(), other => reachesOthers && other != Guid.Empty, TestHost.Watch())
             {
                 IsImpaired = _ => OthersAreImpaired,
                 LeaderAge = leaderAge,
+                ReplicaInterval = replicaInterval ?? DatabaseNode.DefaultReplicaInterval,
                 ImpairedReleaseTimeout = TimeSpan.FromMilliseconds(100),
                 ReleaseTimeout = 2 * Patience,
                 TransactionTimeout = transactionTimeout ?? 2 * Patience,

@@ -17,6 +17,9 @@ internal sealed class Receipts
     private const byte Version = 1;
     private const int ReplyBytesMax = 8 << 10, NoteBytesMax = 256 << 10, IdBytes = 16;
 
+    /// <summary>Up to this size, setting up the encoder costs more than it saves.</summary>
+    private const int PlainBytesMax = 1024;
+
     /// <summary>Null while the call runs.</summary>
     private readonly Dictionary<Guid, ReadOnlyMemory<byte>?> _calls = [];
 
@@ -67,6 +70,7 @@ internal sealed class Receipts
             to.Write(kept);
         }
 
+        if (rows.Length <= PlainBytesMax) return PlainNote(rows.GetBuffer().AsSpan(0, (int)rows.Length));
         byte[] packed = new byte[BrotliEncoder.GetMaxCompressedLength((int)rows.Length)];
         return BrotliEncoder.TryCompress(rows.GetBuffer().AsSpan(0, (int)rows.Length), packed, out int length, quality: 1, window: 16)
             ? [Version, .. packed.AsSpan(0, length)]
@@ -85,5 +89,15 @@ internal sealed class Receipts
         using var from = new BinaryReader(new BrotliStream(new MemoryStream(note, 1, note.Length - 1), CompressionMode.Decompress));
         while (from.ReadBytes(IdBytes) is [_, ..] id)
             yield return new Receipt(new Guid(id, bigEndian: true), from.ReadBytes(from.ReadUInt16()));
+    }
+
+    /// <summary>A Brotli stream of one uncompressed block and an empty last one, so every release reads it.</summary>
+    private static byte[] PlainNote(ReadOnlySpan<byte> rows)
+    {
+        // Four zero bits choose a window of 64 KiB, and a block that is not the last and has a length of 16 bits.
+        const int lengthShift = 4, isUncompressed = 1 << 20;
+        const byte emptyLastBlock = 0b11;
+        int header = ((rows.Length - 1) << lengthShift) | isUncompressed;
+        return [Version, (byte)header, (byte)(header >> 8), (byte)(header >> 16), .. rows, emptyLastBlock];
     }
 }

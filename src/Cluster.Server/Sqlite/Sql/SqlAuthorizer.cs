@@ -4,6 +4,9 @@ using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Sql;
 
+/// <summary>What <see cref="SqlAuthorizer"/> has noted of a statement that it has allowed, and that changes no schema or setting.</summary>
+internal sealed record StatementNotes(bool ReadsTable, bool CountsInTrigger, string? Savepoint, DecimalCheck.Notes Decimals);
+
 /// <summary>Applies <see cref="SqlRules"/> while SQLite compiles, and notes what a statement does to its connection.</summary>
 internal sealed class SqlAuthorizer(bool mayWrite)
 {
@@ -17,6 +20,9 @@ internal sealed class SqlAuthorizer(bool mayWrite)
     public DecimalCheck Decimals { get; } = new();
 
     public bool IsOwnSql { get; set; }
+
+    /// <summary>How often SQLite has asked. It asks only while it compiles, also for the node's own SQL.</summary>
+    public long Questions { get; private set; }
 
     public bool HasUsedTemporary { get; private set; }
 
@@ -58,10 +64,21 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         Decimals.Begin();
     }
 
+    /// <summary>Call right after a statement is compiled.</summary>
+    public StatementNotes Save() => new(ReadsTable, CountsInTrigger, Savepoint, Decimals.Save());
+
+    /// <summary>Call after <see cref="BeginCompiling"/>, in place of compiling that statement again.</summary>
+    public void Restore(StatementNotes notes)
+    {
+        (ReadsTable, CountsInTrigger, Savepoint) = (notes.ReadsTable, notes.CountsInTrigger, notes.Savepoint);
+        Decimals.Restore(notes.Decimals);
+    }
+
     public void BeginRunning() => (Refusal, _isRunning, _stackStart) = (null, true, StackPosition());
 
     public int Authorize(object state, int action, string? first, string? second, string? database, string? trigger)
     {
+        Questions++;
         Decimals.Note(action, first, second, database);
         if (IsOwnSql) return SQLITE_OK;
         bool isTemporary = SqlRules.Is(database, "temp");

@@ -26,15 +26,19 @@ internal sealed class SqlConnection : IDisposable
     private readonly SqlAuthorizer _authorizer;
     private readonly ChangeCounters _counters;
     private readonly CostlyFunctions _functions;
+    private readonly KeptStatements _kept = new();
+    private readonly OwnQueries _queries;
     private PipelineRun? _committer;
     private RowHook? _rows;
     private bool _servesRewrite;
     private string? _schemaStamp;
+    private bool _hasFollowedSchema;
 
     public SqlConnection(string path, bool mayWrite, SqlLimits limits, SortedDictionary<string, long> settings)
     {
         _connection = SqliteConnection.OpenWal(path, TimeSpan.FromSeconds(1), hasMutex: false, runsQueries: true);
         _db = _connection.Handle;
+        _queries = new(_db);
         Snapshot = new(this, _db);
         try
         {
@@ -84,6 +88,9 @@ internal sealed class SqlConnection : IDisposable
 
     public bool HasUsedTemporary => _authorizer.HasUsedTemporary;
 
+    /// <inheritdoc cref="SqlAuthorizer.Questions"/>
+    public long AuthorizerQuestions => _authorizer.Questions;
+
     /// <inheritdoc cref="SqlAuthorizer.Savepoint"/>
     public string? Savepoint => _authorizer.Savepoint;
 
@@ -92,6 +99,9 @@ internal sealed class SqlConnection : IDisposable
 
     /// <summary>It must not serve another stream.</summary>
     public bool IsRetired { get => field || _authorizer.HasUsedTemporary || _functions.HasReplacedPatterns; set; }
+
+    /// <summary>A rollback changes temporary objects, and a commit ends defer_foreign_keys. No stamp or pragma tells of either.</summary>
+    private bool MayKeepStatements => _hasFollowedSchema && !IsRetired && !State.Settings.ContainsKey("defer_foreign_keys");
 
     /// <param name="state">Has this connection's settings.</param>
     public void Load(StreamState state) => _counters.Load(_authorizer.State = state);
@@ -121,45 +131,25 @@ internal sealed class SqlConnection : IDisposable
     {
         string keyword = text.Keyword;
         sqlite3_limit(_db, SQLITE_LIMIT_SQL_LENGTH, text.MayChainTooFar ? SqlThreads.ChainBytesMax : int.MaxValue);
-        _authorizer.BeginCompiling(keyword, hasZone: ClientZone.TryUse(run.Session.Zone));
-        Watch.Begin(run.Timeout, mayForce: true);
-        int code = sqlite3_prepare_v2(_db, text.Rest, out var handle, out var tail);
-        if (code == SQLITE_ERROR && _authorizer.Refusal is null && Watch.Cause is null)
+        bool hasZone = ClientZone.TryUse(run.Session.Zone);
+        _authorizer.BeginCompiling(keyword, hasZone);
+        if (!hasZone || !MayKeepStatements || !KeptStatements.Takes(keyword))
         {
-            // SQLite looks for a newer schema only after some errors. Each pooled connection would go on reporting the others.
-            handle.Dispose();
-            RefreshSchema();
-            code = sqlite3_prepare_v2(_db, text.Rest, out handle, out tail);
+            _kept.Clear();
+            return Compile(text, keyword, run);
         }
 
-        try
+        var whole = text.Rest;
+        if (_kept.Find(whole) is { } kept)
         {
-            if (Watch.End() is not null || code != SQLITE_OK) throw code == SQLITE_TOOBIG && text.MayChainTooFar ? LongChain() : Error();
-            int length = text.Rest.Length - tail.Length;
-            text.Advance(length);
-            if (_authorizer.CreatesView) CheckViews(length);
-            if (_authorizer.Pragma is (SqlRules.CaseSensitiveLike, not null)) _functions.LimitPatterns();
-            if (run.Session.SwitchesKeys && _authorizer.Pragma is ("foreign_keys", { } value))
-                sqlite3_db_config(_db, SQLITE_DBCONFIG_ENABLE_FKEY, IdlePragmas.Parse(value) > 0 ? 1 : 0, out _);
-            if (_authorizer.Answer is [_, ..] answer)
-            {
-                handle.Dispose();
-                if (sqlite3_prepare_v2(_db, answer, out handle) != SQLITE_OK) throw Error();
-            }
+            _authorizer.Restore(kept.Notes);
+            text.Advance(kept.Length);
+            return kept.Statement;
+        }
 
-            string? pragma = _authorizer.Pragma?.Name;
-            bool isSetting = pragma is not null && (_authorizer.Answer is not null || SqlRules.Settings.ContainsKey(pragma));
-            return new SqlStatement(handle, keyword)
-            {
-                Pragma = pragma, IsTemporary = _authorizer.IsTemporary == true, IsSetting = isSetting,
-                IsTransient = _authorizer.CreatesTemporary || (isSetting && _authorizer.Pragma is (not "wal_checkpoint", not null)),
-            };
-        }
-        catch
-        {
-            handle.Dispose();
-            throw;
-        }
+        var statement = Compile(text, keyword, run);
+        _kept.Offer(whole, whole.Length - text.Rest.Length, statement, _authorizer);
+        return statement;
     }
 
     /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
@@ -167,11 +157,15 @@ internal sealed class SqlConnection : IDisposable
     {
         // A rewrite compares and copies stored values byte for byte.
         if (_servesRewrite) return;
+        Func<int, object?> argument = number => statement.Arguments[number - 1];
+        string? kinds = statement.IsKept ? DecimalCheck.KindsOf(statement.Handle, argument) : null;
+        if (kinds is not null && kinds == statement.PassedKinds) return;
         _authorizer.IsOwnSql = true;
         try
         {
-            if (_authorizer.Decimals.Refusal(_db, statement.Handle, (int number) => statement.Arguments[number - 1]) is { } refusal)
+            if (_authorizer.Decimals.Refusal(_db, statement.Handle, argument) is { } refusal)
                 throw new StatementException(SQLITE_AUTH, refusal);
+            statement.PassedKinds = kinds;
         }
         finally
         {
@@ -257,7 +251,7 @@ internal sealed class SqlConnection : IDisposable
         _authorizer.IsOwnSql = true;
         try
         {
-            return keys.TryRaise(_db, hasLock: Snapshot.IsWriting);
+            return keys.TryRaise(_queries, hasLock: Snapshot.IsWriting);
         }
         catch (ClusterSqliteException e)
         {
@@ -272,10 +266,10 @@ internal sealed class SqlConnection : IDisposable
     }
 
     /// <summary>The write has taken effect, so a failure must end its transaction.</summary>
-    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_db, changesSchema));
+    public void NoteKeys(SeenKeys keys, bool changesSchema) => ReadKeys(() => keys.Note(_queries, changesSchema));
 
     /// <inheritdoc cref="SeenKeys.Keep"/>
-    public void KeepKeys(SeenKeys keys) => ReadKeys(() => keys.Keep(_db));
+    public void KeepKeys(SeenKeys keys) => ReadKeys(() => keys.Keep(_queries));
 
     /// <summary>Preparing alone does not notice what other connections have changed.</summary>
     public void RefreshSchema()
@@ -289,9 +283,14 @@ internal sealed class SqlConnection : IDisposable
     public void FollowSchema(string stamp)
     {
         // A read would begin a deferred transaction before it has the write lock.
-        if (stamp == _schemaStamp || !IsAutocommit || Snapshot.IsHeld) return;
-        RefreshSchema();
-        _schemaStamp = stamp;
+        if (stamp != _schemaStamp && IsAutocommit && !Snapshot.IsHeld)
+        {
+            _kept.Clear();
+            RefreshSchema();
+            _schemaStamp = stamp;
+        }
+
+        _hasFollowedSchema = stamp == _schemaStamp;
     }
 
     /// <summary>The read transaction lasts at least until the result is disposed.</summary>
@@ -368,12 +367,56 @@ internal sealed class SqlConnection : IDisposable
         if (_rows is not null && Snapshot.IsWriting) _rows.Capture?.Restart();
         Interlocked.Exchange(ref _rows, null)?.Dispose();
         Snapshot.Release();
+        _kept.Clear();
+        _queries.Dispose();
         _connection.Dispose();
         _functions?.Dispose();
     }
 
     private static StatementException LongChain() => new(
         SQLITE_TOOBIG, $"all views together, or a statement with over 100 CTEs, may have {SqlThreads.ChainBytesMax} bytes on this node");
+
+    private SqlStatement Compile(SqlText text, string keyword, PipelineRun run)
+    {
+        Watch.Begin(run.Timeout, mayForce: true);
+        int code = sqlite3_prepare_v2(_db, text.Rest, out var handle, out var tail);
+        if (code == SQLITE_ERROR && _authorizer.Refusal is null && Watch.Cause is null)
+        {
+            // SQLite looks for a newer schema only after some errors. Each pooled connection would go on reporting the others.
+            handle.Dispose();
+            RefreshSchema();
+            code = sqlite3_prepare_v2(_db, text.Rest, out handle, out tail);
+        }
+
+        try
+        {
+            if (Watch.End() is not null || code != SQLITE_OK) throw code == SQLITE_TOOBIG && text.MayChainTooFar ? LongChain() : Error();
+            int length = text.Rest.Length - tail.Length;
+            text.Advance(length);
+            if (_authorizer.CreatesView) CheckViews(length);
+            if (_authorizer.Pragma is (SqlRules.CaseSensitiveLike, not null)) _functions.LimitPatterns();
+            if (run.Session.SwitchesKeys && _authorizer.Pragma is ("foreign_keys", { } value))
+                sqlite3_db_config(_db, SQLITE_DBCONFIG_ENABLE_FKEY, IdlePragmas.Parse(value) > 0 ? 1 : 0, out _);
+            if (_authorizer.Answer is [_, ..] answer)
+            {
+                handle.Dispose();
+                if (sqlite3_prepare_v2(_db, answer, out handle) != SQLITE_OK) throw Error();
+            }
+
+            string? pragma = _authorizer.Pragma?.Name;
+            bool isSetting = pragma is not null && (_authorizer.Answer is not null || SqlRules.Settings.ContainsKey(pragma));
+            return new SqlStatement(handle, keyword)
+            {
+                Pragma = pragma, IsTemporary = _authorizer.IsTemporary == true, IsSetting = isSetting,
+                IsTransient = _authorizer.CreatesTemporary || (isSetting && _authorizer.Pragma is (not "wal_checkpoint", not null)),
+            };
+        }
+        catch
+        {
+            handle.Dispose();
+            throw;
+        }
+    }
 
     private void SetHook(RowCapture? capture, RowCounts? counts)
     {

@@ -25,6 +25,9 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
 
     public int Streams => _streams.Count;
 
+    /// <inheritdoc cref="SqlStreams.AuthorizerQuestions"/>
+    public long AuthorizerQuestions => _streams.AuthorizerQuestions;
+
     /// <summary>No call is between its first write and its reply. During a release no other begins to write.</summary>
     public bool IsQuiet => !_streams.HasWriter && Volatile.Read(ref _committing) == 0;
 
@@ -227,7 +230,7 @@ internal sealed class SqlService(DatabaseContext database, DatabaseWriter writer
     /// <summary>A large transaction may take longer than the limit, as long as its parts arrive.</summary>
     private async Task<long> SyncAsync(bool isForWrite, CancellationToken aborted)
     {
-        var sync = writer.SyncAsync(isForWrite);
+        var sync = writer.SyncForCallAsync(isForWrite);
         while (true)
         {
             long revision = writer.Head.Revision;

@@ -9,7 +9,7 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
 {
     /// <summary>Covers the JSON around a name.</summary>
     private const int NameBytes = 32;
-    private const int PreparationsCounter = 5;
+    private const int PreparationsCounter = 5, MemoryCounter = 99;
 
     public sqlite3_stmt Handle => handle;
 
@@ -38,6 +38,14 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
 
     /// <summary>What the <see cref="DecimalCheck"/> takes for the bound values, in the order of their parameters.</summary>
     public object?[] Arguments { get; private set; } = [];
+
+    /// <summary>The <see cref="DecimalCheck.KindsOf"/> the arguments with which it has last passed that check.</summary>
+    public string? PassedKinds { get; set; }
+
+    /// <summary>It belongs to <see cref="KeptStatements"/>, and its disposal only frees its arguments.</summary>
+    public bool IsKept { get; set; }
+
+    public int ProgramBytes => sqlite3_stmt_status(handle, MemoryCounter, 0);
 
     public bool WasPreparedAgain => sqlite3_stmt_status(handle, PreparationsCounter, 0) > 0;
 
@@ -96,7 +104,12 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
         return columns;
     }
 
-    public void Dispose() => handle.Dispose();
+    public void Dispose()
+    {
+        Arguments = [];
+        if (IsKept) sqlite3_clear_bindings(handle);
+        else handle.Dispose();
+    }
 
     private string? NameOf(int parameter) => sqlite3_bind_parameter_name(handle, parameter).utf8_to_string();
 }

@@ -38,6 +38,15 @@ internal sealed class SqlStreams : IDisposable
 
     public int Count => _limits.Streams - _places.CurrentCount;
 
+    /// <summary>The <see cref="SqlAuthorizer.Questions"/> of the spare connections. It measures how much they have compiled.</summary>
+    public long AuthorizerQuestions
+    {
+        get
+        {
+            lock (_gate) return _spare.Sum(spare => spare.Connection.AuthorizerQuestions);
+        }
+    }
+
     public async ValueTask<SqlStream> OpenAsync(SqlUser user, StreamState state, TimeSpan patience, CancellationToken cancellation)
     {
         lock (_gate)

@@ -23,6 +23,9 @@ internal sealed class ArchiveCatalog
     /// <summary>The parsed content or the error of each metadata object, by name.</summary>
     private readonly ConcurrentDictionary<string, object> _small = new(StringComparer.Ordinal);
 
+    /// <summary>The first record of each hole that no gap explains.</summary>
+    private HashSet<(int Shard, Lsn First)> _holes = [];
+
     private ArchiveCatalog(ArchiveRoot root) => Root = root;
 
     public ArchiveRoot Root { get; }
@@ -113,7 +116,8 @@ internal sealed class ArchiveCatalog
     /// <summary>
     /// Reuses the immutable objects of an earlier catalog. Lists again if objects disappear during the read, because their replacement may
     /// not be in the listing. Also lists again if a lease, which is read after the listing, is ahead of it. That listing keeps the leases
-    /// that were read before it, so a head without its records is a real loss.
+    /// that were read before it, so a head without its records is a real loss. A hole counts only if two listings in a row have it,
+    /// because one that meets a merge can pass the merged object before it is stored, and its parts after they are deleted.
     /// </summary>
     public static Task<ArchiveCatalog> ReadAsync(
         IObjectStore store, ArchiveRoot root, RetryPolicy policy, ArchiveCatalog? known, CancellationToken cancellation) =>
@@ -127,7 +131,8 @@ internal sealed class ArchiveCatalog
             var catalog = new ArchiveCatalog(root) { IsNewestOnly = newestOnly, KeepsLeases = attempt > 1 };
             await catalog.FillAsync(store, policy, known, cancellation).ConfigureAwait(false);
             var hasLostObjects = catalog._small.Values.Any(static read => read is ArchiveException { IsMissing: true });
-            if (attempt == ListingsMax || !(hasLostObjects || (attempt == 1 && catalog.IsBehindLeases())))
+            var hasNewHoles = !catalog._holes.IsSubsetOf(known?._holes ?? []);
+            if (attempt == ListingsMax || !(hasLostObjects || hasNewHoles || (attempt == 1 && catalog.IsBehindLeases())))
                 return catalog;
             known = catalog;
         }
@@ -144,6 +149,7 @@ internal sealed class ArchiveCatalog
             async (name, token) => _small[name] = Reused(name)
                 ?? await ReadOneAsync(store, Root, name, policy, token).ConfigureAwait(false)).ConfigureAwait(false);
         Take();
+        _holes = [.. from shard in Shards from hole in Chains(shard).Holes where hole.Gap is null select (shard, hole.First)];
 
         object? Reused(string name) => KeepsLeases && known!._small.GetValueOrDefault(name) is ArchiveLeaseDocument lease
             ? lease

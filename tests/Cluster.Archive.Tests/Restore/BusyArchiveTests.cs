@@ -57,6 +57,45 @@ public sealed class BusyArchiveTests
         Assert.Empty(catalog.ChainFindings());
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_listing_that_lacks_a_tail_is_repeated_and_shows_a_hole_only_if_no_merge_has_taken_it(bool isMerged)
+    {
+        var store = new MemoryObjectStore();
+        using var archive = new RealArchive(store, ArchiveEncoding.Plain, -1, 0);
+        List<string> middle = [];
+        for (var i = 1; i <= 3; i++)
+        {
+            var earlier = store.Objects.Keys.ToList();
+            archive.Put(0, "key", $"{i}");
+            archive.Upload(asTail: true);
+            if (i == 2)
+                middle.AddRange(store.Objects.Keys.Except(earlier));
+        }
+
+        archive.Finish();
+        var whole = store.Copy();
+        archive.Store = whole;
+        archive.UploadAgain();
+
+        // The first listing passes the segments before they are stored, and one tail after it is deleted.
+        middle.ForEach(name => store.Place(name, null));
+        var listings = 0;
+        store.Fault = (operation, _) =>
+        {
+            if (operation != "list" || ++listings != 2 || !isMerged)
+                return default;
+            foreach (var (name, content) in whole.Objects)
+                store.Place(name, name.Contains("/tails/", StringComparison.Ordinal) ? null : content);
+            return default;
+        };
+
+        var catalog = await ArchiveCatalog.ReadAsync(store, RealArchive.Root, ArchiveBench.Retries);
+
+        Assert.Equal(2, listings);
+        var planning = new RestorePlanSession(store, catalog, [], ArchiveBench.Retries);
+        Assert.Equal(isMerged, (await planning.PlanAsync(RestoreRequest.AtRecord(0, archive.LastOf(0), onlyShard: true))).IsPossible);
+    }
+
     [Theory, InlineData(0), InlineData(1), InlineData(2)]
     public async Task A_search_reports_each_change_once_although_its_tails_are_merged_meanwhile(int foundBefore)
     {
